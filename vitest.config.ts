@@ -24,7 +24,7 @@ const withProcesses = [
 const smoke = ["test/e2e/Cluster.test.ts"]
 
 /** The long suites that need no `holdfast` command. */
-const simulations = ["test/system/{explorer,mutants,sim}/*.test.ts"]
+const simulations = ["test/system/{explorer,mutants,mutation,sim}/*.test.ts"]
 
 /** The conformance suite mostly waits, so the checks of the client packages run at the same time. */
 const clients = ["test/system/conformance/*.test.ts", "test/system/clients/Packages.test.ts"]
@@ -117,7 +117,7 @@ const systemGroup = { maxWorkers: 1, sequence: { groupOrder: 3 }, testTimeout: 1
 
 const clientsGroup = { ...systemGroup, maxWorkers: 2, maxConcurrency: 16, sequence: { groupOrder: 2 } }
 
-const inProcess = (name: string, include: Array<string>, exclude: Array<string>) => ({
+export const inProcess = (name: string, include: Array<string>, exclude: Array<string>) => ({
   resolve: {
     alias: [
       // The example test imports the package by name.

@@ -33,6 +33,7 @@ const long: Readonly<Record<string, string>> = {
   kubernetes: system("kubernetes"),
   manual: system("manual"),
   mutants: system("mutants"),
+  mutation: system("mutation"),
   package: system("package"),
   quota: system("quota"),
   redis: system("redis"),

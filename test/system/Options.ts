@@ -17,6 +17,7 @@ export const suites = {
   kubernetes: {},
   manual: {},
   mutants: {},
+  mutation: { area: { ...text, multiple: true }, seed: text, sample: text },
   package: { node: text },
   quota: { minutes: text, heap: text },
   redis: { sequences: text, seed: text, newest: toggle },
@@ -33,7 +34,9 @@ type Name = { [S in Suite]: keyof typeof suites[S] }[Suite] | "short"
 /** The variable that passes the options to Vitest's workers, as JSON. */
 export const optionsVariable = "TEST_OPTIONS"
 
-const values: { readonly [N in Name]?: string | true } = JSON.parse(process.env[optionsVariable] ?? "{}")
+type Value = string | true | ReadonlyArray<string>
+
+const values: { readonly [N in Name]?: Value } = JSON.parse(process.env[optionsVariable] ?? "{}")
 
 export const isSet = (name: Name): boolean => name in values
 
@@ -62,4 +65,11 @@ export const oneOf = <const A extends string>(name: Name, choices: ReadonlyArray
   const value = choices.find((choice) => choice === string(name, choices[0]))
   if (value === undefined) throw new Error(`--${name} must be ${choices.join(" or ")}`)
   return value
+}
+
+/** For an option that can be repeated. The default is all choices. */
+export const someOf = (name: Name, choices: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const chosen = [values[name] ?? choices].flat().map(String)
+  if (!chosen.every((value) => choices.includes(value))) throw new Error(`--${name} must be ${choices.join(" or ")}`)
+  return chosen
 }

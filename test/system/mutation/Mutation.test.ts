@@ -1,0 +1,36 @@
+/**
+ * `npm run check -- mutation [--area NAME]… [--seed N] [--sample N]` runs the unit tests of each area against a random
+ * sample of generated mutants.
+ */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { has } from "../../support/Prerequisite.ts"
+import * as Options from "../Options.ts"
+import type { Area } from "./Area.ts"
+import { testSample } from "./Sample.ts"
+import { typeScript } from "./TypeScript.ts"
+
+const areas: ReadonlyArray<Area> = [
+  ...typeScript
+]
+
+const selected = Options.someOf("area", areas.map(({ name }) => name))
+const [seed, size] = [Options.integer("seed", 1, 0), Options.integer("sample", 30)]
+
+for (const area of areas.filter(({ name }) => selected.includes(name))) {
+  it.live.runIf(has(...area.needs))(
+    `The tests of the area ${area.name} detect at least 90% of its mutants`,
+    () =>
+      Effect.gen(function*() {
+        const { detected, equivalent, generated, invalid, outdated, survived } = yield* testSample(area, seed, size)
+        process.stdout.write(
+          `${area.name}, seed ${seed}: ${detected} of ${detected + survived} detected ` +
+            `(${generated} generated; ${equivalent} equivalent and ${invalid} invalid mutants skipped)\n`
+        )
+        assert.deepStrictEqual(outdated, [], "each listed equivalent must match exactly one mutant")
+        const replay = `npm run check -- mutation --area ${area.name} --seed ${seed} --sample ${size}`
+        assert.isAtLeast(detected / (detected + survived), 0.9, `too many mutants survived. To replay: ${replay}`)
+      }),
+    4 * 3_600_000
+  )
+}
