@@ -193,6 +193,17 @@ class HoldfastClientTest {
     }
 
     @Test
+    void reservationOfALostLockThrows() throws InterruptedException {
+        var expired = client.acquire("x", LONG);
+        var closed = client.acquire("y", LONG);
+        cluster.expire("x");
+        assertThatThrownBy(() -> expired.reserve(ofHours(2))).isInstanceOf(LockLostException.class);
+        expired.close();
+        client.close();
+        assertThatThrownBy(() -> closed.reserve(ofHours(2))).isInstanceOf(LockLostException.class);
+    }
+
+    @Test
     void releaseAfterReplacesTheReservation() throws InterruptedException {
         var lock = client.acquire("x", LONG);
         lock.reserve(ofHours(2));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.RejectedException;
 import java.time.Duration;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class AccessFailuresTest {
@@ -54,5 +55,16 @@ class AccessFailuresTest {
             assertThat(idle.ping(Duration.ofHours(1))).isEqualTo("http://a");
             assertThat(idle.accessFailure()).isPresent();
         }
+    }
+
+    @Test
+    void onlyTheLatest64RejectionsAreKept() {
+        sim.reject(Request.ACQUIRE, 403, "forbidden");
+        IntStream.rangeClosed(0, 64).forEach(i -> sim.failure(client.acquireAsync("x" + i)));
+        sim.faults.clear();
+        IntStream.rangeClosed(2, 64).forEach(i -> sim.hold(client, "x" + i));
+        assertThat(client.accessFailure()).isPresent();
+        sim.hold(client, "x1");
+        assertThat(client.accessFailure()).isEmpty();
     }
 }

@@ -54,4 +54,16 @@ class CleanupsTest {
         assertThat(sim.isConnected).isFalse();
         assertThat(sim.hasTimers()).isFalse();
     }
+
+    @Test
+    void onlyTheLatest128CanceledOpensAreAwaited() {
+        sim.faults.put("a", sim.slow(50));
+        for (int i = 0; i < 130; i++) {
+            var acquire = client.acquireAsync("x");
+            sim.advance(0);
+            acquire.cancel(false);
+        }
+        sim.advance(5_000);
+        assertThat(endedSessions()).hasSize(128).first().asString().contains("\"session-3\"");
+    }
 }

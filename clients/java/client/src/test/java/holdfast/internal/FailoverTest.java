@@ -269,4 +269,14 @@ class FailoverTest {
         sim.advance(3_000);
         assertThat(sim.sent(Request.OPEN)).hasSize(40);
     }
+
+    @Test
+    void callKeepsItsOldestAndItsFiveLatestAttemptsOpen() {
+        sim.hold(sim.client("a"), "x");
+        sim.freeze("a");
+        sim.advance(12_000);
+        assertThat(sim.inFlight())
+                .extracting(Simulation.Sent::at)
+                .containsExactly(5_000L, 8_000L, 9_000L, 10_000L, 11_000L, 12_000L);
+    }
 }

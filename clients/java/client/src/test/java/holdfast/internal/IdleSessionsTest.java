@@ -10,6 +10,8 @@ import holdfast.internal.ScriptedStreams.Received;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class IdleSessionsTest {
     private final Simulation sim = new Simulation();
@@ -172,5 +174,111 @@ class IdleSessionsTest {
         sim.result(lock.releaseAsync());
         assertThat(nodes.received("release")).isEmpty();
         assertNotReused();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"60000, 0", "60001, 1"})
+    void sessionIsKeptOnlyIfItsTtlIsAtMostAMinute(long ttl, int ends) {
+        sim.result(
+                sim.hold(client, "x", LockOptions.builder().ttl(ofMillis(ttl))).releaseAsync());
+        assertThat(nodes.received("end")).hasSize(ends);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"120, 0", "121, 1"})
+    void reusedSessionIsRenewedIfOver2PercentOfItsTtlHavePassed(long idleFor, int renewals) {
+        sim.advance(1_000);
+        cycle();
+        sim.advance(idleFor);
+        sim.hold(client, "y");
+        assertThat(nodes.received("renew")).hasSize(renewals);
+    }
+
+    @Test
+    void sessionThatBecameDueDuringASuspendIsNotReused() {
+        cycle();
+        sim.suspend(TTL / 3);
+        assertNotReused();
+    }
+
+    @Test
+    void sessionIsReusedByOnlyOneLockAtATime() {
+        cycle();
+        sim.hold(client, "y");
+        assertNotReused();
+    }
+
+    @Test
+    void eachIdleSessionEndsAtItsOwnTime() {
+        var first = sim.hold(client, "first");
+        sim.advance(500);
+        cycle();
+        first.releaseAsync();
+        sim.advance(TTL / 3 - 1);
+        assertThat(nodes.received("end")).extracting(Received::session).containsExactly("s1");
+        sim.advance(1);
+        assertThat(nodes.received("end")).extracting(Received::session).containsExactly("s1", "s2");
+    }
+
+    @Test
+    void closeLeavesNoTimerOfSessionsWithDifferentTtls() {
+        sim.result(sim.hold(client, "x", LockOptions.builder().ttl(ofMillis(2 * TTL)))
+                .releaseAsync());
+        cycle();
+        sim.result(client.stop());
+        assertThat(sim.hasTimers()).isFalse();
+    }
+
+    @Test
+    void newSessionLimitEndsTheIdleSessions() {
+        cycle();
+        nodes.sessionLimit = "100";
+        nodes.dials.get(0).pushState(true);
+        assertNotReused();
+        assertThat(nodes.last("end").session()).isEqualTo("s1");
+    }
+
+    @Test
+    void noticeDuringTheReleasePreventsReuse() {
+        nodes.withheld.add("release");
+        sim.hold(client, "x").releaseAsync();
+        sim.advance(0);
+        nodes.dials.get(0).pushNotice("s1");
+        nodes.last("release").reply(nodes.success("release"));
+        assertNotReused();
+        assertThat(nodes.received("renew")).isEmpty();
+    }
+
+    @Test
+    void noticeForAnotherSessionAllowsReuse() {
+        var lock = sim.hold(client, "x");
+        nodes.dials.get(0).pushNotice("other");
+        sim.result(lock.releaseAsync());
+        assertThat(nodes.received("end")).isEmpty();
+    }
+
+    @Test
+    void noticeForTheGrantOfAReusedSessionEndsItsLock() {
+        cycle();
+        var lock = sim.hold(client, "x");
+        var notice = new Json().with("token", lock.token()).with("endsInMs", 0);
+        nodes.nextReply.put("renew", nodes.success("renew").with("notices", List.of(notice)));
+        nodes.dials.get(0).pushNotice("s1");
+        sim.advance(0);
+        assertThat(lock.isHeld()).isFalse();
+    }
+
+    @Test
+    void releaseThatFallsBackToHttpIsConfirmedByOneEnd() {
+        var lock = sim.hold(client, "x");
+        nodes.dialError = new Dialer.UnsupportedException(404);
+        nodes.withheld.add("release");
+        nodes.isHttpDown = true;
+        var release = lock.releaseAsync();
+        sim.advance(Hedger.MIN_DELAY);
+        nodes.isHttpDown = false;
+        sim.advance(2_000);
+        assertThat(release).isCompleted();
+        assertThat(nodes.httpRequests).extracting(Request::op).containsOnlyOnce("end");
     }
 }

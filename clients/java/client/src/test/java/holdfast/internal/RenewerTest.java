@@ -1,13 +1,16 @@
 package holdfast.internal;
 
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.HoldfastLock;
+import holdfast.LockOptions;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RenewerTest {
@@ -17,6 +20,12 @@ class RenewerTest {
     private List<HoldfastLock> hold(int count) {
         return IntStream.range(0, count)
                 .mapToObj(i -> sim.hold(client, "x" + i))
+                .toList();
+    }
+
+    private List<Integer> batchSizes() {
+        return sim.sent(Request.RENEW_MANY).stream()
+                .map(batch -> batch.request().fields().objects("sessions").size())
                 .toList();
     }
 
@@ -75,6 +84,9 @@ class RenewerTest {
     void batchThatIsTooLargeIsSplit() {
         var locks = hold(5);
         sim.faults.put("a", sim.responding(Request.RENEW_MANY, 413, 0, 0, ""));
+        sim.advance(5_000);
+        assertThat(batchSizes()).containsExactly(5, 2, 3, 2);
+        assertThat(sim.sent(Request.RENEW)).hasSize(5);
         sim.advance(20_000);
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
@@ -82,11 +94,7 @@ class RenewerTest {
     @Test
     void burstOfUnansweredAcquiresDelaysNoRenewal() {
         var lock = sim.hold(client, "x");
-        sim.faults.put(
-                "a",
-                (node, request) -> request.path().equals(Request.OPEN)
-                        ? new CompletableFuture<>()
-                        : sim.server.send(node, request));
+        sim.drop(Request.OPEN);
         IntStream.range(0, 1_000).forEach(i -> client.acquireAsync("y"));
         sim.advance(0);
         assertThat(sim.sent(Request.OPEN)).hasSize(1 + Limiter.MAX_CALLS);
@@ -131,11 +139,7 @@ class RenewerTest {
     @Test
     void locksAreRenewedSinglyIfAProxyDropsBatches() {
         var locks = hold(3);
-        sim.faults.put(
-                "a",
-                (node, request) -> request.path().equals(Request.RENEW_MANY)
-                        ? new CompletableFuture<>()
-                        : sim.server.send(node, request));
+        sim.drop(Request.RENEW_MANY);
         sim.advance(7_832);
         assertThat(sim.sent(Request.RENEW)).isEmpty();
         sim.advance(1);
@@ -144,5 +148,114 @@ class RenewerTest {
         assertThat(sim.sent).allMatch(sent -> sent.response().isDone());
         sim.advance(60_000);
         assertThat(locks).allMatch(HoldfastLock::isHeld);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {500, 501})
+    void eachLockIsRenewedOnceAtTheBoundaryOfABatch(int count) {
+        var locks = hold(count);
+        sim.advance(5_000);
+        assertThat(batchSizes()).containsExactly(500);
+        assertThat(sim.sent(Request.RENEW)).hasSize(count - 500);
+        assertThat(locks).extracting(HoldfastLock::remaining).containsOnly(ofMillis(13_500));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"2500, 5000", "2501, 7501"})
+    void lockJoinsABatchIfItIsHalfwayToItsRenewal(long acquiredAt, long batchAt) {
+        sim.hold(client, "x");
+        sim.advance(acquiredAt);
+        sim.hold(client, "y");
+        sim.advance(5_000);
+        assertThat(sim.sendTimes(Request.RENEW_MANY)).containsExactly(batchAt);
+    }
+
+    @Test
+    void renewalThatBecameDueDuringASuspendStartsWithin250Milliseconds() {
+        hold(1);
+        sim.suspend(8_000);
+        sim.advance(250);
+        assertThat(sim.sendTimes(Request.RENEW)).containsExactly(8_250L);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "{expiresInMs: 1} | 8500",
+                "{expiresInMs: 1}, {expiresInMs: 1}, {expiresInMs: 1} | 8500",
+                "{expiresInMs: 1}, {} | 13500",
+                "{expiresInMs: 1}, {expiresInMs: 1, type: unknown} | 13500"
+            })
+    void batchExtendsOnlyTheLeasesWithADefiniteSuccessAndIsRetried(String results, long firstRemaining) {
+        var locks = hold(2);
+        sim.faults.put("a", sim.responding(Request.RENEW_MANY, 200, 4, 0, "{results: [" + results + "]}"));
+        sim.advance(5_000);
+        assertThat(locks).extracting(lock -> lock.remaining().toMillis()).containsExactly(firstRemaining, 8_500L);
+        sim.faults.clear();
+        sim.advance(50);
+        assertThat(batchSizes()).containsExactly(2, 2);
+        assertThat(locks.get(1).remaining()).isGreaterThan(ofSeconds(13));
+    }
+
+    @Test
+    void retriesOfABatchOmitAReleasedLock() {
+        var locks = hold(3);
+        sim.drop(Request.RENEW_MANY);
+        sim.advance(5_000);
+        locks.get(0).releaseAsync();
+        sim.advance(2_900);
+        assertThat(batchSizes()).containsExactly(3, 2, 2);
+        assertThat(sim.sent(Request.RENEW)).hasSize(2);
+    }
+
+    @Test
+    void batchIsRetriedAtThePaceOfItsShortestTtl() {
+        sim.hold(client, "x", LockOptions.builder().ttl(ofSeconds(3)));
+        sim.hold(client, "y", LockOptions.builder().ttl(ofSeconds(6)));
+        sim.freeze("a");
+        sim.advance(1_600);
+        assertThat(sim.sendTimes(Request.RENEW_MANY)).containsExactly(1_000L, 1_500L);
+        assertThat(sim.sendTimes(Request.RENEW)).containsExactly(1_566L, 1_566L);
+    }
+
+    @Test
+    void batchThatSucceedsLateCancelsTheSingleRenewalsWithoutStartingQueuedOnes() {
+        hold(Limiter.MAX_CALLS + 6);
+        sim.freeze("a");
+        sim.advance(7_900);
+        sim.drop(Request.RENEW);
+        sim.advance(100);
+        assertThat(sim.sent(Request.RENEW)).hasSize(Limiter.MAX_CALLS);
+        assertThat(sim.inFlight()).isEmpty();
+    }
+
+    @Test
+    void batchThatIsRejectedLateLeavesTheSingleRenewalsRunning() {
+        hold(2);
+        sim.freeze("a");
+        sim.advance(7_900);
+        sim.reject(Request.RENEW_MANY, 403, "forbidden");
+        sim.advance(100);
+        assertThat(sim.inFlight()).extracting(Simulation.Sent::at).containsExactly(7_833L, 7_833L);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"14999, 1", "15000, 0"})
+    void closeWaitsForTheWorkOfALostLockUntilItsSessionExpires(long closeAt, int sessions) {
+        hold(1);
+        sim.freeze("a");
+        sim.advance(closeAt);
+        assertThat(sim.result(client.stop())).hasSize(sessions);
+    }
+
+    @Test
+    void internalErrorRestartsABatchAtOnce() {
+        var locks = hold(2);
+        sim.freeze("a");
+        sim.advance(5_100);
+        sim.faults.clear();
+        sim.runOutOfMemory();
+        assertThat(locks).extracting(HoldfastLock::remaining).containsOnly(ofMillis(13_500));
     }
 }

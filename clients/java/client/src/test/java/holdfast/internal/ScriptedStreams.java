@@ -19,6 +19,9 @@ final class ScriptedStreams implements Transport, Dialer {
     static final int MESSAGE_BYTES = 60_000;
     static final int MESSAGE_REQUESTS = 200;
 
+    private static final Map<String, String> PATHS =
+            Map.of("open", Request.OPEN, "renew", Request.RENEW, "acquire", Request.ACQUIRE, "end", Request.END);
+
     final List<Connection> dials = new ArrayList<>();
     final List<Received> received = new ArrayList<>();
     final List<Request> httpRequests = new ArrayList<>();
@@ -44,6 +47,7 @@ final class ScriptedStreams implements Transport, Dialer {
 
     private final Simulation sim;
     private final DialLimiter limiter;
+    private @Nullable Transport backend;
     private long lastSession;
     private long lastToken;
 
@@ -72,6 +76,13 @@ final class ScriptedStreams implements Transport, Dialer {
 
     DefaultClient client(String... hosts) {
         return new DefaultClient(Simulation.urls(hosts), Duration.ofMillis(TTL), "test", sim, this);
+    }
+
+    /** Replaces the scripted responses with those of a {@link MemoryServer}, which cannot reuse sessions. */
+    ScriptedStreams forwardingTo(Transport server) {
+        backend = server;
+        sessionLimit = "1000";
+        return this;
     }
 
     /** Routes the dials to these nodes in turn. */
@@ -121,6 +132,9 @@ final class ScriptedStreams implements Transport, Dialer {
     @Override
     public CompletableFuture<Response> send(Node node, Request request) {
         httpRequests.add(request);
+        if (backend != null) {
+            return backend.send(node, request);
+        }
         if (isHttpDown) {
             return CompletableFuture.failedFuture(new IOException("cannot connect"));
         }
@@ -193,7 +207,11 @@ final class ScriptedStreams implements Transport, Dialer {
                 received.add(request);
                 String op = fields.string("op");
                 boolean waits = op.equals("acquire") && fields.string("name").equals("busy");
-                if (!waits && !withheld.contains(op) && (op.equals("ping") || !slow.contains(nodeId))) {
+                if (backend != null && PATHS.containsKey(op)) {
+                    backend.send(Simulation.NODE, Request.post(PATHS.get(op), fields, ""))
+                            .thenAccept(
+                                    response -> request.reply(response.body().with("status", response.status())));
+                } else if (!waits && !withheld.contains(op) && (op.equals("ping") || !slow.contains(nodeId))) {
                     Json reply = nextReply.remove(op);
                     request.reply(reply != null ? reply : success(op));
                 }

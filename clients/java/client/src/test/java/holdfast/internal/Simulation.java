@@ -1,5 +1,6 @@
 package holdfast.internal;
 
+import static holdfast.internal.ScriptedStreams.problem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.HoldfastLock;
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 /** Runs clients and a {@link MemoryServer} on the test's thread, in virtual time, with faults between them. */
 final class Simulation implements Scheduler {
     static final long TTL = 15_000;
+    static final Node NODE = new Node(URI.create("http://a"), null);
+
+    private static final int MAX_TASKS_PER_INSTANT = 1_000_000;
 
     private final List<Consumer<Throwable>> recoveries = new ArrayList<>();
     private final List<Throwable> reported = new ArrayList<>();
@@ -122,11 +126,24 @@ final class Simulation implements Scheduler {
         return sent.stream().filter(each -> each.request.path().equals(path)).toList();
     }
 
+    List<Long> sendTimes(String path) {
+        return sent(path).stream().map(Sent::at).toList();
+    }
+
+    List<Sent> inFlight() {
+        return sent.stream().filter(each -> !each.response.isDone()).toList();
+    }
+
     void advance(long millis) {
         long end = time + millis;
+        int tasksAtThisTime = 0;
         while (!tasks.isEmpty() && tasks.first().at <= end) {
             Task next = tasks.first();
             tasks.remove(next);
+            tasksAtThisTime = next.at == time ? tasksAtThisTime + 1 : 1;
+            if (tasksAtThisTime > MAX_TASKS_PER_INSTANT) {
+                throw new AssertionError("the client is in a busy loop at " + time + " ms");
+            }
             time = next.at;
             try {
                 next.action.run();
@@ -165,6 +182,32 @@ final class Simulation implements Scheduler {
 
     void freeze(String... hosts) {
         Stream.of(hosts).forEach(host -> faults.put(host, (node, request) -> new CompletableFuture<>()));
+    }
+
+    /** Makes node "a" ignore the requests with this path. */
+    void drop(String path) {
+        faults.put(
+                "a",
+                (node, request) ->
+                        request.path().equals(path) ? new CompletableFuture<>() : server.send(node, request));
+    }
+
+    /** Makes node "a" reject the requests with this path. */
+    void reject(String path, int status, String type) {
+        faults.put(
+                "a",
+                responding(
+                        path,
+                        status,
+                        Response.BATCH_API,
+                        0,
+                        problem(status, type).toString()));
+    }
+
+    /** Reports an internal error, and lets the clients recover. */
+    void runOutOfMemory() {
+        execute(() -> report(new OutOfMemoryError("injected")));
+        advance(0);
     }
 
     /** Stops node "a", runs the action, and waits. As in a real cluster, no session expires during the outage. */
