@@ -92,4 +92,47 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- Mutation testing of leases and renewal, for test/system/mutation. -->
+    <profile>
+      <id>mutation</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.junit.platform</groupId>
+          <artifactId>junit-platform-console</artifactId>
+          <version>${junit.version}</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.pitest</groupId>
+            <artifactId>pitest-maven</artifactId>
+            <version>1.30.2</version>
+            <configuration>
+              <targetClasses>
+                <class>holdfast.internal.Acquisition</class>
+                <class>holdfast.internal.DefaultLock</class>
+                <class>holdfast.internal.IdleSessions*</class>
+                <class>holdfast.internal.Lease*</class>
+                <class>holdfast.internal.Millis</class>
+                <class>holdfast.internal.Release</class>
+                <class>holdfast.internal.Renewer*</class>
+                <class>holdfast.internal.Session</class>
+              </targetClasses>
+            </configuration>
+            <dependencies>
+              <dependency>
+                <groupId>org.pitest</groupId>
+                <artifactId>pitest-junit5-plugin</artifactId>
+                <version>1.2.3</version>
+              </dependency>
+            </dependencies>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -7,11 +7,13 @@ import { Effect } from "effect"
 import { has } from "../../support/Prerequisite.ts"
 import * as Options from "../Options.ts"
 import type { Area } from "./Area.ts"
+import { java } from "./Java.ts"
 import { testSample } from "./Sample.ts"
 import { typeScript } from "./TypeScript.ts"
 
 const areas: ReadonlyArray<Area> = [
-  ...typeScript
+  ...typeScript,
+  java
 ]
 
 const selected = Options.someOf("area", areas.map(({ name }) => name))
