@@ -1,4 +1,7 @@
-/** The areas of the server and of the TypeScript client: the files that Stryker mutates, and their tests. */
+/**
+ * The areas of the server and of the TypeScript client: the files that Stryker mutates, and their unit tests. Cluster
+ * tests are omitted, because each surviving mutant would run all of them.
+ */
 import type { Area } from "./Area.ts"
 import { equivalents } from "./equivalents/TypeScript.ts"
 import { mutantsOf } from "./stryker/Mutants.ts"
@@ -7,9 +10,8 @@ const areas = {
   "leases": {
     files: ["client/LeaseClock", "client/engine/{ClientSession,HeldLock,RevocationNotices}"],
     tests: [
-      "client/{AbandonedSessions,Acquisition,AfterDelays,CanceledAcquires,CheckOnRead,ClientSession,ClosedClient}",
-      "client/{Faults,ForceRelease,HeldLock,KeyRotation,LeaseClock,LeaseRules,MinimumHold,Orphans,OwnedClaim,Progress}",
-      "client/{Reconnect,SessionCleanup,SessionPool,Shutdown,SlowLinks,WithLocks,WorkResults}"
+      "client/{AbandonedSessions,Acquisition,AfterDelays,CanceledAcquires,CheckOnRead,ClientSession,HeldLock}",
+      "client/{KeyRotation,LeaseClock,Orphans,OwnedClaim,SessionCleanup,SlowLinks}"
     ]
   },
   "authorization": {
@@ -18,31 +20,23 @@ const areas = {
       "server/access/{AccessConfirmation,AccessTableCatchUp,AuthorizationGuard,Caller,GuardedLocks,GuardedServices}",
       "server/access/{Principal,RequiredPermissions,RevocationWatcher}"
     ],
-    tests: [
-      "access/Permissions",
-      "server/access/!(UnauthenticatedLimits)",
-      "cluster/{RequiredAuthentication,RevokedPermissions}"
-    ]
+    tests: ["access/Permissions", "server/access/!(ExpiryWarnings|Ports|UnauthenticatedLimits)"]
   },
   "write-queue": {
     files: ["node/{LogWriter,WriteQueue}"],
-    tests: ["node/{LogWriter,RoleFaults,Turn,WriteQueue}", "cluster/{Disks,Scrubbing,Snapshots}"]
+    tests: ["node/{LogWriter,WriteQueue}"]
   },
   "streaming": {
     files: ["ports/http/streaming/*", "server/streams/*"],
-    tests: ["ports/http/streaming/*", "server/streams/*", "cluster/StreamingApi"]
+    tests: ["ports/http/streaming/*", "server/streams/*"]
   },
   "comparison": {
     files: ["node/comparison/*"],
-    tests: ["node/comparison/*", "cluster/Divergence"]
+    tests: ["node/comparison/*"]
   },
   "scrubbing": {
     files: ["node/integrity/*", "storage/DirectFile", "storage/log/LogScrubber", "storage/log/verifier/OpenLogCheck"],
-    tests: [
-      "node/{Corruptions,Scrubber}",
-      "storage/**/{DirectFile,LogScrubber,LogStoreSqlite.repair,OpenLogCheck}",
-      "cluster/Scrubbing"
-    ]
+    tests: ["node/{Corruptions,Scrubber}", "storage/**/{DirectFile,LogScrubber,OpenLogCheck}"]
   }
 }
 

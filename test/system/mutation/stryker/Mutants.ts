@@ -14,18 +14,19 @@ const root = join(import.meta.dirname, "../../../..")
 type TimedRequest = Request & { readonly timeoutMillis: number }
 
 /** The result of a test file without a mutant. */
-type Baseline = Result & Pick<TimedRequest, "file" | "timeoutMillis">
+type Baseline = Result & Pick<Request, "file">
 
 /** Takes glob patterns without file extensions, relative to `src/` and `test/`. */
 export const mutantsOf = Effect.fnUntraced(function*(files: ReadonlyArray<string>, tests: ReadonlyArray<string>) {
   const { mutants, sources } = yield* instrument(files.flatMap((pattern) => pathsOf(`src/${pattern}.ts`)))
   const runner = yield* makeRunner(sources)
-  const baselines: Array<Baseline> = []
-  for (const file of tests.flatMap((pattern) => pathsOf(`test/${pattern}.test.ts`))) {
-    const startedAt = performance.now()
-    const result = yield* runUnmutated(runner.run, { file })
-    baselines.push({ ...result, file, timeoutMillis: timeoutMillisFor(performance.now() - startedAt) })
-  }
+  const baselines = yield* Effect.forEach(
+    tests.flatMap((pattern) => pathsOf(`test/${pattern}.test.ts`)),
+    (file) => Effect.map(runUnmutated(runner.run, { file }), (result) => ({ ...result, file }))
+  )
+  const isReached = (file: string) => mutants.some(({ id, path }) => path === file && requestsFor(id, baselines)[0])
+  const unreached = Object.keys(sources).find((file) => !isReached(file))
+  if (unreached !== undefined) return yield* new CommandFailed({ message: `no test reaches a mutant of ${unreached}` })
   return mutants.map(({ change, id, line, path }): Mutant => ({
     file: relative(root, path),
     line,
@@ -42,7 +43,7 @@ const pathsOf = (pattern: string): ReadonlyArray<string> => {
 
 const requestsFor = (id: string, baselines: ReadonlyArray<Baseline>) => {
   const isStatic = baselines.some(({ staticHits }) => id in staticHits)
-  return baselines.flatMap(({ file, tests, timeoutMillis }) => {
+  return baselines.flatMap(({ file, tests }) => {
     const reaching = tests.filter(({ hits }) => isStatic || id in hits)
     const durations = reaching.map(({ millis }) => millis)
     const hitLimit = 10_000 + 100 * Number.sumAll(reaching.map(({ hits }) => hits[id] ?? 0))
@@ -50,7 +51,7 @@ const requestsFor = (id: string, baselines: ReadonlyArray<Baseline>) => {
       file,
       testIds: reaching.map((one) => one.id),
       testTimeout: Math.ceil(3_000 + 10 * Math.max(...durations)),
-      timeoutMillis,
+      timeoutMillis: timeoutMillisFor(Number.sumAll(durations)),
       mutant: { id, isStatic, hitLimit },
       millis: Number.sumAll(durations)
     }
@@ -68,7 +69,7 @@ const test = Effect.fnUntraced(function*(
     const testIds = request.testIds.slice(0, result?.tests.length || undefined)
     if (result === null || !passed(yield* run({ ...request, testIds, mutant: undefined }))) {
       yield* Effect.andThen(stop, runUnmutated(run, { file: request.file, testIds }))
-    } else if (!result.failures.some((failure) => failure.includes("Test timed out"))) return "detected"
+    } else if (!result.failures.some((failure) => failure.includes("timed out in"))) return "detected"
     // A timeout or a crash counts only if it repeats.
     if (!passed(yield* run(request))) return "detected"
   }

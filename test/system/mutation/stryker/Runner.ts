@@ -59,7 +59,7 @@ export default class Runner extends TestRunner {
     const tests: Array<Result["tests"][number]> = []
     let hasFailed = false
     const files = await startTests([{ filepath, ...testIds && { testIds } }], {
-      config: { ...this.config, testTimeout },
+      config: { ...this.config, testTimeout, hookTimeout: testTimeout },
       importFile: (path, source) => this.importFile(path, source),
       extendTaskContext: (context) => this.extendTaskContext(context),
       onBeforeRunTask: (test) => {

@@ -13,5 +13,11 @@ const runner = join(import.meta.dirname, "Runner.ts")
 await startVitest([], { config: false, run: true }, {
   resolve,
   test: { ...test, runner, pool: "threads", maxConcurrency: 1, disableConsoleIntercept: true },
-  plugins: [{ name: "instrumented sources", enforce: "pre", load: (path) => sources[path] }]
+  plugins: [{
+    name: "stryker",
+    enforce: "pre",
+    load: (path) => sources[path],
+    // Vitest caches a module by its content on the disk, which is the same for all areas.
+    configureVitest: ({ defineCacheKeyGenerator }) => defineCacheKeyGenerator(({ id }) => sources[id])
+  }]
 })
