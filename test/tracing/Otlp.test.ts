@@ -26,6 +26,17 @@ describe("The OTLP exporter", () => {
       assert.deepStrictEqual([headers["content-type"], headers["x-key"]], ["application/x-protobuf", "1"])
     }))
 
+  it.live("the OTLP exporter sends each full batch of 512 spans without waiting for its interval", () =>
+    Effect.gen(function*() {
+      const { requests, settings, spans } = yield* makeCollector
+      const tracing = (yield* tracingTo({ ...settings, delayMillis: 3_600_000 }))!
+      const names = Array.from({ length: 1_025 }, (_, at) => `span ${at}`)
+      for (const name of names) tracing.end(tracing.begin(name, { parent: null })!)
+      yield* untilTrue(() => spans.length >= 1_024)
+      assert.sameMembers(spans.map(({ name }) => name), names.slice(0, 1_024))
+      assert.lengthOf(requests, 2)
+    }))
+
   it.live("a span has the status Error if it failed, and otherwise no status", () =>
     Effect.gen(function*() {
       const collector = yield* makeCollector

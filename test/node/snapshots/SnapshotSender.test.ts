@@ -68,6 +68,21 @@ describe("A leader that offers a snapshot", () => {
       assert.deepStrictEqual(sent.map(({ _tag }) => _tag), Array.from({ length: 6 }, () => "SnapshotChunk" as const))
     }).pipe(Effect.scoped))
 
+  it.effect("a leader sends at most 1 MiB per chunk, and serves only the latest 16 requests of a burst", () =>
+    Effect.gen(function*() {
+      const { offer, sender, sent } = yield* makeLeader(snapshot)
+      yield* offer
+      for (let offset = 0; offset < 20; offset++) {
+        const length = offset === 19 ? 1_048_577 : 1
+        yield* sender.receiveChunkRequest(follower, { _tag: "SnapshotWanted", checksum, offset, length })
+      }
+      yield* Effect.replicateEffect(TestClock.adjust(1), 40)
+      assert.deepStrictEqual(
+        sent.map((chunk) => chunk._tag === "SnapshotChunk" && [chunk.offset, chunk.bytes.length]),
+        [...Array.from({ length: 15 }, (_, at) => [4 + at, 1]), [19, 1_048_576]]
+      )
+    }))
+
   const ends = [
     ["has caught up", leads(30)],
     ["is no longer a member", leads(30, { voters: 1 })],

@@ -219,6 +219,15 @@ describe("A batch", () => {
       assert.deepStrictEqual(operations, ["TransactBatch", "TransactBatch"])
     }).pipe(Effect.provide(cluster)))
 
+  it.effect("12 scripts of 60,000 steps each take three commits, and each script takes effect once", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect()
+      yield* pipeline(...acquires(12))
+      operations.length = 0
+      const replies = yield* pipeline(...times(12, (at) => ["EVAL", `for i = 1, 30000 do end ${release}`, 1, at, "v"]))
+      assert.deepStrictEqual([replies, operations], [times(12, () => 1), times(3, () => "TransactBatch")])
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("batches are small only while other connections use up the node's quota", () =>
     Effect.gen(function*() {
       const memory = new ClientMemory(Infinity, new BatchQuota(32))

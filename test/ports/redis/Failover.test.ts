@@ -118,6 +118,15 @@ describe("A node without a quorum", () => {
       assert.isNull(yield* (yield* connect({ failover })).ask("GET foo"))
     }).pipe(Effect.provide(cluster)))
 
+  it.effect("beyond 10,000 hosts of cluster clients, a node stops redirecting the least recent host", () =>
+    Effect.gen(function*() {
+      const { change, failover } = yield* setUp
+      for (let host = 0; host <= 10_000; host++) failover.noteClusterClient(String(host))
+      yield* change({ leaderlessMillis: 2_000, down: [2, 3] })
+      const targetOf = (host: string) => failover.redirectFor(host, { host: "10.0.0.1", port: 6379 })?.host
+      assert.deepStrictEqual(["0", "1", "10000"].map(targetOf), [undefined, "10.0.0.2", "10.0.0.2"])
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("MOVED closes the connection, so that a sentinel client on a cluster client's host moves too", () =>
     Effect.gen(function*() {
       const { ask, change, failover } = yield* setUp
@@ -137,6 +146,14 @@ describe("A subscription", () => {
     const matched = (channel: string) => subscriptions.messagesFor(channel, "").messages.map(([, name]) => name)
     assert.deepStrictEqual(matched("+switch-master"), ["+switch-master", "+s*"])
     assert.deepStrictEqual(matched("+sdown"), ["[-+]sdown", "+s*"])
+  })
+
+  it("a connection has at most 32 subscriptions, and a command beyond the limit adds none", () => {
+    const subscriptions = new Subscriptions()
+    subscriptions.subscribe("SUBSCRIBE", Array.from({ length: 31 }, (_, at) => `+event${at}`))
+    assert.throws(() => subscriptions.subscribe("PSUBSCRIBE", ["+a", "+b"]))
+    subscriptions.subscribe("SUBSCRIBE", ["+event0", "+c", "+c"])
+    assert.strictEqual(subscriptions.count, 32)
   })
 
   it.effect("SUBSCRIBE accepts only sentinel channels, and restricts a RESP2 connection as Redis does", () =>
