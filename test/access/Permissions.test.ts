@@ -1,7 +1,7 @@
 /** Parsing and evaluation of permissions. */
 import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
-import { checked, type LockPermission, lockPermissions, Permissions } from "../../src/access/Permissions.ts"
+import { checked, includes, type LockPermission, lockPermissions, Permissions } from "../../src/access/Permissions.ts"
 
 const allowed = (may: ReadonlyArray<string>, name: string): ReadonlyArray<LockPermission> => {
   const rights = new Permissions(may)
@@ -55,6 +55,30 @@ describe("Permissions", () => {
       false
     ])
     assert.deepStrictEqual(lockPermissions.map((kind) => rights.allowsSome(kind)), [true, true, false])
+  })
+
+  it("the highest permission for a name applies, and does not extend to other names or prefixes", () => {
+    const permissions = new Permissions(["free:a", "look:a", "look:b", "look:c*", "free:d*", "free:d*", "frees"])
+    assert.deepStrictEqual(permissions.within("free", ""), ["d*", "a"])
+    assert.deepStrictEqual(permissions.within("look", "b"), ["b"])
+    assert.deepStrictEqual([permissions.allows("acquire", "b"), permissions.allowsAll("acquire", "c")], [false, false])
+    assert.isFalse(new Permissions(["see"]).allowsSome("look"))
+  })
+
+  it("a cluster permission includes only the permissions that it implies", () => {
+    assert.deepStrictEqual(["see", "backup"].map((other) => includes("operate", other)), [true, false])
+  })
+
+  it.each([
+    ["looks", `"looks" is not a permission: use look:NAME, acquire:NAME, free:NAME, see, backup, operate or admin`],
+    ["look:*a", `"look:*a" has a * that is not at its end`]
+  ])("the error for %s names its cause", (text, message) => {
+    assert.deepStrictEqual(checked(text), Result.fail(message))
+  })
+
+  it("a permission has at most 1,024 characters", () => {
+    assert.isTrue(Result.isSuccess(checked("look:".padEnd(1_024))))
+    assert.deepStrictEqual(checked("look:".padEnd(1_025)), Result.fail("a permission is longer than any lock name"))
   })
 
   it("an invalid permission is rejected with a list of the valid ones", () => {

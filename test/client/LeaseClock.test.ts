@@ -2,8 +2,10 @@
  * How often the system uptime is read, and that no suspend is missed.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Clock } from "effect"
-import { uptimeOn } from "../../src/client/LeaseClock.ts"
+import { Clock, Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { uptime as systemUptime } from "node:os"
+import { LeaseClock, MachineUptime, uptimeOn } from "../../src/client/LeaseClock.ts"
 
 /** A machine whose clocks the test advances: both together, or during a suspend all but the monotonic clock. */
 const makeMachine = (platform: NodeJS.Platform = "linux") => {
@@ -42,6 +44,21 @@ describe("The system uptime", () => {
     assert.strictEqual(at.reads, 2)
   })
 
+  it.each(["linux", "win32"] as const)("the uptime clock on %s is reread after a suspend of 5 ms", (platform) => {
+    const { sleeps, up } = makeMachine(platform)
+    up()
+    sleeps(4)
+    assert.strictEqual(up(), 5_000)
+    sleeps(1)
+    assert.strictEqual(up(), 5_005)
+  })
+
+  it("the default uptime clock reports this machine's uptime in milliseconds", () => {
+    const clock = Effect.runSync(Clock.Clock)
+    const expected = uptimeOn(process.platform, () => systemUptime() * 1_000)(clock)
+    assert.approximately(Effect.runSync(MachineUptime)(clock), expected, 10_000)
+  })
+
   it("the uptime clock reflects a suspend within 20 ms even if the wall clock hides it", () => {
     const { at, runs, sleeps, up } = makeMachine()
     up()
@@ -55,9 +72,9 @@ describe("The system uptime", () => {
 
   it("the uptime clock is not read on platforms that report whole seconds", () => {
     const { at, runs, up } = makeMachine("darwin")
-    const before = up()
+    assert.strictEqual(up(), 0)
     runs(60_000)
-    assert.strictEqual(up(), before)
+    assert.strictEqual(up(), 0)
     assert.strictEqual(at.reads, 0)
   })
 
@@ -68,3 +85,17 @@ describe("The system uptime", () => {
     assert.strictEqual(up(), at.up)
   })
 })
+
+it.effect("The lease clock adds each suspend to the monotonic time, and ignores an uptime that lags", () =>
+  Effect.gen(function*() {
+    let uptime = 5_000
+    yield* TestClock.adjust(100)
+    const { atLeast, now } = yield* LeaseClock.pipe(
+      Effect.provide(LeaseClock.layer),
+      Effect.provideService(MachineUptime, () => uptime)
+    )
+    uptime += 60_000
+    assert.deepStrictEqual([atLeast(), now(), atLeast()], [100, 60_100, 60_100])
+    yield* TestClock.adjust(10)
+    assert.strictEqual(now(), 60_110)
+  }))

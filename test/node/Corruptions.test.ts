@@ -1,16 +1,20 @@
 /**
  * Tests the diagnosis of corrupt data over time.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expect, it } from "@effect/vitest"
+import { Effect } from "effect"
 import type { Environment } from "../../src/node/Environment.ts"
 import { Corruptions, type StartupCorruption } from "../../src/node/integrity/Corruptions.ts"
 import { NodeMetrics } from "../../src/node/metrics/NodeMetrics.ts"
+import { failure } from "../../src/storage/snapshots/SnapshotErrors.ts"
+import { makeLogs } from "../transport/Logs.ts"
 
-const make = (atStartup: StartupCorruption) => {
+const make = (atStartup: StartupCorruption | null) => {
   const clock = { millis: 0 }
   const config = { nodeId: "n1" } as Environment["config"]
-  const corruptions = new Corruptions({ config, metrics: new NodeMetrics(0), now: () => clock.millis }, atStartup)
-  return { clock, corruptions, messages: () => corruptions.diagnoses.map(({ message }) => message) }
+  const metrics = new NodeMetrics(0)
+  const corruptions = new Corruptions({ config, metrics, now: () => clock.millis }, atStartup)
+  return { clock, corruptions, metrics, messages: () => corruptions.diagnoses.map(({ message }) => message) }
 }
 
 describe("Corruptions", () => {
@@ -21,6 +25,25 @@ describe("Corruptions", () => {
     clock.millis += 1
     assert.deepStrictEqual(messages(), [])
   })
+
+  it.effect("a finding counts once until its repair succeeds, and each attempt is logged with its reason", () =>
+    Effect.gen(function*() {
+      const [{ clock, corruptions, messages, metrics }, logs] = [make(null), makeLogs()]
+      corruptions.resolve("log")
+      assert.isEmpty(messages())
+      yield* Effect.flip(logs.keep(corruptions.repair("log", "checksum", Effect.fail(failure("full", "log", "")))))
+      expect(corruptions.diagnoses)
+        .toMatchObject([{ cause: "corruption", message: "n1: its stored log is corrupt, and is not repaired yet" }])
+      clock.millis = 500
+      yield* logs.keep(corruptions.repair("log", "checksum", Effect.void))
+      expect(messages()).toEqual(["n1: its corrupt log was repaired 0 ms ago; check the disk"])
+      expect([metrics.diskCorruptions.log, metrics.diskRepairs.log]).toEqual([1, 1])
+      expect(logs.lines.slice(1)).toMatchObject([
+        { message: "failed to rewrite the corrupt log", annotations: { reason: expect.stringContaining("is full") } },
+        { message: "the stored log is corrupt; rewriting it from memory", annotations: { reason: "checksum" } },
+        { message: "rewrote the corrupt log; check the disk" }
+      ])
+    }))
 
   it("a node that waits to rejoin stays corrupt, although its new store is intact", () => {
     const { corruptions, messages } = make({ store: "log", hasRejoined: false })

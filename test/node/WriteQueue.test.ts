@@ -1,12 +1,14 @@
 /**
  * Tests which messages wait for which write, and how a node behaves while its writes are late.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expect, it } from "@effect/vitest"
 import type { NodeConfig } from "../../src/config/NodeConfig.ts"
 import { type HeldMessage, WriteQueue } from "../../src/node/WriteQueue.ts"
+import { Action } from "../../src/raft/Action.ts"
 import { Event } from "../../src/raft/Event.ts"
+import { NodeId } from "../../src/raft/Membership.ts"
 import * as RaftCore from "../../src/raft/RaftCore.ts"
-import { followerOf, isLeading, type RaftState } from "../../src/raft/RaftState.ts"
+import { followerOf, hardStateOf, isLeading, type RaftState } from "../../src/raft/RaftState.ts"
 import {
   appended,
   appendEntries,
@@ -18,6 +20,7 @@ import {
   proposed,
   quorumChecked,
   requestVote,
+  snapshotOf,
   synced,
   timedOut,
   vote,
@@ -117,6 +120,30 @@ describe("A follower whose write is late", () => {
     node.writes.fullReason = "full"
     node.step(timedOut(node.state))
     assert.deepStrictEqual(node.state.role, followerOf(null))
+  })
+
+  it("a follower sends no keep-alive for a vote request, for another node's message, or without a message", () => {
+    const node = follower()
+    node.step(append(1, [1]))
+    node.nowMillis = 60
+    assert.isEmpty(node.step())
+    const [n1, n3] = [NodeId.make("n1"), NodeId.make("n3")]
+    const respond = (to: NodeId, message = appended({ term: 1, match: 2 })) =>
+      node.writes.add(node.state, [Action.SendAfterSync({ to, message })])
+    assert.isEmpty([...respond(n1, vote({ term: 1 })), ...respond(n3)])
+    expect(respond(n1)).toMatchObject([{ _tag: "SendAfterSync", to: n1 }])
+  })
+
+  it("a follower takes part in elections until its write has taken 5 s, and then drops only pre-vote requests", () => {
+    const node = follower()
+    node.nowMillis = 1_000
+    node.step(append(1, [1]))
+    const kept = [from("n3", requestVote({ term: 2, last: [2, 1] })), from("n3", vote({ term: 2, preVote: true }))]
+    const events = [...kept, from("n3", requestVote({ term: 2, last: [2, 1], preVote: true }))]
+    node.nowMillis = 5_999
+    expect(node.writes.filterEvents(events)).toEqual(events)
+    node.nowMillis = 6_000
+    expect(node.writes.filterEvents(events)).toEqual(kept)
   })
 
   it("a follower sends no keep-alive in a term that is not durable", () => {
@@ -224,5 +251,44 @@ describe("A leader with a stalled disk", () => {
 
   it("a leader remains if a follower's disk is stalled too, even one entry later", () => {
     assert.isTrue(remains(60_000, { n2: 4, n3: 3 }))
+  })
+})
+
+describe("A batch", () => {
+  const entries = entriesOf([1, 1], {}, 2)
+
+  it.each([
+    { keepsLog: true, expected: { entries, reset: null } },
+    { keepsLog: false, expected: { entries: [], reset: { index: 2, term: 1, time: 0 } } }
+  ])("a snapshot replaces the unwritten entries unless it keeps the log: $keepsLog", ({ expected, keepsLog }) => {
+    const [{ state, writes }, snapshot] = [follower(), snapshotOf(2, 1)]
+    writes.add(state, [Action.PersistEntries({ entries }), Action.CompactLog({ to: snapshot.index })])
+    assert.isFalse(writes.isInstalling)
+    writes.add(state, [Action.InstallSnapshot({ snapshot, keepsLog })])
+    assert.isTrue(writes.isInstalling)
+    expect(writes.start()).toMatchObject({ ...expected, install: snapshot, compactTo: 2 })
+    assert.isTrue(writes.isInstalling)
+    writes.finish()
+    assert.isFalse(writes.isInstalling)
+  })
+
+  it("a probe adds nothing while another batch is waiting or being written", () => {
+    const { state, writes } = follower()
+    writes.requestBatch()
+    writes.probe(hardStateOf(state))
+    assert.isNull(writes.start().hardState)
+    writes.probe(hardStateOf(state))
+    writes.finish()
+    assert.isFalse(writes.canStart)
+  })
+
+  it("a new term without a vote keeps the messages of that term, and neither restarts the timer nor stalls", () => {
+    const { state, writes } = follower()
+    const persist = Action.PersistHardState({ hardState: hardStateOf(state) })
+    const held = Action.SendAfterSync({ to: state.self, message: appended({ term: 1, match: 1 }) })
+    writes.add(state, [persist, held, persist])
+    expect(writes.filterEvents([quorumChecked(1)])).toEqual([quorumChecked(1)])
+    writes.start()
+    expect(writes.finish()).toMatchObject({ messages: [held], restartsTimer: false })
   })
 })

@@ -72,6 +72,19 @@ describe("AccessConfirmation", () => {
       assert.deepStrictEqual([results, isConfirmed()], [["a", "b", "c"], true])
     }))
 
+  it.effect.each([[499, true], [500, false]] as const)(
+    "a response after %d ms confirms a current node: %s, but never while another request waits",
+    ([millis, confirms]) =>
+      Effect.gen(function*() {
+        const { isConfirmed, request } = yield* setUp(0, millis, 10)
+        request("a")
+        yield* TestClock.adjust(millis)
+        assert.strictEqual(isConfirmed(), confirms)
+        request("b")
+        assert.isFalse(isConfirmed())
+      })
+  )
+
   it.effect("a request beyond the limit is rejected at once, unless it is a renewal", () =>
     Effect.gen(function*() {
       const { request, results } = yield* setUp(null, 10)

@@ -58,6 +58,7 @@ describe("A stream at its limit of operations in flight", () => {
     assert.deepStrictEqual(operate(waiting), [])
     const outcomes = operate([acquire(200_001, 1000), acquire(200_002, 0), release(200_003), acquire(200_004, 1000)])
     assert.deepStrictEqual(tagsOf(outcomes), [[200_001, "Overloaded"], [200_004, "Overloaded"]])
+    assert.include(JSON.stringify(outcomes), "too many operations in flight")
     assert.deepStrictEqual(started.slice(131_072), [200_002, 200_003])
   })
 

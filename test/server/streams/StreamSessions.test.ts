@@ -31,6 +31,21 @@ it("a session that a follower has not applied yet survives a sweep", () => {
 it("a session whose hash is still undecided is found under both hashes", () => {
   const [session, fallback] = [SessionHash.make("own"), SessionHash.make("anonymous")]
   const table = new StreamSessions({ hasSession: () => false, sessionOf: () => ({ session, fallback }) }, noCredentials)
-  table.hashesOf("id")
+  assert.notStrictEqual(table.hashesOf("id"), table.hashesOf("id"))
   assert.deepStrictEqual([table.idOf(session), table.idOf(fallback)], ["id", "id"])
+})
+
+it.each([[64, true], [65, false]])("an ID of %d characters is hashed only once: %s", (length, isStored) => {
+  const [table, id] = [tableOf(new Set()), "s".repeat(length)]
+  assert.strictEqual(table.hashesOf(id) === table.hashesOf(id), isStored)
+})
+
+it("the second sweep drops a missing session, which a later use adds again", () => {
+  const [table, first] = [tableOf(new Set()), SessionHash.make("first")]
+  for (const id of [first, ...idsOf("other", 2 * sweepIntervalMin - 1)]) table.hashesOf(id)
+  assert.isDefined(table.idOf(first))
+  table.hashesOf("last")
+  assert.isUndefined(table.idOf(first))
+  table.hashesOf(first)
+  assert.isDefined(table.idOf(first))
 })

@@ -1,0 +1,108 @@
+/** Tests which requests are upgraded, and the limits for a client that does not read, without real sockets. */
+import { WebSocket } from "@effect/platform-node/NodeWS"
+import { afterEach, assert, expect, it, vi } from "@effect/vitest"
+import { Effect, Layer, Stream } from "effect"
+import { HttpRouter, HttpServerRequest } from "effect/http"
+import { TestClock } from "effect/testing"
+import { Socket } from "node:net"
+import { type Connection, StreamingApi } from "../../../../src/ports/http/streaming/StreamingApi.ts"
+import * as WebSocketRoute from "../../../../src/ports/http/streaming/WebSocketRoute.ts"
+import { Logins } from "../../../../src/server/access/BrowserLogins.ts"
+import * as FakeGuard from "../../../server/access/FakeGuard.ts"
+import { serverDefaults } from "../../../support/ServerDefaults.ts"
+import { stub } from "../../../support/Stub.ts"
+
+afterEach(() => void vi.restoreAllMocks())
+
+it.each([
+  [{}, true],
+  [{ url: "/v1/stream?a=1" }, true],
+  [{ method: "CONNECT", url: "host:443" }, true],
+  [{ socket: { _httpMessage: null } }, true],
+  [{ socket: { _httpMessage: {} } }, false],
+  [{ upgrade: false }, false],
+  [{ method: "POST" }, false],
+  [{ url: "/v1/locks" }, false],
+  [{ url: undefined }, false],
+  [{ headers: { upgrade: "h2c" } }, false],
+  [{ headers: {} }, false]
+])("A handshake with %j is upgraded: %s", (fields, isUpgraded) => {
+  const handshake = { method: "GET", url: "/v1/stream", headers: { upgrade: "WebSocket" }, upgrade: true }
+  const request = new WebSocketRoute.UpgradableRequest(new Socket())
+  assert.strictEqual(Object.assign(request, handshake, fields).upgrade, isUpgraded)
+})
+
+it.each([[{}, true], [null, false]])("A socket that ends with the response %j is destroyed: %s", (response, ends) => {
+  const socket = Object.assign(new Socket(), { _httpMessage: response })
+  WebSocketRoute.closeIfRejected(socket)
+  socket.emit("finish")
+  assert.strictEqual(socket.destroyed, ends)
+})
+
+it.each([[16_383, 1], [16_384, 0]])("A client with %d unread bytes gets %d pongs", (bufferedAmount, count) => {
+  const pong = vi.spyOn(WebSocket.prototype, "pong").mockReturnValue()
+  WebSocketRoute.webSocketOptions.WebSocket!.prototype.pong.call({ bufferedAmount })
+  expect(pong).toHaveBeenCalledTimes(count)
+})
+
+it("An empty message reaches no listener, and closes the connection with a reason", () => {
+  const close = vi.fn()
+  assert.isFalse(WebSocketRoute.webSocketOptions.WebSocket!.prototype.emit.call({ close }, "message", Buffer.alloc(0)))
+  expect(close).toHaveBeenCalledWith(1008, "The message is empty.")
+})
+
+/** Sends a handshake to the route. Once `opens` has succeeded, the client has an endless supply of messages. */
+const handshake = Effect.fnUntraced(function*(opens: Effect.Effect<void, string> = Effect.void) {
+  const net = { writable: true, writableLength: 0, destroy: vi.fn(), remoteAddress: "127.0.0.1" }
+  const serve = vi.fn((_connection: Connection) => Effect.never)
+  const route = yield* HttpRouter.toHttpEffect(Layer.provide(WebSocketRoute.layer, [
+    Layer.succeed(StreamingApi, stub({ serve })),
+    Layer.succeed(Logins, stub({})),
+    FakeGuard.layer(),
+    serverDefaults
+  ]))
+  const upgrade = Effect.succeed({
+    reader: Effect.as(opens, { pull: Effect.succeed(["[]"]) }),
+    writer: Effect.succeed({ write: () => Effect.void })
+  })
+  const request = stub<HttpServerRequest.HttpServerRequest>({
+    method: "GET",
+    url: "/v1/stream",
+    headers: {},
+    source: { socket: net },
+    upgrade
+  })
+  const { status } = yield* Effect.provideService(route, HttpServerRequest.HttpServerRequest, request)
+  yield* TestClock.adjust(0)
+  return { connection: serve.mock.lastCall?.[0], net, status }
+})
+
+it.effect("A handshake has the status 101, or 400 if the WebSocket does not open", () =>
+  Effect.gen(function*() {
+    expect([(yield* handshake()).status, (yield* handshake(Effect.fail("invalid"))).status]).toEqual([101, 400])
+  }))
+
+it.effect.each([{ writableLength: 2 ** 20 }, { writable: false }])(
+  "A node reads nothing from a client with more than 1 MiB of unread responses, until the socket has %j",
+  (change) =>
+    Effect.gen(function*() {
+      const { connection, net } = yield* handshake()
+      net.writableLength = 2 ** 20 + 1
+      const read = yield* Effect.forkChild(Stream.runHead(connection!.messages))
+      yield* TestClock.adjust(200)
+      assert.isUndefined(read.pollUnsafe())
+      Object.assign(net, change)
+      yield* TestClock.adjust(50)
+      assert.isDefined(read.pollUnsafe())
+    })
+)
+
+it.effect("A node disconnects a client with more than 64 MiB of unread responses", () =>
+  Effect.gen(function*() {
+    const { connection, net } = yield* handshake()
+    for (const excess of [0, 1]) {
+      net.writableLength = 2 ** 26 + excess
+      connection!.send("[]")
+      expect(net.destroy).toHaveBeenCalledTimes(excess)
+    }
+  }))
