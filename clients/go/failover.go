@@ -64,6 +64,7 @@ type call struct {
 	probe    func()          // Sends a request that reveals a slow node, because a wait cannot. Nil for other calls.
 
 	expiresAt time.Duration // For a renewal: when the first of its leases ends.
+	isBulk    bool          // Whether the call is a batch renewal in a client that needs several.
 
 	limiter, streamLimiter limiter // For attempts over HTTP and on a stream. Either may be nil.
 	entered                limiter // The limiter in which the call has a slot.
@@ -285,12 +286,15 @@ func (c *call) finish(number int) {
 func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*result, *node) {
 	sentAt, responses := time.Now(), c.responses.Load()
 	next, count := c.nodes.after(target)
-	timeout := earliest(blocks+c.timeout, c.deadline-c.now())
+	overdueAfter, timeout := c.overdueAfter(blocks, count), earliest(blocks+c.timeout, c.deadline-c.now())
 	if c.latest.resumes {
 		timeout = blocks
+	} else if c.isBulk {
+		// The batch may be queued behind the others. Duplicates would lengthen that queue, and so cause more duplicates.
+		overdueAfter, timeout = forever, latest(timeout, (c.expiresAt-c.now())/3)
 	}
 	// One timer serves in turn for the hedge, the timeout and the backoff.
-	timer := time.NewTimer(earliest(c.overdueAfter(blocks, count), timeout))
+	timer := time.NewTimer(earliest(overdueAfter, timeout))
 	defer func() { timer.Stop() }()
 	for changed, isBackingOff := c.changed, false; ; {
 		var r result

@@ -64,21 +64,22 @@ func (r *renewer) all() []*session {
 	return sessions
 }
 
-func (r *renewer) isEmpty() bool {
+func (r *renewer) size() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.sessions) == 0
+	return len(r.sessions)
 }
 
-// renewHeld makes the renewals of all granted locks due.
+// renewHeld makes the renewals of all granted locks due. It schedules one scan, because each scan visits all sessions.
 func (r *renewer) renewHeld() {
 	for _, s := range r.all() {
-		s.update(func() {
-			if s.token != 0 {
-				s.dueAt = s.renewedAt
-			}
-		})
+		s.mu.Lock()
+		if s.token != 0 {
+			s.dueAt = s.renewedAt
+		}
+		s.mu.Unlock()
 	}
+	r.scanBy(-forever)
 }
 
 // renewNoticed fetches the revocation notices of these sessions. A renewal that is in flight may have missed them.
@@ -209,15 +210,21 @@ func (r *renewer) renewSingly(batch []*session) {
 	}
 }
 
+func (r *renewer) fallbackDelay(batch []*session, isBulk bool) time.Duration {
+	shortest := forever
+	for _, s := range batch {
+		left, _ := s.status()
+		shortest = earliest(shortest, left)
+	}
+	if isBulk && r.streams.preferred().isOpen() {
+		return shortest / 2 // A stream has no route that a proxy could block, so the batch is more likely queued.
+	}
+	return earliest(shortest/4, maxFallbackDelay)
+}
+
 // fallBack renews singly while a batch is overdue, because a proxy that blocks the route can look like an outage. It
 // returns when no session needs the batch any longer, or when ctx ends.
 func (r *renewer) fallBack(ctx context.Context, batch []*session) {
-	delay := maxFallbackDelay
-	for _, s := range batch {
-		left, _ := s.status()
-		delay = earliest(delay, left/4)
-	}
-	sleep(ctx, delay)
 	var renewals sync.WaitGroup
 	defer renewals.Wait()
 	renew := func(s *session) {
@@ -247,16 +254,18 @@ func (r *renewer) fallBack(ctx context.Context, batch []*session) {
 func (r *renewer) sendBatch(batch []*session) (*response, error) {
 	ctx, cancel := until(context.Background(), r.lifetime.closed)
 	defer cancel()
-	go func() {
-		defer cancel()
-		r.fallBack(ctx, batch)
-	}()
 	renewal := call{cluster: r.cluster, timeout: maxHedgeDelay, deadline: forever, expiresAt: forever, isUrgent: true}
 	for _, s := range batch {
 		_, endsAt := s.schedule()
 		renewal.expiresAt = earliest(renewal.expiresAt, endsAt)
 		renewal.timeout = earliest(renewal.timeout, attemptTimeout(s.claim.ttl))
 	}
+	renewal.isBulk = r.size() > maxBatchSize
+	go func(delay time.Duration) {
+		defer cancel()
+		sleep(ctx, delay)
+		r.fallBack(ctx, batch)
+	}(r.fallbackDelay(batch, renewal.isBulk))
 	renewal.request = func() request { return batchRequest(batch) }
 	return renewal.do(ctx)
 }

@@ -178,7 +178,7 @@ func (p *streamPool) maintain(s *stream, used credentials) error {
 				s.node.replacements.Add(1)
 			}
 			return errStreamClosed
-		case (idle >= maxSpareIdleTicks && !isPreferred) || (idle >= maxIdleTicks && p.renewer.isEmpty()):
+		case (idle >= maxSpareIdleTicks && !isPreferred) || (idle >= maxIdleTicks && p.renewer.size() == 0):
 			return errStreamClosed
 		case silent == pingAfterTicks || time.Since(pingedAt).Milliseconds() >= state.Limits.IdleMs/3:
 			pingedAt = time.Now()
