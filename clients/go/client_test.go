@@ -191,3 +191,10 @@ func TestBlockedLogFunctionDoesNotBlockTheClient(t *testing.T) {
 	}()
 	receive(t, returned)
 }
+
+func TestHostNamesAreResolvedUnlessACustomTransportSelectsTheAddresses(t *testing.T) {
+	for _, transport := range []http.RoundTripper{nil, &memory.Server{}} {
+		client := must(New(Config{Nodes: []string{"http://a"}, Transport: transport}))
+		wantEqual(t, "resolves", client.cluster.nodes.lookup != nil, transport == nil)
+	}
+}

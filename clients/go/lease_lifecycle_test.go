@@ -1,0 +1,269 @@
+//go:build go1.25
+
+// How a session starts, waits for its lock, ends, and is reused.
+
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+func TestUnansweredAcquireFailsTwoSecondsAfterItsWaitOrAfterTenWithoutAWait(t *testing.T) {
+	steps := map[string]string{"open": "open", "minimum hold check": "renew", "acquire": "acquire"}
+	simulateEach(t, steps, func(s *simulation, op string) {
+		s.intercept(op, s.partitioned)
+		for wait, want := range map[time.Duration]time.Duration{0: 10 * time.Second, time.Second: 3 * time.Second} {
+			startedAt := s.now()
+			_, err := s.Acquire(background, "x", WithWait(wait), WithAtLeast(time.Minute))
+			wantError(s.T, err, ErrUnavailable)
+			wantEqual(s.T, "duration", s.now()-startedAt, want)
+		}
+	})
+}
+
+func TestWaitThatSpansSeveralPollsEndsAtItsLimit(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.busyUntil = time.Hour
+		_, err := s.Acquire(background, "x", WithWait(30*time.Second))
+		wantError(s.T, err, ErrWaitTimeout)
+		s.wantSent("acquire", "0s 12s 24s")
+		wantEqual(s.T, "time", s.now(), 30*time.Second)
+	})
+}
+
+func TestWaiterThatKeepsLosingItsSessionOrItsPlaceStopsAtTheDeadline(t *testing.T) {
+	simulateEach(t, map[string]fields{
+		"session": problem(404, "session-expired"),
+		"place":   problem(409, "lock-held"),
+	}, func(s *simulation, rejection fields) {
+		s.openStreams()
+		s.intercept("acquire", func(*operation, func() fields) fields { s.suspend(time.Second); return rejection })
+		_, err := s.Acquire(background, "x", WithWait(time.Second))
+		wantError(s.T, err, ErrUnavailable)
+		s.runTo(4 * time.Second)
+		s.wantSent("acquire", "0s 1s 2s")
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), len(s.sent("open")))
+	})
+}
+
+func TestDeadlockIsAlsoATimeoutOnlyForAWaitWithALimit(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.intercept("acquire", returning(problem(409, "deadlock")))
+		for wait, want := range map[time.Duration]bool{time.Hour: true, forever: false} {
+			_, err := s.Acquire(background, "x", WithWait(wait))
+			wantError(s.T, err, ErrDeadlock)
+			wantEqual(s.T, "timeout", errors.Is(err, ErrWaitTimeout), want)
+		}
+	})
+}
+
+func TestGrantWithAMaxHoldIsRequestedAgainOnlyAfterAWaitOfOverFivePercent(t *testing.T) {
+	type test struct {
+		wait, maxHold time.Duration
+		want          string
+	}
+	simulateEach(t, map[string]test{
+		"short wait": {time.Second, 20 * time.Second, "0s"},
+		"long wait":  {1001 * time.Millisecond, 20 * time.Second, "0s 1.001s"},
+		"no limit":   {time.Second, 0, "0s"},
+	}, func(s *simulation, test test) {
+		s.busyUntil = test.wait
+		s.acquire(WithMaxHold(test.maxHold))
+		s.wantSent("acquire", test.want)
+		s.wantSent("renew", "500ms")
+	})
+}
+
+func TestNestedWaitReportsOnlyTheLocksThatAreStillHeldAfterASecond(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		outer := s.hold(2)
+		wantError(s.T, outer[0].Release(background), nil)
+		s.busyUntil = 2 * time.Second
+		s.acquire(WithHolding(outer...))
+		s.wantSent("acquire", "0s 0s 0s 1s")
+		want := []fields{{"name": "lock-1", "token": outer[1].Token()}}
+		wantEqual(s.T, "held locks", fmt.Sprint(s.sent("acquire")[3].Holding), fmt.Sprint(want))
+	})
+}
+
+func TestDurationBelowAMillisecondIsRoundedUpWithAWarning(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.acquire(WithLockDelay(30))
+		wantEqual(s.T, "lock delay", s.sent("acquire")[0].LockDelayMs, 1)
+		wantEqual(s.T, "warnings", s.logged("is a unit missing?"), 1)
+	})
+}
+
+func TestMinimumHoldThatTheClusterRejectsFailsBeforeTheAcquire(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.intercept("renew", returning(problem(400, "invalid-request")))
+		_, err := s.Acquire(background, "x", WithAtLeast(time.Hour))
+		wantError(s.T, err, ErrInvalidRequest)
+		s.wantSent("acquire", "")
+	})
+}
+
+func TestShortRestOfAMinimumHoldIsRaisedToATTLThatTheClusterAccepts(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		lock := s.acquire(WithAtLeast(time.Millisecond))
+		s.intercept("renew", returning(problem(400, "invalid-request")))
+		wantError(s.T, lock.Release(background), ErrInvalidRequest)
+		leaves := s.sent("renew")[1:]
+		wantEqual(s.T, "TTLs", fmt.Sprint(leaves[0].TTLMs, leaves[1].TTLMs), "1000 12000")
+		s.wantGranted(true, lock)
+	})
+}
+
+func TestMinimumHoldDoesNotApplyAfterItsEndOrARevocation(t *testing.T) {
+	simulateEach(t, map[string]func(*simulation, *Lock){
+		"ended":              func(s *simulation, _ *Lock) { s.runTo(5 * time.Second) },
+		"known revocation":   func(s *simulation, lock *Lock) { s.revoke(lock, time.Hour); s.runTo(4 * time.Second) },
+		"unknown revocation": func(s *simulation, lock *Lock) { s.revoke(lock, time.Hour) },
+		"loss":               func(_ *simulation, lock *Lock) { lock.session.stop(ReasonExpired) },
+	}, func(s *simulation, prepare func(*simulation, *Lock)) {
+		lock := s.acquire(WithAtLeast(5 * time.Second))
+		prepare(s, lock)
+		wantError(s.T, lock.Release(background), nil)
+		s.wantGranted(false, lock)
+	})
+}
+
+func TestReleaseReturnsAfterFiveSecondsAndIsRetriedForAnHourAfterTheLease(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		lock := s.acquire()
+		s.setNetwork(s.partitioned)
+		wantError(s.T, lock.Release(background), ErrUnavailable)
+		wantEqual(s.T, "time", s.now(), 5*time.Second)
+		s.suspend(time.Hour)
+		s.runTo(time.Hour + simulatedTTL - 1)
+		wantEqual(s.T, "sessions that Close would await", s.renewer.size(), 1)
+		s.runTo(time.Hour + simulatedTTL)
+		wantEqual(s.T, "warnings", s.logged("left to expire"), 1)
+	})
+}
+
+func TestCloseWaitsForUnfinishedWorkUntilItsSessionExpires(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		lock := s.acquire()
+		s.runTo(5 * time.Second)
+		wantError(s.T, s.Close(background), nil)
+		wantEqual(s.T, "time", s.now(), 4*time.Second+simulatedTTL)
+		s.wantLost(ReasonClosed, lock)
+		s.wantSent("renew", "4s")
+		s.wantSent("end", "")
+	})
+}
+
+func TestCloseWithAnEndedContextReturnsItsErrorAndStopsTheRenewerAtOnce(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		wantError(s.T, s.Close(s.acquire().Context()), context.Canceled)
+		s.runTo(0)
+		wantEqual(s.T, "running", s.renewer.isRunning, false)
+	})
+}
+
+func TestReadsAreRetriedForTenSeconds(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.setNetwork(s.partitioned)
+		_, err := s.Holders(background, "x")
+		wantError(s.T, err, ErrUnavailable)
+		_, err = s.Check(background, "x", 1)
+		wantError(s.T, err, ErrUnavailable)
+		wantEqual(s.T, "time", s.now(), 20*time.Second)
+	})
+}
+
+func TestReusedSessionIsRenewedWithItsAcquireAfterTwoPercentOfItsTTL(t *testing.T) {
+	type test struct {
+		idleFor, wantStart time.Duration
+		renewals           network
+	}
+	simulateEach(t, map[string]test{
+		"recent":           {240 * time.Millisecond, 0, delaying(0)},
+		"older":            {241 * time.Millisecond, 241 * time.Millisecond, delaying(0)},
+		"late response":    {time.Second, time.Second, delaying(time.Second)},
+		"failed renewal":   {time.Second, 0, returning(fields{"status": 503, "expiresInMs": 1})},
+		"invalid response": {time.Second, 0, returning(fields{"status": 200})},
+	}, func(s *simulation, test test) {
+		s.openStreams()
+		wantError(s.T, s.acquire().Release(background), nil)
+		s.intercept("renew", test.renewals)
+		s.runTo(test.idleFor)
+		lock := s.acquire()
+		s.runTo(3 * time.Second)
+		wantEqual(s.T, "start of the lease", s.now()+lock.Remaining()-simulatedLease, test.wantStart)
+		acquire := s.sent("acquire")[1]
+		wantEqual(s.T, "numbers", fmt.Sprint(acquire.Seq, acquire.SeqDone), "3 2")
+	})
+}
+
+func TestPoolEndsEachIdleSessionWhenItsRenewalWouldBeDueAndThenStopsItsTimer(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		for _, until := range []time.Duration{30 * time.Second, time.Minute} {
+			for _, ttl := range []time.Duration{simulatedTTL, simulatedTTL, maxIdleTTL} {
+				wantError(s.T, s.acquire(WithTTL(ttl)).Release(background), nil)
+			}
+			s.runTo(until)
+			wantEqual(s.T, "timer", s.cluster.idle.sweeper, nil)
+			wantEqual(s.T, "TTLs", len(s.cluster.idle.byTTL), 0)
+		}
+		s.wantSent("end", "4s 20s 34s 50s")
+	})
+}
+
+func TestIdleSessionIsEndedInsteadOfReusedAfterASuspendOrAFailover(t *testing.T) {
+	simulateEach(t, map[string]func(*simulation){
+		"suspend":  func(s *simulation) { s.suspend(simulatedTTL / 3) },
+		"failover": func(s *simulation) { nodes := s.cluster.nodes; nodes.failOver(nodes.all()[0], nodes.all()[1]) },
+	}, func(s *simulation, interrupt func(*simulation)) {
+		s.openStreams()
+		wantError(s.T, s.acquire().Release(background), nil)
+		interrupt(s)
+		s.acquire()
+		wantEqual(s.T, "opens and ends", fmt.Sprint(len(s.sent("open")), len(s.sent("end"))), "2 1")
+	})
+}
+
+func TestEndOfAnIdleSessionIsRetriedFor30Seconds(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		wantError(s.T, s.acquire().Release(background), nil)
+		s.setNetwork(s.partitioned)
+		s.runTo(simulatedTTL / 3)
+		<-s.cluster.lifetime.idle
+		wantEqual(s.T, "time", s.now(), simulatedTTL/3+30*time.Second)
+	})
+}
+
+func TestOpensBeyondTheConcurrencyLimitAreSentWhenEarlierOnesComplete(t *testing.T) {
+	simulateEach(t, map[string]bool{"HTTP": false, "stream": true}, func(s *simulation, isStreamed bool) {
+		limit := maxConcurrentCalls
+		if isStreamed {
+			s.openStreams()
+			limit = maxStreamOpens
+		}
+		s.intercept("open", delaying(time.Millisecond))
+		s.wantGranted(true, s.hold(limit+1)...)
+		opens := s.sent("open")
+		wantEqual(s.T, "times of the last opens", fmt.Sprint(opens[limit-1].sentAt, opens[limit].sentAt), "0s 1ms")
+	})
+}
+
+func TestCanceledOpensAreUndoneUpToTheLimitOfLateAttempts(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.intercept("open", delaying(time.Second))
+		for range maxLateAttempts + 2 {
+			ctx, cancel := context.WithTimeout(background, time.Millisecond)
+			_, err := s.Acquire(ctx, "x")
+			cancel()
+			wantError(s.T, err, context.DeadlineExceeded)
+		}
+		s.runTo(2 * time.Second)
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), maxLateAttempts)
+	})
+}

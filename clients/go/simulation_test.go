@@ -1,0 +1,319 @@
+//go:build go1.25
+
+package holdfast
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// With this TTL, a renewal is due after 4 seconds.
+const simulatedTTL, simulatedLease = 12 * time.Second, 10800 * time.Millisecond
+
+// A simulation is a client of the nodes a, b and c in virtual time. Its cluster expires sessions like a real one.
+type simulation struct {
+	*Client
+	*testing.T
+	ctx       context.Context // Canceled when the test ends.
+	startedAt time.Time
+	suspended atomic.Int64
+
+	mu         sync.Mutex
+	network    network
+	busyUntil  time.Duration // Until this time, other clients hold all locks.
+	sessions   map[string]*clusterSession
+	operations []*operation
+	lastToken  int64
+	logs       []string
+}
+
+type clusterSession struct {
+	ttl, expiresAt, holdEndsAt, revokedAt time.Duration
+	token                                 int64
+}
+
+// An operation is a request, or one renewal of a batch.
+type operation struct {
+	lockRequest
+	TTLMs    int64
+	Leaves   bool
+	Sessions []*operation
+
+	op, node string
+	sentAt   time.Duration
+}
+
+// A network returns the response to an operation. It can call apply to pass the operation on to the cluster.
+type network func(o *operation, apply func() fields) fields
+
+// simulate runs a test in virtual time. The test also fails if a goroutine outlives the closed client.
+func simulate(t *testing.T, test func(s *simulation)) {
+	t.Helper()
+	t.Setenv("GODEBUG", "asynctimerchan=0") // The Go version in go.mod selects timers that synctest does not support.
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(background)
+		s := &simulation{T: t, ctx: ctx, startedAt: time.Now(), sessions: map[string]*clusterSession{}}
+		s.Client = must(New(Config{
+			Nodes: []string{"http://a", "http://b", "http://c"}, TTL: simulatedTTL, Label: "test", Transport: s,
+			Logf: func(format string, args ...any) {
+				s.locked(func() { s.logs = append(s.logs, fmt.Sprintf(format, args...)) })
+			},
+		}))
+		s.cluster.now = func() time.Duration { return 1000*time.Hour + s.now() }
+		// Virtual time is earlier than the start of the process.
+		s.cluster.probes.nextAt.Store(int64(-forever))
+		s.cluster.duplicates.nextAt.Store(int64(-forever))
+		defer func() {
+			cancel()
+			_ = s.Close(ctx)
+			time.Sleep(time.Minute)
+		}()
+		time.AfterFunc(10*time.Minute, func() { panic(t.Name() + " does not end") })
+		test(s)
+	})
+}
+
+// simulateEach runs one simulation per named case.
+func simulateEach[T any](t *testing.T, cases map[string]T, test func(*simulation, T)) {
+	for name, each := range cases {
+		t.Run(name, func(t *testing.T) { simulate(t, func(s *simulation) { test(s, each) }) })
+	}
+}
+
+func (s *simulation) now() time.Duration {
+	return time.Since(s.startedAt) + time.Duration(s.suspended.Load())
+}
+
+// runTo returns at this time, when all other goroutines are blocked.
+func (s *simulation) runTo(at time.Duration) {
+	time.Sleep(at - s.now())
+	synctest.Wait()
+}
+
+// suspend advances the clocks without running any timer.
+func (s *simulation) suspend(d time.Duration) {
+	synctest.Wait()
+	s.suspended.Add(int64(d))
+}
+
+func (s *simulation) locked(access func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	access()
+}
+
+func (s *simulation) setNetwork(n network) { s.locked(func() { s.network = n }) }
+
+// intercept applies a network to the operations of one kind, and restores normal service for all others.
+func (s *simulation) intercept(op string, n network) {
+	s.setNetwork(func(o *operation, apply func() fields) fields {
+		if o.op == op {
+			return n(o, apply)
+		}
+		return apply()
+	})
+}
+
+func (s *simulation) partitioned(*operation, func() fields) fields {
+	<-s.ctx.Done()
+	return problem(503, "no-leader")
+}
+
+func delaying(d time.Duration) network {
+	return func(_ *operation, apply func() fields) fields {
+		defer time.Sleep(d)
+		return apply()
+	}
+}
+
+func returning(body fields) network { return func(*operation, func() fields) fields { return body } }
+
+func problem(status int, kind string) fields {
+	return fields{"status": status, "type": "/problems/" + kind, "detail": "simulated"}
+}
+
+func (s *simulation) acquire(options ...Option) *Lock { return s.hold(1, options...)[0] }
+
+// hold acquires locks concurrently.
+func (s *simulation) hold(count int, options ...Option) []*Lock {
+	locks := make([]*Lock, count)
+	var acquires sync.WaitGroup
+	for i := range locks {
+		acquires.Go(func() { locks[i] = must(s.Acquire(s.ctx, fmt.Sprint("lock-", i), options...)) })
+	}
+	acquires.Wait()
+	synctest.Wait()
+	return locks
+}
+
+func (s *simulation) sent(op string) (operations []*operation) {
+	s.locked(func() {
+		for _, o := range s.operations {
+			if o.op == op {
+				operations = append(operations, o)
+			}
+		}
+	})
+	return operations
+}
+
+// wantSent checks when the operations of one kind were sent, such as "4s 8s".
+func (s *simulation) wantSent(op, want string) {
+	s.Helper()
+	var times []string
+	for _, o := range s.sent(op) {
+		times = append(times, o.sentAt.String())
+	}
+	wantEqual(s.T, "times of "+op, strings.Join(times, " "), want)
+}
+
+func (s *simulation) logged(part string) (count int) {
+	s.locked(func() { count = strings.Count(strings.Join(s.logs, "\n"), part) })
+	return count
+}
+
+// isGranted reports whether the cluster still excludes other holders.
+func (s *simulation) isGranted(lock *Lock) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.sessions[lock.session.id]
+	return c.token == lock.token && s.now() < min(c.expiresAt, c.holdEndsAt, c.revokedAt)
+}
+
+func (s *simulation) expire(lock *Lock) {
+	s.locked(func() { s.sessions[lock.session.id].expiresAt = 0 })
+}
+
+func (s *simulation) revoke(lock *Lock, within time.Duration) {
+	s.locked(func() { s.sessions[lock.session.id].revokedAt = s.now() + within })
+}
+
+func (s *simulation) RoundTrip(r *http.Request) (*http.Response, error) {
+	o := &operation{op: strings.Replace(path.Base(r.URL.Path), "sessions", "open", 1), node: r.URL.Host}
+	_ = json.NewDecoder(r.Body).Decode(o)
+	served := make(chan fields, 1)
+	go func() { served <- s.serve(o) }()
+	select {
+	case body := <-served:
+		return responding(body["status"].(int), string(must(json.Marshal(body))))(r, nil)
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
+	}
+}
+
+// openStreams gives each node a stream without a socket, because a socket would stop virtual time.
+func (s *simulation) openStreams() {
+	s.cluster.streams.isSupported.Store(true)
+	for _, n := range s.cluster.nodes.all() {
+		on := newStream(s.cluster.streams.ctx, n)
+		on.state.Store(&nodeState{Ready: true})
+		n.stream.Store(on)
+		go s.serveStream(on)
+	}
+}
+
+func (s *simulation) serveStream(on *stream) {
+	for {
+		select {
+		case <-on.wake:
+		case <-on.ctx.Done():
+			on.close(errStreamClosed)
+			return
+		}
+		exchanges, _ := on.dequeue(nil, 1<<30)
+		for _, e := range exchanges {
+			go func() {
+				body := s.serve(transcode(e.body, &operation{op: e.op, node: path.Base(on.node.url)}))
+				on.complete(e.id, transcode(body, &response{status: body["status"].(int)}), nil)
+			}()
+		}
+	}
+}
+
+func transcode[T any](from any, to *T) *T {
+	return must(to, json.Unmarshal(must(json.Marshal(from)), to))
+}
+
+func (s *simulation) serve(o *operation) fields {
+	var through network
+	s.locked(func() { o.sentAt, s.operations, through = s.now(), append(s.operations, o), s.network })
+	apply := func() fields {
+		if o.op == "renew-many" {
+			return s.serveBatch(o)
+		}
+		return s.apply(o)
+	}
+	if through == nil {
+		return apply()
+	}
+	return through(o, apply)
+}
+
+func (s *simulation) serveBatch(batch *operation) fields {
+	results := make([]fields, len(batch.Sessions))
+	var renewals sync.WaitGroup
+	for i, o := range batch.Sessions {
+		o.op, o.node = "renew", batch.node
+		renewals.Go(func() { results[i] = s.serve(o) })
+	}
+	renewals.Wait()
+	return fields{"status": 200, "results": results}
+}
+
+func (s *simulation) apply(o *operation) fields {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if left := s.busyUntil - s.now(); o.op == "acquire" && left > 0 {
+		if left = min(left, fromMillis(o.WaitMs)); o.PollMs > 0 {
+			left = min(left, fromMillis(o.PollMs))
+		}
+		s.mu.Unlock()
+		sleep(s.ctx, left)
+		s.mu.Lock()
+	}
+	c, now, body := s.sessions[o.Session], s.now(), fields{"status": 200, "expiresInMs": 1}
+	switch {
+	case o.op == "open":
+		id, ttl := fmt.Sprint(len(s.sessions)), fromMillis(o.TTLMs)
+		body["session"] = id
+		s.sessions[id] = &clusterSession{ttl: ttl, expiresAt: now + ttl, holdEndsAt: forever, revokedAt: forever}
+	case o.op == "end":
+		c.expiresAt, body["status"] = 0, 204
+	case now >= c.expiresAt:
+		return problem(404, "session-expired")
+	case o.op == "release":
+		c.token, body["released"] = 0, true
+	case o.op == "renew":
+		if o.Leaves {
+			c.ttl = fromMillis(o.TTLMs)
+		}
+		if c.expiresAt = now + c.ttl; c.revokedAt != forever {
+			body["notices"] = []fields{{"token": c.token, "endsInMs": max(c.revokedAt-now, 0).Milliseconds()}}
+		}
+	case now < s.busyUntil && o.PollMs > 0:
+		body["status"] = 202
+	case now < s.busyUntil:
+		return problem(409, "wait-timeout")
+	default:
+		if c.token == 0 {
+			s.lastToken++
+			c.token = s.lastToken
+		}
+		if body["token"] = c.token; o.MaxHoldMs > 0 {
+			c.holdEndsAt = min(c.holdEndsAt, now+fromMillis(o.MaxHoldMs))
+			body["holdEndsInMs"] = (c.holdEndsAt - now).Milliseconds()
+		}
+	}
+	return body
+}
+
+func fromMillis(count int64) time.Duration { return time.Duration(count) * time.Millisecond }
