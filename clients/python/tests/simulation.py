@@ -18,6 +18,12 @@ from holdfast._memory import MemoryServer
 from holdfast._session import Session
 from holdfast._transport import RENEW_MANY, Node, NoResponse, Request, Response
 
+OPEN, ACQUIRE, END = "/v1/sessions", "/v1/locks/acquire", "/v1/sessions/end"
+
+
+def rejected(status: int, kind: str) -> Response:
+    return Response(status, {"type": f"/problems/{kind}", "status": status}, api=4)
+
 
 class Sent(NamedTuple):
     at: float
@@ -44,6 +50,8 @@ class Simulation:
         """A fixed response to every request, by node."""
         self.gateway: dict[str, Response] = {}
         """A fixed response in place of every node's, by path."""
+        self.script: Callable[[Request], Response | None] = lambda _: None
+        """Can return a response in place of the node's."""
         self.closes = 0
         """How many times the client has closed its connections."""
         self.latency = 0.0
@@ -54,7 +62,8 @@ class Simulation:
     def now(self) -> float:
         return asyncio.get_running_loop().time()
 
-    def suspend(self, seconds: float) -> None:
+    @staticmethod
+    def suspend(seconds: float) -> None:
         """Advances the clock without running any timer."""
         loop = asyncio.get_running_loop()
         assert isinstance(loop, _VirtualLoop)
@@ -70,6 +79,16 @@ class Simulation:
     def requests(self, action: str) -> list[Sent]:
         return [sent for sent in self.sent if sent.request.path.endswith(action)]
 
+    def times(self, action: str) -> list[float]:
+        return [round(sent.at, 6) for sent in self.requests(action)]
+
+    def values(self, action: str, field: str) -> list[object]:
+        return [sent.request.body.get(field) for sent in self.requests(action)]
+
+    def respond_once(self, path: str, response: Response) -> None:
+        responses = [response]
+        self.script = lambda request: responses.pop() if responses and request.path == path else None
+
     async def resolve(self, url: str) -> list[Address]:
         if not (names := self.dns.get(url, [url])):
             raise NoResponse("cannot resolve")
@@ -82,6 +101,8 @@ class Simulation:
         self.sent.append(sent)
         if name in self.down:
             raise NoResponse("connection refused")
+        if (scripted := self.script(request)) is not None:
+            return scripted
         if request.path in self.gateway:
             return self.gateway[request.path]
         if name in self.responses:

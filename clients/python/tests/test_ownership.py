@@ -115,3 +115,16 @@ async def test_close_closes_a_stream_that_is_not_being_read(sim: Simulation) -> 
     with patch("holdfast._memory._Watcher.close") as close:
         await sim.engine.close()
     close.assert_called_once()
+
+
+@pytest.mark.parametrize(("closes", "ends_at"), [(False, 1 + 30), (True, 2 + 1)])
+@simulated
+async def test_end_of_a_surplus_session_is_retried_for_30_seconds_or_for_one_after_close(
+    sim: Simulation, closes: bool, ends_at: float
+) -> None:
+    sim.delays = {"a": 1}
+    await sim.release(await sim.acquire())
+    sim.down = ALL
+    await asyncio.sleep(2 - sim.now())
+    await asyncio.wait_for(sim.engine.close() if closes else sim.engine._lifetime.drain(), 60)
+    assert sim.now() == pytest.approx(ends_at)

@@ -9,7 +9,7 @@ from holdfast._runtime import now
 from holdfast._types import Json
 
 from network import Network, problem
-from simulation import simulated
+from simulation import Simulation, simulated
 
 
 @simulated
@@ -101,3 +101,71 @@ async def test_notice_for_the_previous_grant_is_ignored(net: Network) -> None:
     for token, loss in (first.token, None), (second.token, LossReason.FREED):
         second.renewed(now(), {"notices": [{"lock": "lock", "token": token, "endsInMs": 0, "by": "operator"}]})
         assert second.loss is loss
+
+
+@simulated
+async def test_release_names_its_grant_and_keeps_a_session_with_the_longest_reusable_ttl(net: Network) -> None:
+    session = await net.release(await net.acquire(ttl=60))
+    release = net.received[-1]
+    assert [release[field] for field in ("op", "session", "name", "token")] == ["release", session.id, "lock", 1]
+
+
+@pytest.mark.parametrize(("idle_for", "lease_start"), [(0.5, 1), (0.51, 1.51)])
+@simulated
+async def test_reused_session_is_renewed_only_after_2_percent_of_its_ttl(
+    net: Network, idle_for: float, lease_start: float
+) -> None:
+    await asyncio.sleep(1)
+    await net.release(await net.acquire(ttl=25))
+    await asyncio.sleep(idle_for)
+    session = await net.acquire(ttl=25)
+    await asyncio.sleep(0.01)
+    assert session.expires_at == pytest.approx(lease_start + 25)
+
+
+@simulated
+async def test_most_recently_released_session_is_reused_unless_its_renewal_is_due(net: Network) -> None:
+    _, second = [await net.release(session) for session in [await net.acquire(name) for name in "xy"]]
+    assert (await net.acquire()).id == second.id
+    Simulation.suspend(10)
+    assert net.engine._pool.take(30) is None
+
+
+@simulated
+async def test_idle_sessions_that_are_due_within_50_ms_are_ended_together(net: Network) -> None:
+    sessions = [await net.release(await net.acquire(ttl=ttl)) for ttl in (3, 3.12, 3.3)]
+    await asyncio.sleep(1.01)
+    assert net.values("end", "session") == [session.id for session in sessions[:2]]
+
+
+@simulated
+async def test_end_of_an_idle_session_is_retried_for_10_seconds(net: Network) -> None:
+    await net.release(await net.acquire(ttl=3))
+    net.script = lambda request: problem(503, "no-leader") if request["op"] == "end" else None
+    await asyncio.sleep(2)
+    await asyncio.wait_for(net.engine._lifetime.drain(), 20)
+    assert now() == pytest.approx(11)
+
+
+@simulated
+async def test_close_waits_a_second_for_the_end_of_an_idle_session(net: Network) -> None:
+    await net.release(await net.acquire())
+    net.frozen = {"a", "b", "c"}
+    await net.engine.close()
+    assert now() == pytest.approx(1)
+    assert net.engine._pool._timer is None
+
+
+@pytest.mark.parametrize("response", [None, problem(503, "no-leader")], ids=["confirmed", "retried"])
+@simulated
+async def test_notice_during_the_release_ends_the_session_once(net: Network, response: Json | None) -> None:
+    def notify(request: Json) -> Json | None:
+        if request["op"] != "release":
+            return None
+        net.peers[0].push({"event": "notice", "session": session.id})
+        return response
+
+    session = await net.acquire()
+    net.script = notify
+    await net.release(session)
+    assert net.values("release", "session") == net.values("end", "session") == [session.id]
