@@ -31,6 +31,7 @@ const slowTests = [
   "HoldfastClient"
 ]
 
+/** Omits the tests of sockets and TLS, which are slow and check no lease. */
 const testClassesOf = (module: string): ReadonlyArray<string> => {
   const rankOf = (file: string) => slowTests.indexOf(basename(file, "Test.java"))
   return globSync("**/*Test.java", { cwd: join(module, "src/test/java"), exclude: ["**/HttpTransportTest.java"] })

@@ -19,6 +19,21 @@ class RecoveryTest {
         assertThat(step).isGreaterThan(100);
     }
 
+    @Test
+    void lossDuringASuspendIsReportedOnceDespiteAnOutOfMemoryErrorAtAnyStep() {
+        boolean hasFailed = true;
+        for (int step = 1; hasFailed; step++) {
+            var sim = new Simulation();
+            var losses = new ArrayList<Exception>();
+            sim.hold(sim.client("a"), "x").onLost(losses::add);
+            sim.suspend(Simulation.TTL);
+            sim.stepsUntilOutOfMemory = step;
+            sim.advance(250);
+            hasFailed = sim.stepsUntilOutOfMemory == 0;
+            assertThat(losses).as("step %d", step).hasSize(1);
+        }
+    }
+
     /** Returns false if the scenario has fewer steps. */
     private static boolean failsAtStep(int step) {
         var sim = new Simulation();
