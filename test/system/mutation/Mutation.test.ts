@@ -7,12 +7,16 @@ import { Effect } from "effect"
 import { has } from "../../support/Prerequisite.ts"
 import * as Options from "../Options.ts"
 import type { Area } from "./Area.ts"
+import { go } from "./Go.ts"
 import { java } from "./Java.ts"
+import { python } from "./Python.ts"
 import { testSample } from "./Sample.ts"
 import { typeScript } from "./TypeScript.ts"
 
 const areas: ReadonlyArray<Area> = [
   ...typeScript,
+  go,
+  python,
   java
 ]
 

@@ -1,0 +1,53 @@
+/** The mutants of the Python client that change no observable behavior. */
+import type { Equivalent } from "../Area.ts"
+
+export const equivalents: ReadonlyArray<Equivalent> = [
+  {
+    file: "_session.py",
+    source: "self.keeps = False",
+    change: "self.keeps = False -> self.keeps = None",
+    reason: "Only the truth value is used."
+  },
+  {
+    file: "_lock.py",
+    source: "keeps = False",
+    change: "self._session.keeps = False -> self._session.keeps = None",
+    reason: "Only the truth value is used."
+  },
+  {
+    file: "_renewer.py",
+    source: "is_reusable = False",
+    change: "session.is_reusable = False -> session.is_reusable = None",
+    reason: "Only the truth value is used."
+  },
+  {
+    file: "_renewer.py",
+    source: "done.set(True)",
+    change: "True -> False",
+    reason: "Any value sets the latch, and the value is not read."
+  },
+  {
+    file: "_renewer.py",
+    source: "strict=True",
+    change: "True -> False",
+    reason: "The failover has already rejected a response with another number of results."
+  },
+  {
+    file: "_session.py",
+    source: "self.keep_until = -math.inf",
+    change: "self.keep_until = -math.inf -> self.keep_until = None",
+    reason: "The value is read only after the grant has replaced it."
+  },
+  {
+    file: "_session.py",
+    source: "self.keep_until = -math.inf",
+    change: "-math.inf -> +math.inf",
+    reason: "The value is read only after the grant has replaced it."
+  },
+  {
+    file: "_acquisition.py",
+    source: "token = None",
+    change: "token = None -> token = \"\"",
+    reason: "Both values differ from every token."
+  }
+]
