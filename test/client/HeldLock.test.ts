@@ -46,6 +46,15 @@ describe("The loss of a lock", () => {
     }
   )
 
+  it("a session checks only its held locks after a suspend", () => {
+    const { client, lock } = holding({}, { holdLostAt: 5_000 })
+    lock.release(ignore)
+    const checkExpiry = vi.spyOn(lock, "checkExpiry")
+    client.suspend(1_000)
+    client.run(250)
+    expect(checkExpiry).not.toHaveBeenCalled()
+  })
+
   it("a listener is called for an earlier or later loss, unless it was removed or the holder has released", () => {
     const { client, lock } = holding()
     const [released, notified, silent] = [client.grant(), vi.fn(), vi.fn()]

@@ -53,6 +53,12 @@ describe("The system uptime", () => {
     assert.strictEqual(up(), 5_005)
   })
 
+  it("the uptime clock is read on its first use, even if both clocks agree", () => {
+    const { at, up } = makeMachine()
+    at.day = at.monotonic
+    assert.strictEqual(up(), at.up)
+  })
+
   it("the default uptime clock reports this machine's uptime in milliseconds", () => {
     const clock = Effect.runSync(Clock.Clock)
     const expected = uptimeOn(process.platform, () => systemUptime() * 1_000)(clock)

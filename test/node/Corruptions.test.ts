@@ -4,7 +4,7 @@
 import { assert, describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Environment } from "../../src/node/Environment.ts"
-import { Corruptions, type StartupCorruption } from "../../src/node/integrity/Corruptions.ts"
+import { Corruptions, StartupCorruption } from "../../src/node/integrity/Corruptions.ts"
 import { NodeMetrics } from "../../src/node/metrics/NodeMetrics.ts"
 import { failure } from "../../src/storage/snapshots/SnapshotErrors.ts"
 import { makeLogs } from "../transport/Logs.ts"
@@ -28,7 +28,7 @@ describe("Corruptions", () => {
 
   it.effect("a finding counts once until its repair succeeds, and each attempt is logged with its reason", () =>
     Effect.gen(function*() {
-      const [{ clock, corruptions, messages, metrics }, logs] = [make(null), makeLogs()]
+      const [{ clock, corruptions, messages, metrics }, logs] = [make(yield* StartupCorruption), makeLogs()]
       corruptions.resolve("log")
       assert.isEmpty(messages())
       yield* Effect.flip(logs.keep(corruptions.repair("log", "checksum", Effect.fail(failure("full", "log", "")))))

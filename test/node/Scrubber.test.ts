@@ -41,7 +41,8 @@ it.effect("A corrupt snapshot whose repair failed counts as repaired once a scru
 
 const succeeds: Scrub = (pause) => Effect.as(pause, intact)
 
-const start = Effect.fnUntraced(function*(intervalMillis: number, { log = succeeds, snapshot = succeeds }) {
+const start = Effect.fnUntraced(function*(intervalMillis: number, scrubs: Readonly<Record<string, Scrub>>) {
+  const { log = succeeds, snapshot = succeeds } = scrubs
   const [metrics, logs] = [new NodeMetrics(0), makeLogs()]
   const env = stub<Environment>({ config: { scrubIntervalMillis: intervalMillis }, metrics, now: () => 0 })
   const rewrite = () => Effect.succeed(undefined as never)

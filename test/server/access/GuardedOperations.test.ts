@@ -199,7 +199,7 @@ describe("A transaction", () => {
 
 describe("A read", () => {
   const page = { locks: [], cursor: null }
-  const call = (locks: object, method: string, ...args: ReadonlyArray<unknown>): Effect.Effect<unknown, Error> =>
+  const call = (locks: object, method: string, ...args: ReadonlyArray<unknown>): Effect.Effect<object, Error> =>
     Reflect.get(locks, method)(...args)
 
   it.effect.each<readonly [method: string, argument: unknown, check: string]>([

@@ -45,7 +45,7 @@ it.effect.each([
   ({ audit, isLocal, name }) =>
     Effect.gen(function*() {
       const { audited, checks, denied, guarded } = yield* setUp(name, Effect.succeed(Stream.empty))
-      const run: Effect.Effect<unknown, Error> = guarded
+      const run: Effect.Effect<object, Error> = guarded
       yield* run
       expect(checks).toEqual(isLocal ? [name] : ["confirmation", name])
       denied.add(name)
@@ -80,7 +80,7 @@ it.effect("A watch works without the leader, and its scopes follow the caller's 
     guard.isConfirmed.mockReturnValue(false)
     const watch = vi.fn((_options: object, _access: WatcherAccess) => Effect.void)
     const events = GuardedServices.guardEvents(stub(guard), () => new AccessTable(), stub({ watch }))
-    yield* events.watch(stub({ prefix: "a" }))
+    yield* Effect.asVoid(events.watch(stub({ prefix: "a" })))
     const { scopes, untilDenied } = watch.mock.lastCall![1]
     yield* Effect.forkChild(untilDenied, { startImmediately: true })
     expect([checks, [...watches.keys()], scopes()]).toEqual([["watch a*"], ["watch a*"], []])

@@ -1,11 +1,12 @@
 /** Tests which findings and which SQLite errors make the check of an open log report corruption. */
 import { afterEach, assert, expect, layer, vi } from "@effect/vitest"
 import { Effect } from "effect"
-import { rmSync } from "node:fs"
+import { rmSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { pathIn, walPathIn } from "../../../src/storage/log/SqliteConnection.ts"
 import { findCorruption } from "../../../src/storage/log/verifier/OpenLogCheck.ts"
+import { flipCheckClause } from "./Damage.ts"
 import { copyOf, FilledDirs, n1 } from "./FilledLog.ts"
 
 afterEach(() => void vi.restoreAllMocks())
@@ -23,6 +24,14 @@ layer(FilledDirs.layer, { excludeTestServices: true })("The check of an open log
         rmSync(path)
         assert.strictEqual(findCorruption(expected), `${path} is missing`)
       }
+    }))
+
+  it.effect("a log with a changed table definition is corrupt, although all rows are intact", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* copyOf("closed")
+      flipCheckClause(dataDir)
+      writeFileSync(walPathIn(dataDir), "")
+      assert.include(findCorruption({ dataDir, nodeId: n1, sequence: 7 }), "the definition of table")
     }))
 
   it.effect.each([

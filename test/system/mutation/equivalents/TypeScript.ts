@@ -1,4 +1,25 @@
 /** The equivalent mutants of each TypeScript area. */
 import type { Equivalent } from "../Area.ts"
 
-export const equivalents: Readonly<Record<string, ReadonlyArray<Equivalent>>> = {}
+export const equivalents: Readonly<Record<string, ReadonlyArray<Equivalent>>> = {
+  authorization: [
+    {
+      file: "GuardedLocks.ts",
+      source: "const isForced =",
+      change: `operation._tag === "Acquire" -> true`,
+      reason: "Only an acquire has `takeBackMs`."
+    },
+    {
+      file: "Caller.ts",
+      source: "class PlainHttp",
+      change: `"server/access/PlainHttp" -> ""`,
+      reason: "The key of a service only has to be unique."
+    },
+    ...[`principal._tag === "InvalidKey" -> false`, `"InvalidKey" -> ""`].map((change) => ({
+      file: "Principal.ts",
+      source: "? undefined : principal.account",
+      change,
+      reason: "An invalid key has no `account`, so both branches yield undefined."
+    }))
+  ]
+}
