@@ -53,7 +53,7 @@ func TestWaiterThatKeepsLosingItsSessionOrItsPlaceStopsAtTheDeadline(t *testing.
 func TestDeadlockIsAlsoATimeoutOnlyForAWaitWithALimit(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.intercept("acquire", returning(problem(409, "deadlock")))
-		for wait, want := range map[time.Duration]bool{time.Hour: true, forever: false} {
+		for wait, want := range map[time.Duration]bool{time.Hour: true, forever / 2: false, forever: false} {
 			_, err := s.Acquire(background, "x", WithWait(wait))
 			wantError(s.T, err, ErrDeadlock)
 			wantEqual(s.T, "timeout", errors.Is(err, ErrWaitTimeout), want)
@@ -265,5 +265,18 @@ func TestCanceledOpensAreUndoneUpToTheLimitOfLateAttempts(t *testing.T) {
 		}
 		s.runTo(2 * time.Second)
 		wantEqual(s.T, "ended sessions", len(s.sent("end")), maxLateAttempts)
+	})
+}
+
+func TestAcquireUsesHTTPWhileTheStreamsAreBrokenOnlyIfItDoesNotWait(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		for _, n := range s.cluster.nodes.all() {
+			n.stream.Load().setError(errNoResponse)
+		}
+		_, err := s.TryAcquire(background, "x")
+		wantError(s.T, err, nil)
+		_, err = s.Acquire(background, "y", WithWait(time.Second))
+		wantError(s.T, err, ErrUnavailable)
 	})
 }
