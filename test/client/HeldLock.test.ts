@@ -46,6 +46,12 @@ describe("The loss of a lock", () => {
     }
   )
 
+  it.each([[5_999, "held"], [6_000, "jeopardy"]])("after %d ms without a renewal, the state is %s", (millis, state) => {
+    const { client, lock } = holding()
+    client.run(millis)
+    assert.strictEqual(lock.state, state)
+  })
+
   it("a session checks only its held locks after a suspend", () => {
     const { client, lock } = holding({}, { holdLostAt: 5_000 })
     lock.release(ignore)
@@ -119,7 +125,7 @@ describe("A revocation notice", () => {
     if (wasRevoked) revoke(client, 0)
     lock.release(ignore)
     revoke(client, 0)
-    expect(client.pending).toEqual(["Release"])
+    expect([client.pending, lock.notice.aborted]).toEqual([["Release"], wasRevoked])
   })
 
   it.each(["before", "after"])("a notice %s the end of the work cancels the minimum hold", (when) => {

@@ -139,6 +139,14 @@ describe("The result of a round", () => {
       })
   )
 
+  it.effect("the peers' hashes of an earlier round form no majority in the current round", () =>
+    Effect.gen(function*() {
+      const { join, metrics, report } = yield* setUp(follower())
+      report("a", { n2: "old", n3: "old" })
+      yield* join("b")
+      expect([report("b", { n1: "new" }), metrics.comparisons]).toEqual([[], 0])
+    }))
+
   it.effect("a node's own hash of another round is neither sent nor compared", () =>
     Effect.gen(function*() {
       const { comparison, join, post, report } = yield* setUp(follower())

@@ -71,8 +71,9 @@ describe("An operation on a node with an unconfirmed access table", () => {
       const [{ confirm, settled, start, started }, error] = [yield* unconfirmed, new NoLeader({})]
       start(acquire)
       confirm(error)
-      for (const _tag of ["Acquire", "Release", "EndSession"]) {
-        for (const result of [error, null]) {
+      for (const result of [error, null]) {
+        assert.isEmpty(started())
+        for (const _tag of ["Acquire", "Release", "EndSession"]) {
           start({ _tag })("detached")
           confirm(result)
         }

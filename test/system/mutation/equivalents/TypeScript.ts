@@ -2,6 +2,28 @@
 import type { Equivalent } from "../Area.ts"
 
 export const equivalents: Readonly<Record<string, ReadonlyArray<Equivalent>>> = {
+  leases: [
+    {
+      file: "HeldLock.ts",
+      source: "return this.#expiresAt",
+      change: "this.#expiresAt < Infinity -> true",
+      reason: "The clock never reaches infinity. The condition only saves reading the clock."
+    },
+    {
+      file: "RevocationNotices.ts",
+      source: "this.deliverTo(handle)",
+      change: "notices.length > 0 -> true",
+      reason: "Without notices, the loop delivers nothing."
+    }
+  ],
+  comparison: [
+    {
+      file: "Comparison.ts",
+      source: "const fiberName",
+      change: `"compare" -> ""`,
+      reason: "The name of a fiber only has to be unique."
+    }
+  ],
   authorization: [
     {
       file: "GuardedLocks.ts",
