@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs"
 import { createConnection } from "node:net"
 import * as RealNode from "../../../cli/support/RealNode.ts"
 import { tempDir } from "../../../support/TempDir.ts"
-import { encode, exchange, json, parse } from "../RawHttp.ts"
+import { encode, exchange, json, parse, post, send } from "../RawHttp.ts"
 import { connect, type Item } from "./RawWebSocket.ts"
 
 const address = Effect.map(RealNode.RealNode, ({ http }) => http)
@@ -122,8 +122,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/s
   it.effect("a handshake behind a pending request is not upgraded", () =>
     Effect.gen(function*() {
       const upgrade = { target: "/v1/stream", headers: { ...handshake, connection: "upgrade, close" } }
-      const responses = yield* exchange(yield* port, Buffer.concat([{ target: "/v1/sessions" }, upgrade].map(encode)))
-      assert.match(responses, /^HTTP\/1.1 200/)
+      const acquire = post("/v1/locks/acquire", { name: "pipelined", ttlMs: 60_000, waitMs: 500 })
+      assert.strictEqual((yield* send(yield* port, acquire)).status, 200)
+      const responses = yield* exchange(yield* port, Buffer.concat([acquire, upgrade].map(encode)))
+      assert.deepStrictEqual(responses.match(/(?<=HTTP\/1.1 )\d+/g), ["409", "400"])
     }))
 
   it.effect("the node closes the socket of a rejected handshake, although the client keeps it open", () =>
