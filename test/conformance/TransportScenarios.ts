@@ -6,6 +6,7 @@ import assert from "node:assert/strict"
 import { relayTo } from "../support/Relay.ts"
 import * as HAProxy from "../support/servers/HAProxy.ts"
 import * as Nginx from "../support/servers/Nginx.ts"
+import { until } from "../support/Until.ts"
 import type { Cluster } from "./Cluster.ts"
 import { freezeFollower } from "./FaultScenarios.ts"
 import * as Gateway from "./Gateway.ts"
@@ -31,7 +32,13 @@ export const expectedTransport: Scenario = {
   isSerial: true,
   run: Effect.fnUntraced(function*({ client, cluster, name, transport }) {
     const cycles = 10
-    yield* cycle(client, { name })
+    // After the rejected key of the previous scenario, a client may use HTTP for a second.
+    const isWarm = Effect.gen(function*() {
+      const before = yield* cluster.metric("stream_requests_total")
+      yield* cycle(client, { name })
+      return transport === "http" || (yield* cluster.metric("stream_requests_total")) >= before + 2 || null
+    })
+    yield* Effect.orDie(until("the client uses a stream", isWarm, 10_000))
     const before = yield* cluster.metric("stream_requests_total")
     yield* Effect.replicateEffect(cycle(client, { name }), cycles)
     const requests = yield* cluster.metric("stream_requests_total")
