@@ -130,6 +130,18 @@ describe("An abandoned session", () => {
     assert.strictEqual(last.lock?.state, "held")
   })
 
+  it("a client that closes right after releasing a lost lock waits until the session has ended", () => {
+    const client = makeManualEngine()
+    const held = client.acquire("a")
+    client.settle()
+    lost(client)
+    held.lock!.release(() => {})
+    const holdersAtClose: Array<ReadonlyArray<unknown>> = []
+    client.close(() => holdersAtClose.push(client.holders("a")))
+    client.settle()
+    assert.deepStrictEqual(holdersAtClose, [[]])
+  })
+
   it("closing the client ends an abandoned session even if its locks were not released", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")

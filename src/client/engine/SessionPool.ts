@@ -18,9 +18,7 @@ type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label" | "sendA
 const ttlsKeptMax = 8
 
 export class SessionPool {
-  /** The pending `EndSession` requests for abandoned sessions, whose locks may block this client in the meantime. */
-  readonly endRequests = new WaitGroup()
-  /** The pending release and `EndSession` requests that were sent because the client is closing. */
+  /** The pending requests that free the locks of abandoned sessions. A closing client waits for them. */
   readonly cleanup = new WaitGroup()
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Set<ClientSession>>()
@@ -50,7 +48,7 @@ export class SessionPool {
       ttlMillis,
       progressMillis,
       atLeastMillis,
-      endRequests: this.endRequests,
+      cleanup: this.cleanup,
       hasSurplus: () => this.#byTtl.size > ttlsKeptMax,
       onOver: (session) => this.#remove(session)
     })
@@ -71,7 +69,7 @@ export class SessionPool {
   /** Closes all sessions, and rejects further acquires. */
   close(): void {
     this.#isClosed = true
-    for (const session of this.#all) session.close(this.cleanup)
+    for (const session of this.#all) session.close()
   }
 
   /** After `close`, waits until the work under all locks has ended or their leases have expired. */
