@@ -158,6 +158,30 @@ func TestCloseWaitsForUnfinishedWorkUntilItsSessionExpires(t *testing.T) {
 	})
 }
 
+func TestCloseWaitsUpToFiveSecondsForTheReleaseOfALockThatWasLostInAnOutage(t *testing.T) {
+	type test struct {
+		latency, wantWait time.Duration
+		wantGranted       bool
+	}
+	simulateEach(t, map[string]test{
+		"confirmed":   {3 * time.Second, 3 * time.Second, false},
+		"unconfirmed": {time.Minute, 5 * time.Second, true},
+	}, func(s *simulation, test test) {
+		lock := s.acquire()
+		s.setNetwork(s.partitioned)
+		s.runTo(2 * simulatedTTL)
+		s.locked(func() { s.sessions[lock.session.id].expiresAt = forever }) // No session expires without a leader.
+		s.setNetwork(func(_ *operation, apply func() fields) fields {
+			sleep(s.ctx, test.latency)
+			return apply()
+		})
+		wantError(s.T, lock.Release(lock.Context()), context.Canceled)
+		wantError(s.T, s.Close(background), nil)
+		wantEqual(s.T, "wait", s.now()-2*simulatedTTL, test.wantWait)
+		s.wantGranted(test.wantGranted, lock)
+	})
+}
+
 func TestCloseWithAnEndedContextReturnsItsErrorAndStopsTheRenewerAtOnce(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		wantError(s.T, s.Close(s.acquire().Context()), context.Canceled)

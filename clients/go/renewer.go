@@ -48,6 +48,13 @@ func (r *renewer) add(s *session) bool {
 	return true
 }
 
+// retain makes Close wait for the release of a session, which a scan may already have removed as abandoned.
+func (r *renewer) retain(s *session) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sessions[s] = struct{}{}
+}
+
 func (r *renewer) remove(s *session) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

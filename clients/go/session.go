@@ -346,6 +346,7 @@ func (s *session) end(keep time.Duration) {
 		wasGranted := s.token != 0
 		s.mu.Unlock()
 		close(s.ending)
+		s.renewer.retain(s)
 		go func() {
 			defer close(s.ended)
 			defer s.renewer.remove(s)
