@@ -163,7 +163,8 @@ export interface TransactBatch {
 }
 
 interface OnKey {
-  readonly range: { readonly start: string }
+  /** `session` is the lease that a queue key names. */
+  readonly range: { readonly start: string; readonly session?: string }
 }
 
 export interface KeyPut extends OnKey {

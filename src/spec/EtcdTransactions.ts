@@ -19,13 +19,17 @@ export const keyTxn = (state: State, { request, txn }: KeyTxn): void => {
     if (target !== "createRevision" || result !== "=") throw new Error(`the specification cannot compare ${target}`)
     return (claimAt(state, range.start)?.queuedAt ?? 0) === operand
   })
+  const operations = succeeded ? txn.success : txn.failure
+  if ([...txn.compare, ...operations].some((part) => "range" in part && namesLegacyClaim(state, part.range))) {
+    return settle(state, request, rejected("legacy-claim"))
+  }
   let rejection: Reply | undefined
-  for (const operation of succeeded ? txn.success : txn.failure) {
+  for (const operation of operations) {
     if (operation._tag === "Put") rejection = put(state, operation, request)
     if (operation._tag === "Delete") remove(state, claimAt(state, operation.range.start), operation.unlessGranted)
   }
   const outcome = { _tag: "Done", succeeded, revision: state.lastToken, results: [] } as const
-  settle(state, request, rejection ?? { _tag: "KeyTxnDone", outcome })
+  return settle(state, request, rejection ?? { _tag: "KeyTxnDone", outcome })
 }
 
 /** Removes the read results of etcd transactions from the product's replies, since the specification omits them. */
@@ -41,6 +45,13 @@ export const withoutReads = (
 
 const claimAt = (state: State, key: string): Claim | undefined =>
   [...state.locks.values()].flatMap(({ claims }) => claims).find((claim) => claim.key === key)
+
+/** While a member is too old for transactions, the etcd port queues a lease as an ordinary claim, without a key. */
+const namesLegacyClaim = (state: State, { session, start }: KeyPut["range"]): boolean =>
+  state.locks.get(start.slice(0, start.lastIndexOf("/")))?.claims.some((claim) =>
+    claim.session.id === session && claim.key === undefined && claim.phase !== "delayed" &&
+    claim.command.owner.startsWith("lease ")
+  ) === true
 
 const rejected = (reason: string): Reply => ({ _tag: "KeyTxnDone", outcome: { _tag: "Rejected", reason, detail: "" } })
 

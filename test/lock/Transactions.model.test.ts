@@ -5,12 +5,14 @@
 import { assert, it } from "@effect/vitest"
 import { Arbitrary, Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
+import { SessionHash } from "../../src/lock/Identifiers.ts"
 import type { KeyRange, KeyValue } from "../../src/lock/keys/EtcdTxnSchemas.ts"
 import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { Rng } from "../../src/sim/Rng.ts"
 import { withoutReads } from "../../src/spec/EtcdTransactions.ts"
 import { LockSpec } from "../../src/spec/LockSpec.ts"
+import { acquire, open } from "./support/commands.ts"
 import { type Entry, History, lockNames, Player } from "./support/History.ts"
 import { bytesOf, restored } from "./support/snapshots.ts"
 import { keysIn, keyTxn, prefix, randomTransaction } from "./support/transactions.ts"
@@ -115,3 +117,15 @@ it.effect(
     }),
   120_000
 )
+
+it("a transaction on the key of a legacy claim is rejected by the table and by the specification", () => {
+  const unlock = (session: string) =>
+    keyTxn(`unlock ${session}`, {
+      success: [{ _tag: "Delete", range: { start: `l/${session}`, session: SessionHash.make(session) } }]
+    })
+  const commands = [open("ann", 1_000), acquire("lock", "ann", { owner: "lease 7" }), unlock("bob"), unlock("ann")]
+  const settled = makeLockTable().apply(0, commands)
+  const outcomes = settled.flatMap(({ reply }) => reply._tag === "KeyTxnDone" ? reply.outcome : [])
+  assert.deepStrictEqual(outcomes.map((one) => one._tag === "Done" ? "done" : one.reason), ["done", "legacy-claim"])
+  assertSame(withoutReads(settled), new LockSpec().apply(0, commands))
+})
