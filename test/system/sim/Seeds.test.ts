@@ -26,6 +26,7 @@ const take = (): Chunk | undefined => {
 const counts: Record<string, number> = {}
 const failures: Array<string> = []
 let simulatedMillis = 0
+let finished = 0
 
 const addReport = (report: Report): void => {
   for (const [name, count] of Object.entries(report.counts)) counts[name] = (counts[name] ?? 0) + count
@@ -35,6 +36,8 @@ const addReport = (report: Report): void => {
     // A long run may be interrupted before it ends.
     console.log(failures.at(-1))
   }
+  finished += chunkSeeds
+  if (finished % (25 * chunkSeeds) === 0) console.log(`${finished} seeds done, ${failures.length} failed`)
 }
 
 const work = (): Promise<void> =>
