@@ -41,6 +41,8 @@ type cluster struct {
 	hasWarned atomic.Bool
 	responses atomic.Uint64 // The number of calls that have received a definite response.
 
+	batchLatency atomic.Int64 // The response time of the latest batch renewal.
+
 	probes, duplicates throttle
 
 	// Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
@@ -292,6 +294,9 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 	} else if c.isBulk {
 		// The batch may be queued behind the others. Duplicates would lengthen that queue, and so cause more duplicates.
 		overdueAfter, timeout = forever, latest(timeout, (c.expiresAt-c.now())/3)
+	} else if c.latest.batch != nil {
+		delay := c.batchResendDelay()
+		overdueAfter, timeout = latest(overdueAfter, delay), latest(timeout, delay)
 	}
 	// One timer serves in turn for the hedge, the timeout and the backoff.
 	timer := time.NewTimer(earliest(overdueAfter, timeout))
@@ -376,6 +381,16 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 		timer.Stop()
 		c.isWaiting, isBackingOff, timer = false, true, time.NewTimer(earliest(delay, left))
 	}
+}
+
+// batchResendDelay returns how long the latest attempt of a batch renewal waits at least. In a busy cluster, each
+// duplicate delays the next batch, so only one is sent early, and only if the previous batch was much faster.
+func (c *call) batchResendDelay() time.Duration {
+	delay := (c.expiresAt - c.now()) / 2
+	if len(c.inFlight) > 1 {
+		return delay
+	}
+	return earliest(delay, 2*time.Duration(c.batchLatency.Load()))
 }
 
 // staysUntil returns nil if the call must move to the preferred node now, and otherwise a channel that signals when to
@@ -490,6 +505,9 @@ func (c *call) failure(cause error) error {
 func (c *call) accept(r *result) (*response, error) {
 	c.responses.Add(1)
 	c.hasWarned.Store(false)
+	if c.latest.batch != nil {
+		c.batchLatency.Store(int64(c.now() - r.resp.sentAt))
+	}
 	if r.attempt > c.staleThrough && r.node != c.origin {
 		c.nodes.failOver(c.origin, r.node)
 	}

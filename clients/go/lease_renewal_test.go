@@ -248,6 +248,42 @@ func TestManyLocksStayHeldWithoutDuplicatesIfTheirRenewalsTakeHalfOfTheClustersC
 	})
 }
 
+func TestLocksStayHeldIfEachBatchOccupiesTheClusterFor11Seconds(t *testing.T) {
+	simulateEach(t, map[string]bool{"HTTP": false, "stream": true}, func(s *simulation, isStreamed bool) {
+		if isStreamed {
+			s.openStreams()
+		}
+		locks, leader := s.hold(50, WithTTL(time.Minute)), make(limiter, 1)
+		s.intercept("renew", func(_ *operation, apply func() fields) fields {
+			leader <- struct{}{}
+			sleep(s.ctx, 11*time.Second/50)
+			<-leader
+			return apply()
+		})
+		s.runTo(199 * time.Second)
+		s.wantHeld(locks...)
+	})
+}
+
+func TestUnansweredBatchIsResentAfterTwiceThePreviousLatencyAndThenAfterHalfOfTheRemainingLease(t *testing.T) {
+	type test struct {
+		latency, until time.Duration
+		want           string
+	}
+	simulateEach(t, map[string]test{
+		"prompt":    {0, 12 * time.Second, "8s 8.1s 11.45s"},
+		"slow":      {500 * time.Millisecond, 12 * time.Second, "8s 9s 11.9s"},
+		"very slow": {2 * time.Second, 14 * time.Second, "8s 11.4s 13.1s"},
+	}, func(s *simulation, test test) {
+		s.hold(2)
+		s.intercept("renew", delaying(test.latency))
+		s.runTo(8*time.Second - 1)
+		s.locked(func() { s.operations, s.network = nil, s.partitioned })
+		s.runTo(test.until)
+		s.wantSent("renew-many", test.want)
+	})
+}
+
 func TestBatchLeavesAFrozenNodeAtOnceAndSeveralBatchesAfterAThirdOfTheRemainingLease(t *testing.T) {
 	type test struct {
 		count     int

@@ -6,7 +6,9 @@ from unittest.mock import patch
 import pytest
 
 from holdfast import LossReason
+from holdfast._http_transport import HttpTransport
 from holdfast._runtime import now
+from holdfast._stream_transport import StreamTransport
 from holdfast._transport import RENEW, RENEW_MANY, Node, Request, Response
 
 from network import Network
@@ -236,3 +238,36 @@ async def test_many_locks_stay_held_if_their_renewals_take_half_of_the_capacity_
         await asyncio.sleep(178)
     assert not any(session.loss for session in sessions)
     assert len(net.values("renew", "session")) < 2 * 8 * len(sessions)
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@simulated
+async def test_locks_stay_held_if_each_batch_occupies_the_cluster_for_11_seconds(
+    net: Network, transport: type[HttpTransport]
+) -> None:
+    async def busy(node: Node, request: Request) -> Response:
+        async with leader:
+            await asyncio.sleep(11 / len(sessions) * len(request.body.get("sessions", [request.body])))
+        return await send(node, request)
+
+    net.connect("a", "b", "c", transport=transport)
+    sessions = [await net.acquire(str(index), ttl=60) for index in range(50)]
+    await asyncio.sleep(1)
+    leader, send = asyncio.Lock(), net.server.send
+    with patch.object(net.server, "send", busy):
+        await asyncio.sleep(198)
+    assert not any(session.loss for session in sessions)
+
+
+@pytest.mark.parametrize(("latency", "resent_at"), [(0, [20.1, 28.55]), (1, [22, 29.5]), (4.5, [28.5])])
+@simulated
+async def test_unanswered_batch_is_resent_after_twice_the_previous_latency_and_then_after_half_of_the_remaining_lease(
+    sim: Simulation, latency: float, resent_at: list[float]
+) -> None:
+    for name in "xy":
+        await sim.acquire(name)
+    sim.latency = latency
+    await asyncio.sleep(19)
+    sim.sent, sim.frozen = [], {"a", "b", "c"}
+    await asyncio.sleep(30 - now())
+    assert sim.times(RENEW_MANY) == [20, *resent_at]

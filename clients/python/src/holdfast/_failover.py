@@ -73,6 +73,8 @@ class Nodes:
         self.api = 0
         """The API version in the latest response."""
         self.replied_at = -math.inf
+        self.batch_latency = 0.0
+        """The response time of the latest batch renewal."""
         self.has_warned = False
         self.undo_calls = asyncio.Semaphore(_MAX_UNDO_CALLS)
         """Duplicates arise when the nodes are slow, so undoing them must add little load."""
@@ -324,8 +326,13 @@ class _Call:
         delay = max(self._nodes.hedge_delay, _SILENCE if request.blocks or len(self._nodes.in_order()) == 1 else 0)
         if (stream := self._nodes.stream) is not None:
             delay = max(delay, stream.failover_cost)
+        # In a busy cluster, each duplicate of a batch renewal delays the next batch. Only one is therefore sent early,
+        # and only if the previous batch was much faster.
+        batch_delay = request.lease_left / 2
+        if len(self._in_flight) <= 1:
+            batch_delay = min(batch_delay, 2 * self._nodes.batch_latency)
         due_at = max(self._latest.sent_at + request.blocks, request.responds_by)
-        if (overdue_at := due_at + min(delay, self._max_delay)) > now() + 0.001:
+        if (overdue_at := due_at + max(min(delay, self._max_delay), batch_delay)) > now() + 0.001:
             return self._at(overdue_at, self._hedge_when_overdue)
         if not request.blocks:
             self._nodes.hedged()
@@ -375,6 +382,8 @@ class _Call:
         elif _is_definite(attempt.request, response):
             self._result.set_result(Reply(attempt.request, response, attempt.sent_at))
             self._unsubscribe()
+            if attempt.request.path == RENEW_MANY:
+                self._nodes.batch_latency = now() - attempt.sent_at
             self._nodes.replied(attempt.node, response, attempt is self._first)
         else:
             _discard(attempt.request, response)

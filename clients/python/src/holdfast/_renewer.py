@@ -174,12 +174,14 @@ class Renewer:
         by_id = {session.id: session for session in batch}
 
         def request() -> Request:
-            items = [{"session": session.id} for session in batch if not (session.loss or session.is_stalled)]
+            held = [session for session in batch if not (session.loss or session.is_stalled)]
+            items = [{"session": session.id} for session in held]
             if not items:
                 raise _NothingToRenew
             if len(batch) == 1:
                 return Request(RENEW, items[0])
-            return Request(RENEW_MANY, {"sessions": items}, expect="results")
+            lease_left = min(session.remaining for session in held)
+            return Request(RENEW_MANY, {"sessions": items}, expect="results", lease_left=lease_left)
 
         try:
             reply = await self._nodes.call(request, min(session.ttl for session in batch))

@@ -47,6 +47,8 @@ class Request:
     """When the whole wait ends."""
     resume_after: float = math.inf
     """After how many seconds the caller needs to resend the request, even on a stream."""
+    lease_left: float = 0
+    """For a batch renewal: the time until the first of its leases ends."""
     undo: Callable[[Json], None] | None = None
     """For a request that is not idempotent: receives each successful response that the caller does not get."""
 

@@ -44,6 +44,9 @@ final class Call {
 
     private long timeout;
     private long maxSilence = Millis.FOREVER;
+    /** For a batch renewal: when the first of its leases ends. */
+    private long leaseEndsAt = -Millis.FOREVER;
+
     private boolean isUrgent;
     private boolean isLongPoll;
     private Consumer<CompletableFuture<Response>> onSurplus = attempt -> attempt.cancel(false);
@@ -88,6 +91,12 @@ final class Call {
     Call urgent(long ttl) {
         maxSilence = ttl / 4;
         isUrgent = true;
+        return this;
+    }
+
+    /** Declares that the call is a batch renewal, and when the first of its leases ends. */
+    Call batch(long leaseEndsAt) {
+        this.leaseEndsAt = leaseEndsAt;
         return this;
     }
 
@@ -176,8 +185,17 @@ final class Call {
                 }
             });
         } else {
-            overdue = scheduler.schedule(Hedger.MIN_DELAY, () -> hedge(attempt));
+            overdue = scheduler.schedule(Math.max(Hedger.MIN_DELAY, batchResendDelay(attempt)), () -> hedge(attempt));
         }
+    }
+
+    /**
+     * Returns how long an attempt of a batch renewal waits at least. In a busy cluster, each duplicate delays the next
+     * batch, so only one is sent early, and only if the previous batch was much faster.
+     */
+    private long batchResendDelay(Attempt attempt) {
+        long delay = (leaseEndsAt - attempt.sentAt) / 2;
+        return inFlight.size() > 1 ? delay : Math.min(delay, 2 * cluster.batchLatency);
     }
 
     /** The timeout grows while responses are slow. A retry before the hedge would also defeat the hedge delay. */
@@ -186,7 +204,7 @@ final class Call {
         long forBurst = isUrgent ? 0 : TIMEOUT_PER_CONCURRENT_CALL * Math.min(cluster.load(), Limiter.MAX_CALLS);
         long wanted = Math.max(Math.max(afterHedge, forBurst), cluster.hedger.normalSilence());
         long allowed = Math.min(maxSilence, (deadline - attempt.sentAt) / 3);
-        long silence = Math.max(timeout, Math.min(wanted, allowed));
+        long silence = Math.max(Math.max(timeout, batchResendDelay(attempt)), Math.min(wanted, allowed));
         return Math.min(attempt.sentAt + attempt.request.blocks() + silence, deadline);
     }
 

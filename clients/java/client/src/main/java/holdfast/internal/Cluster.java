@@ -35,6 +35,9 @@ final class Cluster {
     /** The number of calls that have received a definite response. */
     long responses;
 
+    /** The response time of the latest batch renewal. */
+    long batchLatency;
+
     /** Whether the current outage has been logged. */
     boolean hasWarned;
 

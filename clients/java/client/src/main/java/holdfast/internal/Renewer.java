@@ -150,7 +150,8 @@ final class Renewer {
 
     /**
      * One batch renewal. A proxy may block the route in any way, so single renewals start after a third of the time that
-     * the leases have left. The batch is still retried, because after an outage it is much faster.
+     * the leases have left, or up to half after a slow batch. The batch is still retried, because after an outage it is
+     * much faster.
      */
     private final class Batch {
         private final List<Session> members;
@@ -161,12 +162,14 @@ final class Renewer {
         Batch(List<Session> members) {
             this.members = members;
             long ttl = least(session -> session.claim.ttl());
-            long left =
-                    least(session -> session.lease.renewedAt() + Millis.usable(session.claim.ttl())) - scheduler.now();
+            long endsAt = least(session -> session.lease.renewedAt() + Millis.usable(session.claim.ttl()));
+            long left = endsAt - scheduler.now();
             call = new Call(cluster, node -> request(members), Hedger.attemptTimeout(ttl), Millis.FOREVER)
                     .urgent(ttl)
+                    .batch(endsAt)
                     .start();
-            fallback = scheduler.schedule(left / 3, this::fallBack);
+            fallback = scheduler.schedule(
+                    Math.max(left / 3, Math.min(left / 2, 2 * cluster.batchLatency)), this::fallBack);
             scheduler.when(call, (response, error) -> onResult(response));
         }
 
@@ -194,6 +197,7 @@ final class Renewer {
             if (response == null) {
                 return;
             }
+            cluster.batchLatency = scheduler.now() - response.sentAt();
             boolean isRenewed = response.status() / 100 == 2;
             if (!singles.isEmpty()) {
                 // In reverse, so that a canceled call does not admit a queued one.

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import holdfast.HoldfastLock;
 import holdfast.LockOptions;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -205,7 +206,7 @@ class RenewerTest {
         sim.advance(5_000);
         locks.get(0).releaseAsync();
         sim.advance(2_900);
-        assertThat(batchSizes()).containsExactly(3, 2, 2);
+        assertThat(batchSizes()).containsExactly(3, 2);
         assertThat(sim.sent(Request.RENEW)).hasSize(2);
     }
 
@@ -223,8 +224,9 @@ class RenewerTest {
     void batchThatSucceedsLateCancelsTheSingleRenewalsWithoutStartingQueuedOnes() {
         hold(Limiter.MAX_CALLS + 6);
         sim.freeze("a");
-        sim.advance(7_900);
+        sim.advance(9_700);
         sim.drop(Request.RENEW);
+        sim.sent.removeIf(sent -> sent.at() > 7_833); // The retries of the single renewals.
         sim.advance(100);
         assertThat(sim.sent(Request.RENEW)).hasSize(Limiter.MAX_CALLS);
         assertThat(sim.inFlight()).isEmpty();
@@ -234,10 +236,10 @@ class RenewerTest {
     void batchThatIsRejectedLateLeavesTheSingleRenewalsRunning() {
         hold(2);
         sim.freeze("a");
-        sim.advance(7_900);
+        sim.advance(9_700);
         sim.reject(Request.RENEW_MANY, 403, "forbidden");
         sim.advance(100);
-        assertThat(sim.inFlight()).extracting(Simulation.Sent::at).containsExactly(7_833L, 7_833L);
+        assertThat(sim.inFlight()).extracting(Simulation.Sent::at).containsExactly(7_833L, 7_833L, 8_833L, 8_833L);
     }
 
     @ParameterizedTest
@@ -257,5 +259,45 @@ class RenewerTest {
         sim.faults.clear();
         sim.runOutOfMemory();
         assertThat(locks).extracting(HoldfastLock::remaining).containsOnly(ofMillis(13_500));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void locksStayHeldWithOneDuplicateIfEachBatchOccupiesTheClusterFor11Seconds(boolean isStreamed) {
+        var busyUntil = new AtomicLong();
+        var renewals = new AtomicLong();
+        Transport leader = (node, request) -> {
+            if (sim.now() < 20_000) {
+                return sim.server.send(node, request);
+            }
+            int count = Math.max(1, request.fields().objects("sessions").size());
+            renewals.addAndGet(count);
+            busyUntil.set(Math.max(busyUntil.get(), sim.now()) + count * 11_000L / 50);
+            return sim.slow(busyUntil.get() - sim.now()).send(node, request);
+        };
+        List.of("a", "b", "c").forEach(host -> sim.faults.put(host, leader));
+        var owner = isStreamed
+                ? new ScriptedStreams(sim).forwardingTo(leader).client("a", "b", "c")
+                : sim.client("a", "b", "c");
+        var locks = IntStream.range(0, 50)
+                .mapToObj(i -> sim.hold(owner, "x" + i, LockOptions.builder().ttl(ofSeconds(60))))
+                .toList();
+        sim.advance(199_000);
+        assertThat(locks).allMatch(HoldfastLock::isHeld);
+        assertThat(renewals).hasValue((9 + 1) * 50);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 10100, 14300", "500, 11000, 14750", "2500, 14250, 16375"})
+    void unansweredBatchIsResentAfterTwiceThePreviousLatencyAndThenAfterHalfOfTheRemainingLease(
+            long latency, long second, long third) {
+        var owner = sim.client("a", "b", "c");
+        List.of("x", "y").forEach(name -> sim.hold(owner, name));
+        List.of("a", "b", "c").forEach(host -> sim.faults.put(host, sim.slow(latency)));
+        sim.advance(9_999);
+        sim.sent.clear();
+        sim.freeze("a", "b", "c");
+        sim.advance(third - sim.now());
+        assertThat(sim.sendTimes(Request.RENEW_MANY)).containsExactly(10_000L, second, third);
     }
 }
