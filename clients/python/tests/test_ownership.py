@@ -5,9 +5,10 @@ from unittest.mock import patch
 
 import pytest
 
-from holdfast import LockHeld
+from holdfast import LockHeld, LossReason
 from holdfast._acquisition import Caller
 from holdfast._claim import Claim
+from holdfast._transport import RENEW, Node, Request
 
 from simulation import Simulation, simulated
 
@@ -89,6 +90,24 @@ async def test_close_during_an_outage_leaves_no_task_after_5_seconds(sim: Simula
     assert sim.now() == pytest.approx(106)
     assert asyncio.all_tasks() == {asyncio.current_task()}
     assert "left to expire" in warnings[-1]
+
+
+@pytest.mark.parametrize(("down", "wait", "holders"), [(set(), 3, 0), (ALL, 5, 1)])
+@simulated
+async def test_close_waits_up_to_5_seconds_for_the_release_of_a_lock_that_was_lost_in_an_outage(
+    sim: Simulation, down: set[str], wait: float, holders: int
+) -> None:
+    session = await sim.acquire()
+    sim.down = ALL
+    for _ in range(6):  # No session expires without a leader.
+        await asyncio.sleep(10)
+        await sim.server.send(Node(""), Request(RENEW, {"session": session.id}))
+    assert session.loss is LossReason.EXPIRED
+    sim.down, sim.latency = down, 3
+    session.end()
+    await sim.engine.close()
+    assert sim.now() == pytest.approx(60 + wait)
+    assert len(sim.server.holders("lock")) == holders
 
 
 @pytest.mark.parametrize("latency", [0, 0.15])

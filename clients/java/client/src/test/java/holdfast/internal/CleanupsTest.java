@@ -56,6 +56,23 @@ class CleanupsTest {
     }
 
     @Test
+    void closeAwaitsTheReleaseOfALockThatWasLostInAnOutage() {
+        var lock = (DefaultLock) sim.hold(client, "x");
+        sim.outage(() -> {}, 2 * Simulation.TTL);
+        assertThat(lock.isHeld()).isFalse();
+        assertThat(sim.isTaken("x")).isTrue();
+        sim.faults.put("a", sim.slow(3_000));
+        lock.releaseAsync();
+        sim.result(client.stop());
+        var drained = lock.session.cluster.cleanups.drained();
+        sim.advance(2_999);
+        assertThat(drained).isNotDone();
+        sim.advance(1);
+        assertThat(drained).isDone();
+        assertThat(sim.isTaken("x")).isFalse();
+    }
+
+    @Test
     void onlyTheLatest128CanceledOpensAreAwaited() {
         sim.faults.put("a", sim.slow(50));
         for (int i = 0; i < 130; i++) {
