@@ -113,7 +113,10 @@ func defaultLabel() string {
 		name = current.Username
 	}
 	host, _ := os.Hostname()
-	prefix := name + "@" + host
+	return labelWithPID(name + "@" + host)
+}
+
+func labelWithPID(prefix string) string {
 	if len(prefix) > 100 { // A label has at most 128 bytes.
 		prefix = strings.ToValidUTF8(prefix[:100], "")
 	}

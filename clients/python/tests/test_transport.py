@@ -248,3 +248,17 @@ def test_events_are_parsed_across_chunks_and_comments_are_skipped() -> None:
             events.close()
 
     asyncio.run(main())
+
+
+def test_oversized_event_fails_the_event_stream(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def main() -> None:
+        head = b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
+        async with serving(head, b"data: " + b"x" * 100) as (transport, node, _):
+            events = (await transport.send(node, Request("/v1/events", {}, "GET"))).events
+            assert events is not None
+            with pytest.raises(NoResponse):
+                await events.read()
+            events.close()
+
+    monkeypatch.setattr("holdfast._http_transport.MAX_MESSAGE_BYTES", 100)
+    asyncio.run(main())

@@ -83,4 +83,16 @@ class CleanupsTest {
         sim.advance(5_000);
         assertThat(endedSessions()).hasSize(128).first().asString().contains("\"session-3\"");
     }
+
+    @Test
+    void surplusSessionsAreEndedFourAtATime() {
+        sim.faults.put("a", sim.slow(10));
+        for (int i = 0; i < 6; i++) {
+            var acquire = client.acquireAsync("x");
+            sim.advance(0);
+            acquire.cancel(false);
+        }
+        sim.advance(100);
+        assertThat(sim.sendTimes(Request.END)).containsExactly(10L, 10L, 10L, 10L, 20L, 20L);
+    }
 }

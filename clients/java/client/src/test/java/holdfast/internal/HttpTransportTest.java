@@ -16,9 +16,11 @@ import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -387,6 +389,37 @@ class HttpTransportTest {
         assertThat(authorizations).containsExactly("Bearer " + rejected, "Bearer " + accessKey(2, pin("named")));
     }
 
+    /** Completes a WebSocket handshake, and returns its request line. */
+    private static String acceptUpgrade(Socket socket) throws Exception {
+        var input = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+        List<String> head = input.lines().takeWhile(line -> !line.isEmpty()).toList();
+        String key = String.join(" ", head).replaceFirst(".*Sec-WebSocket-Key: (\\S+).*", "$1");
+        byte[] accept = MessageDigest.getInstance("SHA-1")
+                .digest((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").getBytes(UTF_8));
+        var output = socket.getOutputStream();
+        output.write("HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n".getBytes(UTF_8));
+        output.write(
+                ("Sec-WebSocket-Accept: " + Base64.getEncoder().encodeToString(accept) + "\r\n\r\n").getBytes(UTF_8));
+        return head.get(0);
+    }
+
+    @Test
+    void oversizedMessageClosesTheWebSocket() throws Exception {
+        try (var server = new ServerSocket(0, 1, LOOPBACK)) {
+            var node = new Node(URI.create("http://localhost:" + server.getLocalPort()), null);
+            var closed = new CompletableFuture<Throwable>();
+            Objects.requireNonNull(transport(node).dialer()).dial(node, message -> {}, closed::complete);
+            try (var socket = server.accept()) {
+                acceptUpgrade(socket);
+                int length = HttpTransport.MAX_RESPONSE_BYTES + 1;
+                var frames = ByteBuffer.allocate(10 + length + 2);
+                frames.put((byte) 0x01).put((byte) 127).putLong(length).put(10 + length, (byte) 0x80);
+                socket.getOutputStream().write(frames.array());
+                assertThat(closed.get()).hasMessage("the response is too large");
+            }
+        }
+    }
+
     @Test
     void webSocketKeepsThePathPrefixJoinsFragmentsAndClosesWithoutThePeer() throws Exception {
         try (var server = new ServerSocket(0, 1, LOOPBACK)) {
@@ -395,17 +428,8 @@ class HttpTransportTest {
             var webSocket = Objects.requireNonNull(transport(node).dialer())
                     .dial(node, message::complete, message::completeExceptionally);
             try (var socket = server.accept()) {
-                var input = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
-                List<String> head =
-                        input.lines().takeWhile(line -> !line.isEmpty()).toList();
-                assertThat(head).startsWith("GET /locks/v1/stream HTTP/1.1");
-                String key = String.join(" ", head).replaceFirst(".*Sec-WebSocket-Key: (\\S+).*", "$1");
-                byte[] accept = MessageDigest.getInstance("SHA-1")
-                        .digest((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").getBytes(UTF_8));
+                assertThat(acceptUpgrade(socket)).isEqualTo("GET /locks/v1/stream HTTP/1.1");
                 var output = socket.getOutputStream();
-                output.write("HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n".getBytes(UTF_8));
-                output.write(("Sec-WebSocket-Accept: " + Base64.getEncoder().encodeToString(accept) + "\r\n\r\n")
-                        .getBytes(UTF_8));
                 output.write(new byte[] {0x01, 2, '[', '{', (byte) 0x80, 2, '}', ']'});
                 assertThat(message.get()).hasToString("[{}]");
                 webSocket.close();
@@ -430,5 +454,34 @@ class HttpTransportTest {
         environment.put("HOLDFAST_HTTP", "http://a:1/, https://[::1]:2/locks");
         assertThat(new Settings(List.of(), ofSeconds(1), null, null, null, null, null, environment::get).urls())
                 .containsExactly(URI.create("http://a:1"), URI.create("https://[::1]:2/locks"));
+    }
+
+    @Test
+    void oversizedResponseFailsTheRequest() throws IOException {
+        Node node = plain();
+        servers.get(0).createContext(Request.END, exchange -> {
+            exchange.sendResponseHeaders(200, 0);
+            try (var body = exchange.getResponseBody()) {
+                for (int mebibytes = 0; mebibytes <= HttpTransport.MAX_RESPONSE_BYTES >> 20; mebibytes++) {
+                    body.write(new byte[1 << 20]);
+                }
+            }
+        });
+        assertThatThrownBy(transport(node).send(node, Request.end("s"))::join).hasMessageContaining("too large");
+    }
+
+    @Test
+    void identityTokenIsRejectedOnlyAbove16384Bytes() throws IOException {
+        String token = TOKEN + "a".repeat(16_384 - TOKEN.length());
+        assertThat(Credentials.load(settings("https://a", () -> token)).key()).isEqualTo(token);
+        assertThatThrownBy(() -> Credentials.load(settings("https://a", () -> token + "a")))
+                .hasMessage("the configured key is an identity token of over 16384 bytes");
+    }
+
+    @Test
+    void longDefaultLabelIsTruncatedAndKeepsThePid() {
+        environment.put("HOSTNAME", "h".repeat(200));
+        assertThat(settings("http://a", null).labelOrDefault())
+                .matches(".{100} pid " + ProcessHandle.current().pid());
     }
 }

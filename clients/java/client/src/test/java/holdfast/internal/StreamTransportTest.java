@@ -9,8 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import holdfast.LockOptions;
 import holdfast.internal.ScriptedStreams.Received;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -416,5 +418,31 @@ class StreamTransportTest {
             assertThat(run.stepsUntilOutOfMemory).isZero();
             assertThat(lock.isHeld()).as("step %d", step).isTrue();
         }
+    }
+
+    @Test
+    void addressWhoseHandshakesHangHasAtMostSixInProgress() {
+        startWaiters(oneAddress, 1);
+        nodes.frozen.add("a");
+        nodes.isHttpDown = true;
+        nodes.dials.get(0).close();
+        sim.advance(4_000);
+        assertThat(nodes.connectedNodes()).hasSize(2 * Link.MAX_DIALS); // The address also has a spare link.
+    }
+
+    @Test
+    void requestsOfEachKindUseHttp64AtATimeWhileHandshakesHang() {
+        nodes.frozen.add("a");
+        nodes.forwardingTo(sim.slow(100));
+        var transport = new Cluster(Simulation.urls("a"), sim, nodes).transport;
+        var responses = Stream.of(Request.renew("s", new Json()), Request.end("s"))
+                .flatMap(request -> Collections.nCopies(70, request).stream())
+                .map(request -> transport.send(Simulation.NODE, request))
+                .toList();
+        sim.advance(599);
+        assertThat(nodes.httpRequests).hasSize(2 * Limiter.MAX_CALLS);
+        sim.advance(101);
+        assertThat(nodes.httpRequests).hasSize(2 * 70);
+        assertThat(responses).allMatch(response -> response.isDone());
     }
 }

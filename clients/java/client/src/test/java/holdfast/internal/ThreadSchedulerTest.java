@@ -9,6 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Logger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class ThreadSchedulerTest {
@@ -65,5 +67,32 @@ class ThreadSchedulerTest {
                 .isInstanceOf(UnavailableException.class);
         assertThatThrownBy(asynchronous::get).hasCauseInstanceOf(UnavailableException.class);
         gate.release();
+    }
+
+    @Test
+    void warningsBeyond256AreDroppedOnlyWhileTheLogHandlerIsBlocked() throws Exception {
+        var gate = new CompletableFuture<Boolean>();
+        var logged = new LinkedBlockingQueue<String>();
+        var logger = Logger.getLogger("holdfast");
+        logger.setFilter(entry -> {
+            if (entry.getMessage().startsWith("queued ")) { // The clients of other tests may still log.
+                logged.add(entry.getMessage());
+                gate.join();
+            }
+            return false;
+        });
+        try {
+            scheduler.warn("queued first");
+            assertThat(logged.take()).isEqualTo("queued first");
+            IntStream.range(0, 258).forEach(i -> scheduler.warn("queued " + i));
+            scheduler.alarm(0, () -> gate.complete(true));
+            for (int i = 0; i < 256; i++) {
+                assertThat(logged.take()).isEqualTo("queued " + i);
+            }
+            scheduler.warn("queued last");
+            assertThat(logged.take()).isEqualTo("queued last");
+        } finally {
+            logger.setFilter(null);
+        }
     }
 }
