@@ -19,6 +19,8 @@ export interface Mutant {
   readonly drive?: "core" | "node"
   /** Selects the runs of the node harness that can detect the bug. Default: those in which all nodes have faults. */
   readonly runs?: (scenario: NodeScenario) => boolean
+  /** Text of the violation that the bug must cause. The search skips seeds that fail in another way. */
+  readonly symptom?: string
   /** The scenario in which the explorer detects the bug, instead of a harness. */
   readonly explored?: ScenarioName
   /** Whether the bug is detectable only in runs whose clients have accounts. */

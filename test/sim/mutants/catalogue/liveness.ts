@@ -12,6 +12,7 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     file: "node/requests/Router.ts",
     from: "freshness.staleness !== null &&",
     to: "false &&",
+    symptom: "of waiter",
     drive,
     runs
   },
@@ -20,6 +21,7 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     file: "server/access/AccessConfirmation.ts",
     from: "freshness.currentSince ?? Infinity",
     to: "freshness.currentSince ?? -Infinity",
+    symptom: "a revoked key works",
     drive,
     runs,
     needsAccounts: true
@@ -29,6 +31,7 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     file: "client/engine/AcquireAttempt.ts",
     from: " || isProxyRejection(problem)",
     to: "",
+    symptom: "a grant is neither delivered nor released",
     drive,
     runs
   },
@@ -37,6 +40,7 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     file: "client/engine/Connections.ts",
     from: "Scope.fork(this.#scope)",
     to: "Scope.make()",
+    symptom: "a closed client is not idle",
     drive
   },
   {
@@ -44,6 +48,7 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     file: "client/engine/ClientSession.ts",
     from: "this.isLingering ? \"background\" : \"fail\"",
     to: "\"fail\"",
+    symptom: "a released lock stays held",
     drive,
     runs: ({ scope }) => scope === "single"
   }

@@ -23,13 +23,13 @@ const millis = (): number => Math.round(performance.now() - startedAt)
 let seed = 0
 
 const searchSeeds = async (): Promise<void> => {
-  const { drive = "core", needsTaking = false, runs = ({ scope }) => scope === "all" } = mutant
+  const { drive = "core", needsTaking = false, runs = ({ scope }) => scope === "all", symptom = "" } = mutant
   const [first, step] = mutant.needsAccounts ? [2, 4] : mutant.needsRedis ? [1, 4] : mutant.needsEtcd ? [3, 4] : [1, 1]
   for (seed = first; millis() < millisMax; seed += step) {
     const scenario = drawScenario(drive, seed)
     if ((needsTaking && !takesAtOnce(scenario)) || ("scope" in scenario && !runs(scenario))) continue
     // oxlint-disable-next-line no-await-in-loop -- the search stops at the first failing seed
-    await run(scenario)
+    await run(scenario).catch((error: Error) => error.message.includes(symptom) ? Promise.reject(error) : undefined)
   }
 }
 
