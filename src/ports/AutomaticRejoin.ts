@@ -4,7 +4,7 @@
  * counts toward no quorum, so that never happens while a majority is corrupt.
  */
 import { Clock, Effect, Exit, Scope } from "effect"
-import { copyFile } from "node:fs/promises"
+import { copyFileSync } from "node:fs"
 import { NodeConfig } from "../config/NodeConfig.ts"
 import { StartupCorruption } from "../node/integrity/Corruptions.ts"
 import type { RaftNode } from "../node/RaftNode.ts"
@@ -106,6 +106,6 @@ const prepare = Effect.fnUntraced(function*(dataDir: string, { message, problem 
   const directory = RejoinDirectory.pathIn(dataDir)
   yield* attempt(dataDir, () => DataDirectory.make(directory))
   // The issuers may be down. If there is no such file, the node downloads the keys.
-  const keys = () => copyFile(IssuerKeysFile.pathIn(dataDir), IssuerKeysFile.pathIn(directory))
-  yield* Effect.ignore(Effect.tryPromise(keys))
+  const keys = () => copyFileSync(IssuerKeysFile.pathIn(dataDir), IssuerKeysFile.pathIn(directory))
+  yield* Effect.ignore(attempt(dataDir, keys))
 })

@@ -125,7 +125,6 @@ export class NodeHost implements ObservedNode {
     const scope = this.#process = Scope.makeUnsafe()
     const exit = yield* AutomaticRejoin.start(this.#build()).pipe(
       Effect.flatMap((node) => node.join),
-      Effect.ensuring(Effect.sync(() => this.#context.time.awaitingIo.delete(this))),
       Scope.provide(Scope.forkUnsafe(scope)),
       Effect.provideService(NodeConfig, this.#config()),
       Effect.provideContext(this.clock.context),
@@ -186,10 +185,9 @@ export class NodeHost implements ObservedNode {
 
   /** Builds the node's services. An automatic rejoin does that several times in one process. */
   #build() {
-    const { time, violations } = this.#context
+    const { violations } = this.#context
     return Effect.gen({ self: this }, function*() {
       const process = this.#process
-      time.awaitingIo.delete(this)
       this.#endIncarnation()
       yield* this.#selectStore((yield* NodeConfig).dataDir)
       const services = yield* Layer.build(Layer.fresh(this.#layer()))
@@ -211,10 +209,7 @@ export class NodeHost implements ObservedNode {
         return Deferred.succeed(stopped, undefined)
       })
       return running.node
-    }).pipe(
-      // A rejoin copies a real file before its next attempt.
-      Effect.tapError(() => Effect.sync(() => time.awaitingIo.add(this)))
-    )
+    })
   }
 
   /** During a rejoin, the disk holds the new store, and the data directory itself stays corrupt. */

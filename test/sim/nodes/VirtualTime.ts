@@ -1,6 +1,7 @@
 /**
  * The event loop of a run. Time advances only when no fiber and no promise can make progress, so a run is deterministic
- * and takes no real time. `TestClock` cannot be used, because it does not wait for the promises of `fetch`.
+ * and takes no real time. Real I/O must therefore be synchronous. `TestClock` cannot be used, because it does not wait
+ * for the promises of `fetch`.
  */
 import { setImmediate } from "node:timers/promises"
 
@@ -10,8 +11,6 @@ export class VirtualTime {
   #millis = 0
   #ready: Array<Task> = []
   readonly #timers = new Map<number, Set<Task>>()
-  /** The components that wait for real I/O. Time does not advance while there are any. */
-  readonly awaitingIo = new Set<object>()
 
   /** The true time, unaffected by the clock of any machine. */
   readonly now = (): number => this.#millis
@@ -48,7 +47,6 @@ export class VirtualTime {
       if (this.#ready.length > 0) continue
       // Node.js runs this callback when no promise reactions are left.
       await new Promise((resolve) => process.nextTick(resolve))
-      while (this.#ready.length === 0 && this.awaitingIo.size > 0) await setImmediate()
       if (this.#ready.length === 0) return
     }
     throw new Error("a fiber runs without ever waiting")

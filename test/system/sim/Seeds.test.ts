@@ -15,6 +15,8 @@ const from = Options.integer("from", 1, 0)
 const to = from + Options.integer("seeds", 500) - 1
 
 const chunkSeeds = harness === "core" ? 50 : 4
+/** A chunk normally takes seconds. Virtual time cannot detect a run that never yields. */
+const chunkMillisMax = 600_000
 let next = from
 const take = (): Chunk | undefined => {
   if (next > to) return undefined
@@ -45,16 +47,20 @@ const work = (): Promise<void> =>
     // Nearly all allocations of a run are short-lived.
     const resourceLimits = { maxYoungGenerationSizeMb: 64 }
     const worker = new Worker(new URL("../../sim/worker/main.ts", import.meta.url), { resourceLimits })
+    let watchdog: NodeJS.Timeout | undefined
     const end = (): void => {
       worker.removeAllListeners("exit")
       void worker.terminate().then(() => resolve())
     }
     const go = (): void => {
+      clearTimeout(watchdog)
       const chunk = take()
-      if (chunk === undefined) end()
+      if (chunk === undefined) return end()
+      const hang = () => reject(new Error(`one of the seeds ${chunk.from} to ${chunk.to} does not end`))
+      watchdog = setTimeout(hang, chunkMillisMax)
       // The lint rule applies to browser windows.
       // oxlint-disable-next-line unicorn/require-post-message-target-origin
-      else worker.postMessage(chunk)
+      return worker.postMessage(chunk)
     }
     worker.on("message", (report: Report) => {
       addReport(report)
