@@ -60,14 +60,20 @@ interface Dependencies {
 /** The port of the load balancer, which selects a running node for each connection. */
 export const balancerPort = 8080
 
+/** The interval of the load balancer's health checks, and how long a node may fail them. */
+const [checkMillis, unreadyMillisMax] = [500, 2_000]
+
 export class ClientNetwork {
   readonly #deps: Dependencies
   /** The connections that their clients have not closed. */
   readonly #open = new Set<Connection>()
+  /** When each node last passed a health check. */
+  readonly #readyAt = new Map<NodeHost, number>()
   #rejectsUntil = 0
 
   constructor(deps: Dependencies) {
     this.#deps = deps
+    if (deps.scenario.scope === "minority") this.#checkHealth()
   }
 
   connectionsOf(client: ClientHost): number {
@@ -75,10 +81,10 @@ export class ClientNetwork {
   }
 
   /** Opens a connection that closes with the scope. Returns null if the connection is refused. */
-  dial<Request, Response>(client: ClientHost, port: number, serve: Serve<Request, Response>) {
+  dial<Request, Response>(client: ClientHost, port: number, serve: Serve<Request, Response>, isPlainHttp = false) {
     return Effect.gen({ self: this }, function*() {
       const { stats } = this.#deps
-      const [host, isBalanced] = [this.#hostAt(port), port === balancerPort]
+      const [host, isBalanced] = [this.#hostAt(port, isPlainHttp), port === balancerPort]
       const running = host?.running
       if (client.isPartitioned || host === undefined || running === undefined) return null
       const toNode = yield* Queue.unbounded<Request, Cause.Done>()
@@ -169,11 +175,26 @@ export class ClientNetwork {
     return rng.pick([401, 404, 404, 502])
   }
 
-  #hostAt(port: number): NodeHost | undefined {
-    const { cluster: { hosts }, rng } = this.#deps
+  #checkHealth(): void {
+    const { cluster, time } = this.#deps
+    time.after(checkMillis, () => this.#checkHealth())
+    for (const host of cluster.hosts) {
+      const { clock, running } = host
+      const isReady = running !== undefined && !clock.isPaused && Effect.runSync(running.clusterStatus.unready) === null
+      if (isReady) this.#readyAt.set(host, time.now())
+    }
+  }
+
+  /**
+   * Over plain HTTP, each retry can reach the faulty node again, so no bound holds without health checks. A stream must
+   * leave that node by itself.
+   */
+  #hostAt(port: number, isPlainHttp: boolean): NodeHost | undefined {
+    const { cluster: { hosts }, rng, time } = this.#deps
     if (port !== balancerPort) return hosts.find(({ httpPort, rpcPort }) => port === httpPort || port === rpcPort)
     const up = hosts.filter(({ running }) => running !== undefined)
-    return up.length === 0 ? undefined : rng.pick(up)
+    const ready = up.filter((host) => time.now() - (this.#readyAt.get(host) ?? -Infinity) <= unreadyMillisMax)
+    return up.length === 0 ? undefined : rng.pick(isPlainHttp && ready.length > 0 ? ready : up)
   }
 
   #send(connection: Connection, direction: Direction, deliver: () => void): void {

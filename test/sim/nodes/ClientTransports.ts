@@ -117,7 +117,7 @@ const fetchOf =
       const port = portOf(String(url))
       const status = network.rejectionOf(host, port)
       if (status !== null) return yield* Effect.as(Effect.sleep(1), new Response("rejected by the gateway", { status }))
-      const socket = yield* network.dial(host, port, serveHttp(callerOf(keyring, host)))
+      const socket = yield* network.dial(host, port, serveHttp(callerOf(keyring, host)), true)
       if (socket === null) return yield* Effect.fail("connection refused")
       stats.httpRequests += 1
       socket.send(new Request(url, init))

@@ -44,6 +44,10 @@ export class SimClock {
     return new SimClock(time, drawRate(scenario, rng), rng.between(-yearMillis, yearMillis))
   }
 
+  get isPaused(): boolean {
+    return this.#pausedUntil > 0
+  }
+
   /** Pauses the machine for this much true time. */
   pause(millis: number): void {
     this.#pausedUntil = Math.max(this.#pausedUntil, this.#time.now() + millis)
@@ -57,7 +61,7 @@ export class SimClock {
 
   /** Runs a task immediately, or when the pause ends. */
   whenAwake(task: () => void): void {
-    if (this.#pausedUntil === 0) return task()
+    if (!this.isPaused) return task()
     this.delayedTasks += 1
     this.#delayed.push(task)
   }
