@@ -3,7 +3,8 @@
  * repaired.
  */
 import { Cause, type Context, Effect } from "effect"
-import { NodeId } from "../../../src/raft/Membership.ts"
+import { type Member, NodeId } from "../../../src/raft/Membership.ts"
+import { membersOf } from "../../../src/raft/RaftState.ts"
 import { hasAllStores, mayLose } from "../../../src/sim/DiskLossPolicy.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
@@ -147,6 +148,27 @@ export class NodeCluster {
   #isLost({ at, running }: NodeHost): Effect.Effect<boolean> {
     if (running === undefined || at < this.#scenario.voters) return Effect.succeed(false)
     return Effect.map(running.node.status, ({ lastApplied, leaderId }) => lastApplied === 0 && leaderId === null)
+  }
+
+  /** Does what an operator must do with a node that cannot learn of its removal: stops it, and adds it again. */
+  readonly replaceStranded: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    for (const host of this.hosts.filter((one) => this.#isStranded(one))) {
+      this.#recorder.note("wipe", `${host.id} was removed but is running, so its disk is replaced`, host.at)
+      yield* host.crash()
+      host.replaceDisk()
+      yield* this.start(host)
+    }
+  })
+
+  /** A removed node stops when most voters in its log reject it. Those voters may have moved, or been removed too. */
+  #isStranded({ disk: { storeId }, running, state }: NodeHost): boolean {
+    if (running === undefined || state === undefined) return false
+    const memberships = this.#world.configs.map(({ membership }) => membership.members)
+    const current = memberships.at(-1) ?? []
+    const hasStore = (members: typeof current) => members.some((member) => member.storeId === storeId)
+    if (hasStore(current) || !memberships.some(hasStore)) return false
+    const isMember = ({ nodeId }: Member) => nodeId === state.self || current.some((other) => other.nodeId === nodeId)
+    return (this.#scenario.moveRate ?? 0) > 0 || !membersOf(state).every(isMember)
   }
 
   /** Restores all links, each with its own delay. */

@@ -95,15 +95,20 @@ const advance = Effect.fnUntraced(function*(harness: NodeHarness) {
 
 const recoveryMillisMax = 30_000
 
+/** How long a removed node has to stop by itself. */
+const strandedMillisMax = 10_000
+
 /** The recovery phase: every client must exit, every repair must end, and no session or lock may remain. */
 const recover = Effect.fnUntraced(function*(harness: NodeHarness, unfinished: ReadonlySet<{ readonly name: string }>) {
   const { agreement, cluster, now, oracle, scenario } = harness
   const deadline = now() + recoveryMillisMax / slowestRate(scenario)
+  const strandedAt = now() + strandedMillisMax
   const until = Effect.fnUntraced(function*(fault: string, isDone: () => boolean) {
     while (!isDone()) {
       if (now() > deadline) {
         return yield* Effect.die(new Error(`all faults are healed, but ${fault}: ${describe(cluster)}`))
       }
+      if (now() > strandedAt) yield* cluster.replaceStranded
       yield* advance(harness)
     }
   })
