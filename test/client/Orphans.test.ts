@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { InvalidRequest } from "../../src/api/Problems.ts"
-import { Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
+import { Forbidden, Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import { proxyRejection } from "../../src/client/ClientErrors.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
@@ -12,6 +12,8 @@ import { makeManualEngine } from "./ManualEngine.ts"
 type Engine = ReturnType<typeof makeManualEngine>
 
 const hour = 3_600_000
+
+const forbidden = new Forbidden({ detail: "the permission was removed" })
 
 const ignore = () => {}
 
@@ -33,7 +35,7 @@ const busyClient = () => {
 }
 
 describe("A rejection that says nothing about the outcome", () => {
-  it.each([proxyRejection(404), new Unauthenticated({ detail: "expired" })])(
+  it.each([proxyRejection(404), new Unauthenticated({ detail: "expired" }), forbidden])(
     "an acquire that was granted and then fails with $_tag is withdrawn until the cluster responds",
     (problem) => {
       const { client, other } = busyClient()
@@ -49,11 +51,50 @@ describe("A rejection that says nothing about the outcome", () => {
     }
   )
 
-  it("an acquire that a node finds invalid is not withdrawn", () => {
-    const { client } = busyClient()
+  it.each([new InvalidRequest({ field: "value", detail: "too long" }), forbidden])(
+    "an acquire whose only request fails with a node's $_tag is not withdrawn",
+    (problem) => {
+      const { client } = busyClient()
+      client.acquire("a")
+      rejectAll(client, problem)
+      assert.deepStrictEqual(client.take(), [])
+    }
+  )
+
+  it("a grant whose response is lost before the permission is removed ends with its session", () => {
+    const client = makeManualEngine()
     client.acquire("a")
-    rejectAll(client, new InvalidRequest({ field: "value", detail: "too long" }))
-    assert.deepStrictEqual(client.take(), [])
+    client.take().forEach(client.perform)
+    client.deliver()
+    client.take().forEach(client.perform)
+    client.dropResponses()
+    client.dispatcher.connected()
+    rejectAll(client, forbidden)
+    rejectAll(client, forbidden)
+    assert.lengthOf(client.holders("a"), 1)
+    client.pass(250)
+    client.wake()
+    client.settle()
+    assert.deepStrictEqual([client.holders("a"), client.dispatcher.isIdle], [[], true])
+  })
+
+  it("a forbidden withdrawal is retried while its expired session lingers, and not after the session has ended", () => {
+    const { client, other } = busyClient()
+    client.acquire("a")
+    client.take()
+    client.dispatcher.connected()
+    rejectAll(client, forbidden)
+    client.pass(13_600)
+    assert.strictEqual(other.state, "lost")
+    const retries = () => {
+      client.pass(1_000)
+      client.dispatcher.tick()
+      return rejectAll(client, forbidden)
+    }
+    assert.deepStrictEqual([retries(), retries()], [1, 1])
+    other.release(ignore)
+    client.settle()
+    assert.deepStrictEqual([retries(), retries(), client.dispatcher.isIdle], [1, 0, true])
   })
 
   it("a withdrawal does not revoke the holder's grant, even if the acquire would have", () => {

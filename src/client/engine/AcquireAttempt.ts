@@ -39,12 +39,6 @@ const deadlockCheckMillis = 1_000
 /** The maximum number of held locks that an acquire can report for deadlock detection. */
 const heldLocksMax = 64
 
-/**
- * Whether an error says nothing about earlier requests of the same acquire, which may have been queued or granted.
- * After `Forbidden`, the node has already removed the waiter.
- */
-const isInconclusive = (problem: Problem): boolean => problem._tag === "Unauthenticated" || isProxyRejection(problem)
-
 type Phase =
   /** No node has seen the acquire. */
   | "unsent"
@@ -67,6 +61,7 @@ export class AcquireAttempt implements Waiter {
   readonly #callers = new Set<AttemptCaller>()
   #call: Call | null = null
   #phase: Phase = "unsent"
+  #requestCount = 0
   /** The time at which the node will stop waiting for the lock on behalf of this attempt. */
   #waitsUntil = 0
 
@@ -154,6 +149,7 @@ export class AcquireAttempt implements Waiter {
 
   #operation(id: number, now: number): Acquire {
     if (this.#phase === "unsent") this.#phase = "sent"
+    this.#requestCount += 1
     const [first] = this.#callers
     for (const { deadline } of this.#callers) this.#waitsUntil = Math.max(this.#waitsUntil, deadline)
     const waits = first !== undefined && this.#blocks
@@ -219,13 +215,22 @@ export class AcquireAttempt implements Waiter {
   // Later callers may have joined after the node rejected the request, so all but the first retry on their own.
   #fail(problem: Problem): void {
     // In a lingering session, a waiter or grant would block other acquires.
-    const needsWithdrawal = this.#session.isLingering || (isInconclusive(problem) && !this.#session.isKnownOver)
+    const needsWithdrawal = this.#session.isLingering || (this.#isInconclusive(problem) && !this.#session.isKnownOver)
     if (needsWithdrawal) this.#withdraw()
     else this.#session.seqs.done(this.seq)
     if (problem._tag === "SessionExpired") this.#session.expired()
     const [first] = this.#callers
     for (const caller of this.#callers) caller.failed(problem, caller === first)
     if (!needsWithdrawal) this.#claim?.removeAttempt(this)
+  }
+
+  /**
+   * Whether an error says nothing about earlier requests of the same acquire, which may have been queued or granted.
+   * After `Forbidden`, the node has removed the waiter, but an earlier grant lasts as long as the session.
+   */
+  #isInconclusive(problem: Problem): boolean {
+    if (problem._tag !== "Forbidden") return problem._tag === "Unauthenticated" || isProxyRejection(problem)
+    return this.#requestCount > 1 && (!this.#session.isKnownOver || this.#session.isLingering)
   }
 
   // The response reports the remaining `maxHold` as of an unknown time after the request was sent. After a long wait, a
@@ -267,7 +272,7 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: session.cleanupDeadline,
       isBlocking: false,
-      retryOn: isInconclusive,
+      retryOn: (problem) => this.#isInconclusive(problem),
       isCleanup: true,
       onRejected: (problem) => {
         session.rejectedWithdrawals.add(this.seq)
