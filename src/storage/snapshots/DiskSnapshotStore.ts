@@ -13,13 +13,14 @@ import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
 import { copyName, readMarker, removeMarker, replace, writeMarker } from "./DivergenceFiles.ts"
 import * as SnapshotCatalog from "./SnapshotCatalog.ts"
 import { makeEncoder, readBlocks } from "./SnapshotFile.ts"
-import { receive } from "./SnapshotReceiver.ts"
+import { makeReceiver } from "./SnapshotReceiver.ts"
 
 /** Opens the store until the scope closes. */
 export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   yield* disk.remove(partName)
   const catalog = yield* Effect.acquireRelease(SnapshotCatalog.open(disk), ({ close }) => close)
   const [writing, receiving] = [yield* Semaphore.make(1), yield* Semaphore.make(1)]
+  const receive = makeReceiver(disk, catalog)
   let closeReceiving: Effect.Effect<void> = Effect.void
   yield* Effect.addFinalizer(() => closeReceiving)
   const store: SnapshotStore["Service"] = {
@@ -37,7 +38,7 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
     receive: (stored) =>
       receiving.withPermit(Effect.gen(function*() {
         yield* closeReceiving
-        const begun = yield* receive(disk, catalog, stored)
+        const begun = yield* receive(stored)
         closeReceiving = begun.close
         return begun.receiving
       })),

@@ -3,7 +3,8 @@
  *
  * The file is named after the checksum of the complete snapshot, so data of another snapshot is never appended to it.
  * The snapshot is used only after the whole file is verified and synced. After corruption or an I/O error, the file is
- * deleted and fetched again, since a failed sync leaves its contents unknown.
+ * deleted and fetched again, since a failed sync leaves its contents unknown. The deletion can fail too, and a later
+ * sync would then succeed without storing the data. A file whose history is unknown is therefore copied before use.
  */
 import { Effect, Schema, Semaphore, Stream } from "effect"
 import { Snapshot } from "../../raft/SnapshotMetadata.ts"
@@ -21,26 +22,42 @@ const advice = "It is discarded and requested again"
 
 const isSame = Schema.toEquivalence(Snapshot)
 
-/** Starts or resumes a transfer, and deletes the partial files of all other snapshots. */
-export const receive = Effect.fnUntraced(
-  function*(disk: SnapshotDisk, catalog: SnapshotCatalog, stored: StoredSnapshot) {
+const copyBytes = 1_048_576
+
+/** Returns a function that starts or resumes a transfer, and deletes the partial files of all other snapshots. */
+export const makeReceiver = (disk: SnapshotDisk, catalog: SnapshotCatalog) => {
+  /** The partial file that this receiver has written without an I/O error. */
+  let trustedName: string | null = null
+  return Effect.fnUntraced(function*(stored: StoredSnapshot) {
     const name = nameOf(stored)
     for (const other of yield* disk.names) if (isPart(other) && other !== name) yield* disk.remove(other)
     let file = yield* disk.open(name)
-    if (file.bytes() > stored.bytes) {
-      yield* file.close
-      yield* disk.remove(name)
-      file = yield* disk.open(name)
-    }
-    return yield* makeIncoming(disk, catalog, stored, file)
-  }
-)
+    if (file.bytes() > stored.bytes) file = yield* rewrite(disk, name, file, 0)
+    else if (file.bytes() > 0 && name !== trustedName) file = yield* rewrite(disk, name, file, file.bytes())
+    trustedName = name
+    return yield* makeIncoming(disk, catalog, stored, file, () => void (trustedName = null))
+  })
+}
+
+/** Replaces a file with a new one that has its first `length` bytes, and closes the old file. */
+const rewrite = (disk: SnapshotDisk, name: string, old: DiskFile, length: number) =>
+  disk.remove(name).pipe(
+    Effect.andThen(disk.open(name)),
+    Effect.tap((file) => Effect.onError(copy(old, file, length), () => file.close)),
+    Effect.ensuring(old.close)
+  )
+
+const copy = Effect.fnUntraced(function*(from: DiskFile, to: DiskFile, length: number) {
+  const append = makeAppend(to)
+  for (let offset = 0; offset < length; offset += copyBytes) yield* append(yield* from.read(offset, copyBytes))
+})
 
 const makeIncoming = Effect.fnUntraced(function*(
   disk: SnapshotDisk,
   catalog: SnapshotCatalog,
   stored: StoredSnapshot,
-  file: DiskFile
+  file: DiskFile,
+  distrust: () => void
 ) {
   const mutex = yield* Semaphore.make(1)
   const append = makeAppend(file)
@@ -53,7 +70,7 @@ const makeIncoming = Effect.fnUntraced(function*(
   const expectOpen = Effect.suspend(() =>
     state.isOpen ? Effect.void : failure("gone", disk.path, `${nameOf(stored)}, which was being received,`)
   )
-  const discard = Effect.andThen(close, Effect.ignore(disk.remove(nameOf(stored))))
+  const discard = Effect.all([Effect.sync(distrust), close, Effect.ignore(disk.remove(nameOf(stored)))])
   const discardIfLost = ({ reason }: SnapshotStoreError) =>
     reason === "corrupt" || reason === "io" ? discard : Effect.void
   const source: Source = { ...file, advice }

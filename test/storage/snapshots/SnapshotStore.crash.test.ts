@@ -158,4 +158,28 @@ describe("The latest snapshot", () => {
       }
       assert.isAtLeast(failures, 8)
     }))
+
+  it.effect.each(["the same store", "a restarted store"])(
+    "a snapshot survives a power failure if %s resumes a file that could be neither synced nor deleted",
+    (resumer) =>
+      Effect.gen(function*() {
+        const from = yield* open(SnapshotStoreMemory.makeDisk())
+        const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])
+        const disk = SnapshotStoreMemory.makeDisk()
+        const first = yield* open(disk)
+        const incoming = yield* first.receive(stored)
+        // The first append is large enough to be synced, and the second is not.
+        const last = stored.bytes - 100
+        yield* incoming.append(0, yield* from.read(stored, 0, last))
+        yield* incoming.append(last, yield* from.read(stored, last, 100))
+        disk.trouble = failure("full", "memory", "ENOSPC")
+        yield* Effect.flip(incoming.adopt)
+        disk.trouble = Effect.void
+        yield* receiveAll(resumer === "the same store" ? first : yield* open(disk), from, stored)
+        SnapshotStoreMemory.crash(disk)
+        const { blocks, latest } = yield* open(disk)
+        assert.deepStrictEqual(latest(), stored)
+        yield* Stream.runDrain(blocks)
+      })
+  )
 })
