@@ -4,7 +4,7 @@
  */
 import { Cause, type Context, Effect } from "effect"
 import { type Member, NodeId } from "../../../src/raft/Membership.ts"
-import { membersOf } from "../../../src/raft/RaftState.ts"
+import { leaderOf, membersOf, quorumOf, type RaftState } from "../../../src/raft/RaftState.ts"
 import { hasAllStores, mayLose } from "../../../src/sim/DiskLossPolicy.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
@@ -150,25 +150,32 @@ export class NodeCluster {
     return Effect.map(running.node.status, ({ lastApplied, leaderId }) => lastApplied === 0 && leaderId === null)
   }
 
-  /** Does what an operator must do with a node that cannot learn of its removal: stops it, and adds it again. */
-  readonly replaceStranded: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    for (const host of this.hosts.filter((one) => this.#isStranded(one))) {
-      this.#recorder.note("wipe", `${host.id} was removed but is running, so its disk is replaced`, host.at)
-      yield* host.crash()
-      host.replaceDisk()
-      yield* this.start(host)
+  /** Does what the manual requires of an operator for nodes that cannot find the leader by themselves. */
+  readonly reconnectStranded: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    const { hosts, leader } = this
+    for (const host of hosts) host.mayMove = false
+    for (const host of hosts) {
+      if (host.running === undefined || host.state === undefined || leaderOf(host.state) !== null) continue
+      // A restart updates the `peers` setting. Only initial voters move, and they do not list the joining nodes.
+      if (hosts.some((peer) => host.hasOldAddressOf(peer))) yield* this.crash(host)
+      else if (leader?.hasOldAddressOf(host) && leader.at >= this.#scenario.voters) yield* this.crash(leader)
+      else if (this.#cannotLearnOfRemoval(host.state)) {
+        this.#recorder.note("wipe", `${host.id} was removed but is running, so its disk is replaced`, host.at)
+        yield* host.crash()
+        host.replaceDisk()
+        yield* this.start(host)
+      }
     }
   })
 
-  /** A removed node stops when most voters in its log reject it. Those voters may have moved, or been removed too. */
-  #isStranded({ disk: { storeId }, running, state }: NodeHost): boolean {
-    if (running === undefined || state === undefined) return false
+  /** A removed node stops when most voters in its log reject it, but those voters may have been removed too. */
+  #cannotLearnOfRemoval(state: RaftState): boolean {
     const memberships = this.#world.configs.map(({ membership }) => membership.members)
     const current = memberships.at(-1) ?? []
-    const hasStore = (members: typeof current) => members.some((member) => member.storeId === storeId)
+    const hasStore = (members: typeof current) => members.some(({ storeId }) => storeId === state.storeId)
     if (hasStore(current) || !memberships.some(hasStore)) return false
-    const isMember = ({ nodeId }: Member) => nodeId === state.self || current.some((other) => other.nodeId === nodeId)
-    return (this.#scenario.moveRate ?? 0) > 0 || !membersOf(state).every(isMember)
+    const remains = ({ nodeId, voter }: Member) => voter && current.some((member) => member.nodeId === nodeId)
+    return membersOf(state).filter(remains).length < quorumOf(state)
   }
 
   /** Restores all links, each with its own delay. */

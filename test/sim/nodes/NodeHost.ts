@@ -84,6 +84,8 @@ export class NodeHost implements ObservedNode {
   /** While the node's links are slow, draws the delay of a message. `linkMillisMax` is the longest delay so far. */
   drawLinkDelay: (() => number) | null = null
   linkMillisMax = 0
+  /** Whether a restart may change the node's address. */
+  mayMove = true
   /** The node does not restart before this time. */
   stoppedUntil = 0
   cpuMillis = 0
@@ -92,6 +94,8 @@ export class NodeHost implements ObservedNode {
   readonly #moves: Rng
   /** The real directory in which an automatic rejoin keeps its markers. The stores are in memory. */
   readonly #dataDir: string
+  /** The `peers` setting of the latest start. */
+  #listed: NodeConfig["Service"]["peers"] = new Map()
   #process: Scope.Closeable | undefined
   /** Set while the node is crashing. */
   #crashing: Deferred.Deferred<void> | undefined
@@ -114,6 +118,11 @@ export class NodeHost implements ObservedNode {
     return this.state?.initialMembers ?? []
   }
 
+  /** Whether the node's `peers` setting has an outdated address of this peer. */
+  hasOldAddressOf({ id }: NodeHost): boolean {
+    return this.#listed.has(id) && this.#listed.get(id)!.port !== this.#context.peers.get(id)!.port
+  }
+
   /** Whether the node is fully stopped. False while it is starting or crashing. */
   get isDown(): boolean {
     return this.#process === undefined && this.#crashing === undefined
@@ -123,10 +132,12 @@ export class NodeHost implements ObservedNode {
   readonly run: Effect.Effect<Cause.Cause<unknown> | null> = Effect.gen({ self: this }, function*() {
     this.#move()
     const scope = this.#process = Scope.makeUnsafe()
+    const config = this.#config()
+    this.#listed = config.peers
     const exit = yield* AutomaticRejoin.start(this.#build()).pipe(
       Effect.flatMap((node) => node.join),
       Scope.provide(Scope.forkUnsafe(scope)),
-      Effect.provideService(NodeConfig, this.#config()),
+      Effect.provideService(NodeConfig, config),
       Effect.provideContext(this.clock.context),
       Effect.forkIn(scope),
       Effect.flatMap(Fiber.await)
@@ -174,7 +185,8 @@ export class NodeHost implements ObservedNode {
   #move(): void {
     const { peers, scenario: { moveRate = 0 } } = this.#context
     const place = peers.get(this.id)!
-    if (place.isInitialVoter && this.#moves.chance(moveRate)) peers.set(this.id, { ...place, port: place.port + 100 })
+    const moves = this.mayMove && place.isInitialVoter && this.#moves.chance(moveRate)
+    if (moves) peers.set(this.id, { ...place, port: place.port + 100 })
   }
 
   #endIncarnation(): void {

@@ -95,7 +95,7 @@ const advance = Effect.fnUntraced(function*(harness: NodeHarness) {
 
 const recoveryMillisMax = 30_000
 
-/** How long a removed node has to stop by itself. */
+/** How long a node has to find the leader, or to learn of its removal, without the operator. */
 const strandedMillisMax = 10_000
 
 /** The recovery phase: every client must exit, every repair must end, and no session or lock may remain. */
@@ -108,7 +108,7 @@ const recover = Effect.fnUntraced(function*(harness: NodeHarness, unfinished: Re
       if (now() > deadline) {
         return yield* Effect.die(new Error(`all faults are healed, but ${fault}: ${describe(cluster)}`))
       }
-      if (now() > strandedAt) yield* cluster.replaceStranded
+      if (now() > strandedAt) yield* cluster.reconnectStranded
       yield* advance(harness)
     }
   })

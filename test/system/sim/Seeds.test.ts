@@ -56,8 +56,10 @@ const work = (): Promise<void> =>
       clearTimeout(watchdog)
       const chunk = take()
       if (chunk === undefined) return end()
-      const hang = () => reject(new Error(`one of the seeds ${chunk.from} to ${chunk.to} does not end`))
-      watchdog = setTimeout(hang, chunkMillisMax)
+      watchdog = setTimeout(() => {
+        reject(new Error(`one of the seeds ${chunk.from} to ${chunk.to} does not end`))
+        end()
+      }, chunkMillisMax)
       // The lint rule applies to browser windows.
       // oxlint-disable-next-line unicorn/require-post-message-target-origin
       return worker.postMessage(chunk)
