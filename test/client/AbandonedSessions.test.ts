@@ -142,6 +142,18 @@ describe("An abandoned session", () => {
     assert.deepStrictEqual(holdersAtClose, [[]])
   })
 
+  it("a disconnected client that has released its lost lock closes immediately", () => {
+    const client = makeManualEngine()
+    const held = client.acquire("a")
+    client.settle()
+    lost(client)
+    client.dispatcher.disconnected()
+    held.lock!.release(() => {})
+    let isClosed = false
+    client.close(() => void (isClosed = true))
+    assert.isTrue(isClosed)
+  })
+
   it("closing the client ends an abandoned session even if its locks were not released", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")

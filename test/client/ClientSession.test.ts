@@ -59,7 +59,7 @@ describe("Opening a session", () => {
 
   it.each(["SessionOpened", "Failed"] as const)("a close waits for a request in flight that ends as %s", (result) => {
     const [client, closed] = [new ScriptedSession(), vi.fn()]
-    client.session.close()
+    client.session.close(client.cleanup)
     assert.isTrue(client.cleanup.wait(closed))
     client.respond(result, { session: "id" })
     if (result === "SessionOpened") client.respond("SessionEnded")
@@ -69,7 +69,7 @@ describe("Opening a session", () => {
   it("a close does not wait for a request that was never sent", () => {
     const client = new ScriptedSession()
     client.lastCall.sentAt = -1
-    client.session.close()
+    client.session.close(client.cleanup)
     assert.isFalse(client.cleanup.wait(ignore))
   })
 
@@ -197,14 +197,14 @@ describe("The end of a session", () => {
   it("a session that the cluster has ended sends nothing more, even on a close", () => {
     const { client, lock, session } = holding()
     session.expired()
-    session.close()
+    session.close(client.cleanup)
     lock.release(ignore)
     expect([lock.loss?.reason, client.pending, session.isClosed]).toEqual(["session-ended", [], false])
   })
 
   it("a close without running work sends only EndSession, and waits for the response", () => {
     const { client, lock, session } = holding()
-    session.close()
+    session.close(client.cleanup)
     expect([lock.loss?.reason, client.pending, client.cleanup.wait(ignore)]).toEqual(["closed", ["EndSession"], true])
     client.respond("SessionEnded")
     expect([session.isClosed, client.cleanup.wait(ignore)]).toEqual([true, false])
@@ -214,7 +214,7 @@ describe("The end of a session", () => {
     const { client, lock, session } = holding()
     client.run(8_100)
     lock.beginWork()
-    session.close()
+    session.close(client.cleanup)
     expect([client.pending, client.overReports]).toEqual([["EndSession"], [true, false]])
   })
 
@@ -223,7 +223,7 @@ describe("The end of a session", () => {
     lock.beginWork()
     client.grant({ token: lock.token })
     const { token } = client.grant()
-    session.close()
+    session.close(client.cleanup)
     session.releaseIfUnused(lock.grant, null)
     expect([client.pending, client.lastOperation["token"]]).toEqual([["Release"], token])
   })
@@ -234,7 +234,7 @@ describe("The end of a session", () => {
       const [{ client, lock, session }, done] = [holding(), vi.fn()]
       const locks = [lock, client.grant({ token: lock.token }), client.grant()]
       for (const one of locks) one.beginWork()
-      session.close()
+      session.close(client.cleanup)
       client.dispatcher.isClosed = true
       client.run(millis)
       for (const one of locks) one.release(done)
@@ -306,7 +306,7 @@ describe("A minimum hold", () => {
     lock.beginWork()
     lock.finish(done)
     lock.finish(done)
-    session.close()
+    session.close(client.cleanup)
     expect([client.cleanup.wait(done), lock.isWorking, lock.isKept]).toEqual([true, false, false])
     client.respond("SessionRenewed", { ttlMs: 20_000 })
     expect(done).toHaveBeenCalledTimes(3)

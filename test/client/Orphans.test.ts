@@ -61,6 +61,30 @@ describe("A rejection that says nothing about the outcome", () => {
     }
   )
 
+  it("a wait that fails with Forbidden after more than one long poll is withdrawn", () => {
+    const { client } = busyClient()
+    client.acquire("a")
+    const [waiting] = client.take()
+    client.perform(waiting!)
+    client.dropResponses()
+    client.live(45_000)
+    client.reject(waiting!, forbidden)
+    client.settle()
+    assert.deepStrictEqual(client.holders("a"), [])
+  })
+
+  it("an owner whose permission is restored gets the lock without waiting for the backoff of its withdrawal", () => {
+    const { client } = busyClient()
+    client.acquire("a", { owner: "me" })
+    client.take()
+    client.dispatcher.connected()
+    rejectAll(client, forbidden)
+    rejectAll(client, forbidden)
+    const next = client.acquire("a", { owner: "me" })
+    client.settle()
+    assert.strictEqual(next.lock?.state, "held")
+  })
+
   it("a grant whose response is lost before the permission is removed ends with its session", () => {
     const client = makeManualEngine()
     client.acquire("a")

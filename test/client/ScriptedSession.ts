@@ -68,7 +68,7 @@ export class ScriptedSession {
       sendAfterClose: ({ operation }, done) => this.sentAfterClose.push({ tag: operation(0, 0)._tag, done }),
       ttlMillis: 9_000,
       label: "worker",
-      cleanup: this.cleanup,
+      endRequests: new WaitGroup(),
       hasSurplus: () => false,
       onOver: ({ isLingering }) => this.overReports.push(isLingering),
       ...options

@@ -39,6 +39,9 @@ const deadlockCheckMillis = 1_000
 /** The maximum number of held locks that an acquire can report for deadlock detection. */
 const heldLocksMax = 64
 
+/** The HTTP transport resends a long poll by itself, but never this early. */
+const unnoticedResendMillisMin = 30_000
+
 type Phase =
   /** No node has seen the acquire. */
   | "unsent"
@@ -101,6 +104,11 @@ export class AcquireAttempt implements Waiter {
 
   resend(): void {
     if (this.#call !== null) this.#session.dispatcher.resend(this.#call)
+  }
+
+  /** Cuts the backoff of a rejected withdrawal short, because another acquire is waiting for its result. */
+  retryWithdrawal(): void {
+    if (this.#session.rejectedWithdrawals.has(this.seq)) this.resend()
   }
 
   reject(problem: Problem): void {
@@ -230,7 +238,9 @@ export class AcquireAttempt implements Waiter {
    */
   #isInconclusive(problem: Problem): boolean {
     if (problem._tag !== "Forbidden") return problem._tag === "Unauthenticated" || isProxyRejection(problem)
-    return this.#requestCount > 1 && (!this.#session.isKnownOver || this.#session.isLingering)
+    const { dispatcher, isKnownOver, isLingering } = this.#session
+    const wasResent = this.#requestCount > 1 || dispatcher.now - this.#call!.sentAt >= unnoticedResendMillisMin
+    return wasResent && (!isKnownOver || isLingering)
   }
 
   // The response reports the remaining `maxHold` as of an unknown time after the request was sent. After a long wait, a

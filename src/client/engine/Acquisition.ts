@@ -69,7 +69,7 @@ export class Acquisition implements AttemptCaller {
       problem._tag === "WaitTimeout"
     if ((isRetryable || !isFresh) && !this.#isPastDeadline) return this.#start()
     // The holder may be an abandoned session of this client that is about to end.
-    if (problem._tag === "LockHeld" && this.#sessions.cleanup.wait(() => this.#retry(problem))) return undefined
+    if (problem._tag === "LockHeld" && this.#sessions.endRequests.wait(() => this.#retry(problem))) return undefined
     // A bounded wait fails with `WaitTimeout` whether or not it was part of a deadlock.
     const isBounded = problem._tag === "Deadlock" && this.request.waitMillis !== Infinity
     return this.#reject(isBounded ? new WaitTimeout({ circle: problem.circle }) : problem)

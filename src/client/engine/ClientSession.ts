@@ -42,8 +42,8 @@ export interface SessionOptions {
   readonly progressMillis?: number | undefined
   /** Set if the session is dedicated to one lock with this minimum hold. */
   readonly atLeastMillis?: number | undefined
-  /** Tracks the requests that end an abandoned session, or release its locks because the client is closing. */
-  readonly cleanup: WaitGroup
+  /** Tracks the pending `EndSession` requests for abandoned sessions. */
+  readonly endRequests: WaitGroup
   /** Whether the client has so many sessions that an idle one should be closed. */
   readonly hasSurplus: () => boolean
   /** Called when the session is over, and again when it stops lingering. */
@@ -123,7 +123,8 @@ export class ClientSession implements CallSession {
   #checkAt = Infinity
   /** The time of the last progress heartbeat. The grant counts as a heartbeat; none is needed while waiting. */
   #beatAt = Infinity
-  #isClosed = false
+  /** Tracks the cleanup requests that a closing client waits for. Null until `close` is called. */
+  #cleanup: WaitGroup | null = null
   /** Called when the session has ended in the cluster. Set only if `close` was called while the session was opening. */
   #onEnded: (() => void) | null = null
   /** Called when the pending request for a minimum hold has ended. Null if there is no such request. */
@@ -196,7 +197,7 @@ export class ClientSession implements CallSession {
   }
 
   get isClosed(): boolean {
-    return this.#isClosed
+    return this.#cleanup !== null
   }
 
   /** Whether the session is abandoned but still exists in the cluster, because a holder has not released its lock. */
@@ -348,14 +349,13 @@ export class ClientSession implements CallSession {
    * Stops renewing and reports all locks as lost. The session ends in the cluster once no work is running under its
    * locks. Until then, each lock is released separately: immediately if it is idle, otherwise when its work ends.
    */
-  close(): void {
-    if (this.#isClosed || (this.isOver && !this.#isAbandoned)) return
-    const { cleanup } = this.options
+  close(cleanup: WaitGroup): void {
+    if (this.#cleanup !== null || (this.isOver && !this.#isAbandoned)) return
     // The work has finished, so its minimum hold must still reach the cluster.
-    if (this.#onKept !== null) return void this.#onKept.push(() => this.close(), cleanup.add())
+    if (this.#onKept !== null) return void this.#onKept.push(() => this.close(cleanup), cleanup.add())
     const inUse = new Set([...this.#working].map(({ grant }) => grant.token))
     const idle = [...this.#held.keys()].filter(({ grant }) => !inUse.has(grant.token))
-    this.#isClosed = true
+    this.#cleanup = cleanup
     // A request in flight may still open the session, which then has to be ended.
     if (this.#id === null && this.#openCall !== null && this.#openCall.sentAt >= 0) this.#onEnded = cleanup.add()
     this.#end("closed", new SessionExpired({}))
@@ -447,7 +447,7 @@ export class ClientSession implements CallSession {
     const isSurplus = this.seqDone === this.#checkedSeq && this.options.hasSurplus()
     this.#checkedSeq = this.seqDone
     if (this.#unreleased === 0 && (((this.isDedicated || isSurplus) && this.seqs.size === 0) || this.#isBlocked)) {
-      return Effect.sync(() => this.close())
+      return Effect.sync(() => this.close(this.options.endRequests))
     }
     const { now } = this.dispatcher
     if (now >= this.#checkAt + checkMillisMax) { for (const handle of this.#expiring.keys()) handle.checkExpiry() }
@@ -535,9 +535,9 @@ export class ClientSession implements CallSession {
   // Holders are notified of the loss while the cluster still keeps their locks, which gives them time to stop. Once all
   // holders have stopped, the session is ended, because it would only block other clients.
   #endIfUnused(): void {
-    if (!this.#isAbandoned || (this.#isClosed ? this.#working.size : this.#unreleased) > 0) return
+    if (!this.#isAbandoned || (this.#cleanup === null ? this.#unreleased : this.#working.size) > 0) return
     this.#isAbandoned = false
-    endSession(this.dispatcher, this, this.options.cleanup.add())
+    endSession(this.dispatcher, this, (this.#cleanup ?? this.options.endRequests).add())
     this.options.onOver(this)
   }
 }

@@ -86,6 +86,7 @@ export class Dispatcher {
   #lastId = 0
   #isConnected = false
   #isClosed = false
+  #hasTimedOut = false
   /** The number of ticks for which a call has been in flight without any message from the node. */
   #silentTicks = 0
   /** How long the node may go without responding, as computed in the last tick. */
@@ -122,6 +123,11 @@ export class Dispatcher {
   /** The transient error that is causing a pending call to be retried, or null. */
   get problem(): Problem | null {
     return this.#calls().map((call) => this.#problemOf(call)).find((problem) => problem !== null) ?? null
+  }
+
+  /** Whether a response is likely: the client is connected, and no node has timed out since the last response. */
+  get isResponsive(): boolean {
+    return this.#isConnected && !this.#hasTimedOut
   }
 
   /** Whether the dispatcher has been closed and no longer sends calls. */
@@ -226,6 +232,7 @@ export class Dispatcher {
 
   receive(outcomes: ReadonlyArray<Outcome | SessionNotice>): void {
     this.#silentTicks = 0
+    this.#hasTimedOut = false
     // Updates the clock once for all outcomes: a grant is void if the system was suspended past the end of its lease.
     const now = this.options.clock.now()
     for (const outcome of outcomes) {
@@ -277,7 +284,7 @@ export class Dispatcher {
     this.#nodeTimeout = nodeTimeout
     if (!this.#isConnected || nodeTimeout === Infinity || isShorter) this.#silentTicks = 0
     else this.#silentTicks += 1
-    if (this.#silentTicks * tickMillis >= nodeTimeout) return true
+    if (this.#silentTicks * tickMillis >= nodeTimeout) return this.#hasTimedOut = true
     const ticksPerPing = Math.max(1, Math.round(nodeTimeout / 3 / tickMillis))
     if (this.#silentTicks > 0 && this.#silentTicks % ticksPerPing === 0) this.#ping()
     return false

@@ -68,6 +68,7 @@ export class PerOwnerSerializer {
 
   addAttempt(attempt: AcquireAttempt): void {
     this.#queued.add(attempt)
+    this.#current?.retryWithdrawal()
     this.#advance()
   }
 

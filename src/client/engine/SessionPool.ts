@@ -18,7 +18,9 @@ type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label" | "sendA
 const ttlsKeptMax = 8
 
 export class SessionPool {
-  /** The pending requests that free the locks of abandoned sessions. A closing client waits for them. */
+  /** The pending `EndSession` requests for abandoned sessions, whose locks may block this client in the meantime. */
+  readonly endRequests = new WaitGroup()
+  /** The pending release and `EndSession` requests that a closing client waits for. */
   readonly cleanup = new WaitGroup()
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Set<ClientSession>>()
@@ -48,7 +50,7 @@ export class SessionPool {
       ttlMillis,
       progressMillis,
       atLeastMillis,
-      cleanup: this.cleanup,
+      endRequests: this.endRequests,
       hasSurplus: () => this.#byTtl.size > ttlsKeptMax,
       onOver: (session) => this.#remove(session)
     })
@@ -69,7 +71,11 @@ export class SessionPool {
   /** Closes all sessions, and rejects further acquires. */
   close(): void {
     this.#isClosed = true
-    for (const session of this.#all) session.close()
+    for (const session of this.#all) session.close(this.cleanup)
+    // The program may have just released a lost lock. During an outage, waiting for that would only delay the close.
+    if (!this.#options.dispatcher.isResponsive) return
+    const done = this.cleanup.add()
+    if (!this.endRequests.wait(done)) done()
   }
 
   /** After `close`, waits until the work under all locks has ended or their leases have expired. */
