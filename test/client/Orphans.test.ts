@@ -62,15 +62,19 @@ describe("A rejection that says nothing about the outcome", () => {
   )
 
   it("a wait that fails with Forbidden after more than one long poll is withdrawn", () => {
-    const { client } = busyClient()
+    const { client, other } = busyClient()
     client.acquire("a")
     const [waiting] = client.take()
     client.perform(waiting!)
     client.dropResponses()
-    client.live(45_000)
+    for (let second = 0; second < 45; second++) {
+      client.wake()
+      client.live(1_000)
+    }
+    assert.lengthOf(client.holders("a"), 1)
     client.reject(waiting!, forbidden)
     client.settle()
-    assert.deepStrictEqual(client.holders("a"), [])
+    assert.deepStrictEqual([client.holders("a"), other.state], [[], "held"])
   })
 
   it("an owner whose permission is restored gets the lock without waiting for the backoff of its withdrawal", () => {
