@@ -134,20 +134,10 @@ export class NodeCluster {
       for (const { disk } of this.hosts) disk.restore()
       yield* this.repairAll()
       for (const host of this.hosts) {
-        if (yield* this.#isLost(host)) yield* this.crash(host)
         yield* this.upgrade(host)
         yield* this.start(host)
       }
     })
-  }
-
-  /**
-   * Whether a joining node has not found the cluster. It knows only the addresses that it was started with, so an
-   * operator must restart it if the initial voters have moved.
-   */
-  #isLost({ at, running }: NodeHost): Effect.Effect<boolean> {
-    if (running === undefined || at < this.#scenario.voters) return Effect.succeed(false)
-    return Effect.map(running.node.status, ({ lastApplied, leaderId }) => lastApplied === 0 && leaderId === null)
   }
 
   /** Does what the manual requires of an operator for nodes that cannot find the leader by themselves. */
