@@ -9,6 +9,7 @@ import { Struct } from "effect"
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
 import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { isProxyRejection } from "../ClientErrors.ts"
+import { longPollMillis } from "../transport/ClientTransport.ts"
 import { type AcquireRequest, waitMillisMax } from "./AcquireRequestParams.ts"
 import { type ClientSession, lostFraction } from "./ClientSession.ts"
 import { graceMillis } from "./Dispatcher.ts"
@@ -39,8 +40,8 @@ const deadlockCheckMillis = 1_000
 /** The maximum number of held locks that an acquire can report for deadlock detection. */
 const heldLocksMax = 64
 
-/** The HTTP transport resends a long poll by itself, but never this early. */
-const unnoticedResendMillisMin = 30_000
+/** The earliest time at which the transport may have resent an acquire, allowing for a fast clock on the node. */
+const unnoticedResendMillisMin = longPollMillis * 2 / 3
 
 type Phase =
   /** No node has seen the acquire. */

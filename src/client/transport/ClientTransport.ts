@@ -52,6 +52,9 @@ export interface Preference {
   readonly needsStream?: boolean
 }
 
+/** How long a node holds a long poll. The HTTP transport then resends the acquire without notifying the client. */
+export const longPollMillis = 45_000
+
 export type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
 
 /** A `RenewNow` outcome that applies to a single session. */

@@ -25,6 +25,7 @@ import { tooOld } from "../../older/client/LegacyRequestTranslation.ts"
 import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersionTracker.ts"
 import { proxyRejection } from "../ClientErrors.ts"
 import { withUniqueBody } from "./CacheBypass.ts"
+import { longPollMillis } from "./ClientTransport.ts"
 import { type Credentials, CurrentCredentials } from "./Credentials.ts"
 import { type HeadersError, withKey } from "./NodeUrl.ts"
 import { attemptMillis, dialVerified, resolveHost } from "./TlsDial.ts"
@@ -290,17 +291,17 @@ const longPoll = (
     const until = now() + waitMs
     while (isWanted()) {
       const leftMs = Math.min(waitMs, Math.max(1, Math.ceil(until - now())))
-      const wait = leftMs > pollMs ? { waitMs: Number.MAX_SAFE_INTEGER, pollMs } : { waitMs: leftMs }
+      const wait = leftMs > longPollMillis
+        ? { waitMs: Number.MAX_SAFE_INTEGER, pollMs: longPollMillis }
+        : { waitMs: leftMs }
       const granted = yield* Effect.catchIf(send(wait, leftMs), isWaiting, () => Effect.succeed(null))
       if (granted !== null) return granted
     }
     return null
   })
 
-const pollMs = 45_000
-
 /** After this time, the connection of a poll is presumed dead. */
-const pollMillisMax = pollMs + 5_000
+const pollMillisMax = longPollMillis + 5_000
 
 const isWaiting = (error: unknown): boolean => error instanceof Waiting
 
