@@ -3,8 +3,10 @@
  *
  * The file is named after the checksum of the complete snapshot, so data of another snapshot is never appended to it.
  * The snapshot is used only after the whole file is verified and synced. After corruption or an I/O error, the file is
- * deleted and fetched again, since a failed sync leaves its contents unknown. The deletion can fail too, and a later
- * sync would then succeed without storing the data. A file whose history is unknown is therefore copied before use.
+ * deleted and fetched again.
+ *
+ * After a failed sync, a later sync of the same file succeeds without storing the lost data. A file is therefore copied
+ * before it is resumed, unless all its syncs are known to have succeeded. An interrupted copy loses the rest.
  */
 import { Effect, Schema, Semaphore, Stream } from "effect"
 import { Snapshot } from "../../raft/SnapshotMetadata.ts"
@@ -26,17 +28,30 @@ const copyBytes = 1_048_576
 
 /** Returns a function that starts or resumes a transfer, and deletes the partial files of all other snapshots. */
 export const makeReceiver = (disk: SnapshotDisk, catalog: SnapshotCatalog) => {
-  /** The partial file that this receiver has written without an I/O error. */
-  let trustedName: string | null = null
+  let previous: { readonly name: string; readonly haveSyncsSucceeded: () => boolean } | null = null
   return Effect.fnUntraced(function*(stored: StoredSnapshot) {
     const name = nameOf(stored)
+    const isTrusted = previous?.name === name && previous.haveSyncsSucceeded()
+    previous = null
     for (const other of yield* disk.names) if (isPart(other) && other !== name) yield* disk.remove(other)
     let file = yield* disk.open(name)
     if (file.bytes() > stored.bytes) file = yield* rewrite(disk, name, file, 0)
-    else if (file.bytes() > 0 && name !== trustedName) file = yield* rewrite(disk, name, file, file.bytes())
-    trustedName = name
-    return yield* makeIncoming(disk, catalog, stored, file, () => void (trustedName = null))
+    else if (file.bytes() > 0 && !isTrusted) file = yield* rewrite(disk, name, file, file.bytes())
+    const { haveSyncsSucceeded, sync } = trackSyncs(file)
+    previous = { name, haveSyncsSucceeded }
+    return yield* makeIncoming(disk, catalog, stored, { ...file, sync })
   })
+}
+
+/** Counts a sync from its start, because the failure of an interrupted sync is never reported. */
+const trackSyncs = (file: DiskFile) => {
+  let unconfirmed = 0
+  const sync = Effect.gen(function*() {
+    unconfirmed += 1
+    yield* file.sync
+    unconfirmed -= 1
+  })
+  return { sync, haveSyncsSucceeded: () => unconfirmed === 0 }
 }
 
 /** Replaces a file with a new one that has its first `length` bytes, and closes the old file. */
@@ -56,8 +71,7 @@ const makeIncoming = Effect.fnUntraced(function*(
   disk: SnapshotDisk,
   catalog: SnapshotCatalog,
   stored: StoredSnapshot,
-  file: DiskFile,
-  distrust: () => void
+  file: DiskFile
 ) {
   const mutex = yield* Semaphore.make(1)
   const append = makeAppend(file)
@@ -70,7 +84,7 @@ const makeIncoming = Effect.fnUntraced(function*(
   const expectOpen = Effect.suspend(() =>
     state.isOpen ? Effect.void : failure("gone", disk.path, `${nameOf(stored)}, which was being received,`)
   )
-  const discard = Effect.all([Effect.sync(distrust), close, Effect.ignore(disk.remove(nameOf(stored)))])
+  const discard = Effect.andThen(close, Effect.ignore(disk.remove(nameOf(stored))))
   const discardIfLost = ({ reason }: SnapshotStoreError) =>
     reason === "corrupt" || reason === "io" ? discard : Effect.void
   const source: Source = { ...file, advice }

@@ -2,7 +2,8 @@
  * An in-memory snapshot store for tests and simulators. Its disk outlives the store, can fail on demand, and loses
  * unsynced data in a crash.
  *
- * As on a real disk, a failed sync loses its data, and the next sync still reports success.
+ * As on a real disk, a failed sync loses its data, and the next sync still reports success. An interrupted sync counts
+ * as failed, because its caller cannot know the result.
  */
 import { Effect, Layer } from "effect"
 import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
@@ -87,7 +88,7 @@ const viewFile = (
   bytes: () => file.length,
   read: (offset, length) => Effect.sync(() => file.bytes.slice(offset, Math.min(file.length, offset + length))),
   append: (bytes) => attempt(() => extend(file, bytes)),
-  sync: Effect.tapError(
+  sync: Effect.onError(
     ofSync(
       path,
       attempt(() => {

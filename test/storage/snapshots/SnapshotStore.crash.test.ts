@@ -3,7 +3,7 @@
  * new snapshot, intact.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Stream } from "effect"
+import { Context, Effect, Fiber, Latch, Layer, Stream } from "effect"
 import { failure } from "../../../src/storage/snapshots/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore, type StoredSnapshot } from "../../../src/storage/SnapshotStore.ts"
@@ -176,6 +176,49 @@ describe("The latest snapshot", () => {
         yield* Effect.flip(incoming.adopt)
         disk.trouble = Effect.void
         yield* receiveAll(resumer === "the same store" ? first : yield* open(disk), from, stored)
+        SnapshotStoreMemory.crash(disk)
+        const { blocks, latest } = yield* open(disk)
+        assert.deepStrictEqual(latest(), stored)
+        yield* Stream.runDrain(blocks)
+      })
+  )
+
+  it.effect("a transfer resumes its file without copying it if all syncs have succeeded", () =>
+    Effect.gen(function*() {
+      const from = yield* open(SnapshotStoreMemory.makeDisk())
+      const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])
+      const disk = SnapshotStoreMemory.makeDisk()
+      const store = yield* open(disk)
+      yield* (yield* store.receive(stored)).append(0, yield* from.read(stored, 0, stored.bytes - 100))
+      const [file] = disk.files.values()
+      assert.strictEqual(file?.syncedLength, stored.bytes - 100)
+      yield* receiveAll(store, from, stored)
+      assert.strictEqual([...disk.files.values()][0], file)
+    }))
+
+  it.effect.each(["was interrupted", "is in progress"])(
+    "a snapshot survives a power failure if its transfer resumes while an earlier sync %s, and that sync fails",
+    (condition) =>
+      Effect.gen(function*() {
+        const from = yield* open(SnapshotStoreMemory.makeDisk())
+        const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])
+        const disk = SnapshotStoreMemory.makeDisk()
+        const store = yield* open(disk)
+        const incoming = yield* store.receive(stored)
+        const last = stored.bytes - 100
+        yield* incoming.append(0, yield* from.read(stored, 0, last))
+        yield* incoming.append(last, yield* from.read(stored, last, 100))
+        const isSyncing = yield* Latch.make()
+        disk.trouble = Effect.andThen(isSyncing.open, Effect.never)
+        const adoption = yield* Effect.forkChild(incoming.adopt)
+        yield* isSyncing.await
+        disk.trouble = Effect.void
+        if (condition === "was interrupted") yield* Fiber.interrupt(adoption)
+        const resumed = yield* store.receive(stored)
+        assert.strictEqual(resumed.offset(), stored.bytes)
+        // The memory disk treats an interrupted sync as failed.
+        yield* Fiber.interrupt(adoption)
+        yield* resumed.adopt
         SnapshotStoreMemory.crash(disk)
         const { blocks, latest } = yield* open(disk)
         assert.deepStrictEqual(latest(), stored)
