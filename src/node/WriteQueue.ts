@@ -8,7 +8,7 @@
 import type { Action, HardState } from "../raft/Action.ts"
 import { keepAlive } from "../raft/AppendEntriesHandler.ts"
 import { type Entry, entryBytes, type LogIndex, type Position } from "../raft/Entry.ts"
-import type { Event } from "../raft/Event.ts"
+import type { DiskCondition, Event } from "../raft/Event.ts"
 import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/SnapshotMetadata.ts"
 import type { LogWrite } from "../storage/LogStore.ts"
@@ -74,22 +74,30 @@ export class WriteQueue {
 
   /**
    * Adapts the events of a turn to the state of the disk. While its term or vote is not durable, or its disk is
-   * stalled, a node takes no part in a new election. With slow disks, each election would otherwise be overtaken by the
-   * next one before its votes were sent.
+   * hung or full, a node takes no part in a new election. With slow disks, each election would otherwise be overtaken
+   * by the next one before its votes were sent.
    */
   filterEvents(events: ReadonlyArray<Event>): ReadonlyArray<Event> {
     const last = this.#next ?? this.#writing
     if (last === null) return events
-    const isFull = this.fullReason !== null || last.bytes >= backlogBytesMax
-    const isStalled = isFull || this.writingMillis >= Math.max(hungMillis, this.#env.config.timings.electionMillisMax)
-    if (!isStalled && this.#isHardStateDurable()) return events
+    const condition = this.#diskCondition(last)
+    const mayElect = (condition === null || condition === "slow") && this.#isHardStateDurable()
+    if (condition === null && mayElect) return events
     return events.flatMap((event): ReadonlyArray<Event> => {
-      if (event._tag === "QuorumCheckDue" && isStalled) {
-        return [{ _tag: "DiskStalled", term: event.term, isFull }, event]
+      if (event._tag === "QuorumCheckDue" && condition !== null) {
+        return [{ _tag: "DiskStalled", term: event.term, condition }, event]
       }
+      if (mayElect) return [event]
       if (event._tag === "ElectionTimedOut") return [{ ...event, waitsForDisk: true }]
       return event._tag === "Received" && event.message._tag === "RequestVote" && event.message.preVote ? [] : [event]
     })
+  }
+
+  #diskCondition({ bytes }: Pending): DiskCondition | null {
+    if (this.fullReason !== null || bytes >= backlogBytesMax) return "full"
+    const millis = this.writingMillis
+    if (millis < Math.max(slowMillis, this.#env.config.timings.electionMillisMax)) return null
+    return millis < hungMillis ? "slow" : "hung"
   }
 
   /** Adds the actions that led to `state`. Returns the messages that need not wait. */
@@ -206,7 +214,8 @@ const mergeHardState = (batch: Pending, hardState: HardState): void => {
 
 const noMarks: Pending["peers"] = new Map()
 
-/** A write that takes this long, and longer than the election timeout, means that the disk is stalled. */
+/** A write that takes this long, and longer than the election timeout, means that the disk is slow or hung. */
+const slowMillis = 1_000
 const hungMillis = 5_000
 
 /** A batch of this size counts as a full disk. The followers could otherwise commit without limit. */

@@ -41,7 +41,7 @@ export type Event = Data.TaggedEnum<{
   /** The entries up to `index`, appended in `term`, are durable on this node's disk. */
   Persisted: { readonly term: Term; readonly index: LogIndex }
   /** This node's disk or write queue is full, or a write has taken a long time. Precedes each `QuorumCheckDue`. */
-  DiskStalled: { readonly term: Term; readonly isFull: boolean }
+  DiskStalled: { readonly term: Term; readonly condition: DiskCondition }
   /** This node has written a durable snapshot of its applied state (§7). */
   SnapshotTaken: { readonly snapshot: Snapshot }
   /** The snapshot up to `index` could not be sent to the peer. */
@@ -75,3 +75,6 @@ export type Event = Data.TaggedEnum<{
 }>
 // On hot paths write the object literal: `taggedEnum` builds a new constructor at every access.
 export const Event = Data.taggedEnum<Event>()
+
+/** Why a write has not completed, in order of severity. */
+export type DiskCondition = "slow" | "hung" | "full"

@@ -4,6 +4,7 @@
  */
 import * as Compaction from "./Compaction.ts"
 import { type Entry, entryBytes, type LogIndex, logIndex, type Payload } from "./Entry.ts"
+import type { DiskCondition } from "./Event.ts"
 import * as JoinRequests from "./JoinRequests.ts"
 import * as LeadershipTransfer from "./LeadershipTransfer.ts"
 import type { Membership, NodeId } from "./Membership.ts"
@@ -204,15 +205,23 @@ export const resign = (state: Leading): Step =>
  * A leader with a stalled disk resigns if the other voters may form a faster quorum: each of them either keeps up with
  * the log or is unreachable from here. If their disks are stalled too, another leader would not help. A full disk needs
  * an operator, so the leader resigns in any case, and requests fail instead of waiting.
+ *
+ * A disk that is only slow does no harm while the responsive followers form a quorum. Otherwise an election helps only
+ * if the healthy followers form one, because it would wait for the same disk.
  */
-export const diskStalled = (state: RaftState, isFull: boolean): Step => {
+export const diskStalled = (state: RaftState, condition: DiskCondition): Step => {
   if (!isLeading(state)) return nothing(state)
+  if (condition === "full") return resign(state)
   const { lastChecked, persisted, progress } = state.role
-  const mayBeFaster = (follower: Progress.Progress | undefined): boolean =>
-    follower !== undefined && (!follower.active || follower.matchIndex >= Math.max(persisted + 1, lastChecked ?? 0))
-  return isFull || majorityOf(state, (id) => mayBeFaster(progress.get(id)) ? 1 : 0) === 1
-    ? resign(state)
-    : nothing(state)
+  const formQuorum = (counts: (follower: Progress.Progress, id: NodeId) => boolean): boolean =>
+    majorityOf(state, (id) => progress.has(id) && counts(progress.get(id)!, id) ? 1 : 0) === 1
+  const mayBeFaster = ({ active, matchIndex }: Progress.Progress): boolean =>
+    !active || matchIndex >= Math.max(persisted + 1, lastChecked ?? 0)
+  const shouldResign = condition === "hung"
+    ? formQuorum(mayBeFaster)
+    : !formQuorum(({ active }) => active) &&
+      formQuorum((follower, id) => mayBeFaster(follower) && !state.impairments.has(id))
+  return shouldResign ? resign(state) : nothing(state)
 }
 
 /** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */

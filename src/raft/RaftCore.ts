@@ -46,7 +46,7 @@ export const step = (state: RaftState, event: Event): Step => {
     case "Persisted":
       return event.term === state.term ? Leadership.persisted(state, event.index) : nothing(state)
     case "DiskStalled":
-      return event.term === state.term ? Leadership.diskStalled(state, event.isFull) : nothing(state)
+      return event.term === state.term ? Leadership.diskStalled(state, event.condition) : nothing(state)
     case "SnapshotTaken":
       return Leadership.snapshotTaken(state, event.snapshot)
     case "SnapshotFailed":

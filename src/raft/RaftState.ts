@@ -142,8 +142,11 @@ export interface RaftState {
   readonly impairments: Impairments
 }
 
-/** The voters that report a diverged state, or a slow disk, process or network. A leader avoids them as successors. */
-export type Impairments = ReadonlyMap<NodeId, "diverged" | "sick">
+/**
+ * The voters that report a diverged state, that have a slow disk, process or network, or that no node can reach. A
+ * leader avoids them as successors.
+ */
+export type Impairments = ReadonlyMap<NodeId, "diverged" | "sick" | "down">
 
 /** The state of a leader. */
 export type Leading = RaftState & { readonly role: Leader }

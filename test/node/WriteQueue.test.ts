@@ -8,7 +8,7 @@ import { Action } from "../../src/raft/Action.ts"
 import { Event } from "../../src/raft/Event.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as RaftCore from "../../src/raft/RaftCore.ts"
-import { followerOf, hardStateOf, isLeading, type RaftState } from "../../src/raft/RaftState.ts"
+import { followerOf, hardStateOf, type Impairments, isLeading, type RaftState } from "../../src/raft/RaftState.ts"
 import {
   appended,
   appendEntries,
@@ -216,11 +216,11 @@ describe("An election with slow disks", () => {
 
 describe("A leader with a stalled disk", () => {
   /** Whether the leader remains after its write of entry 3 has taken `millis`. An absent follower does not respond. */
-  const remains = (millis: number, matches: Readonly<Record<string, number>>) => {
+  const remains = (millis: number, matches: Readonly<Record<string, number>>, impairments: Impairments = new Map()) => {
     const leading = leader({ log: [1] })
     const node = new Harness(play(leading, synced(leading)).state)
     const responses = Object.entries(matches).map(([id, match]) => from(id, appended({ term: 2, match })))
-    node.step(proposed(1), proposed(2), ...responses, quorumChecked(2))
+    node.step(Event.HealthChanged({ impairments }), proposed(1), proposed(2), ...responses, quorumChecked(2))
     node.nowMillis = millis
     node.step(...responses, quorumChecked(2))
     return isLeading(node.state)
@@ -231,8 +231,23 @@ describe("A leader with a stalled disk", () => {
     assert.isFalse(remains(5_000, { n2: 4, n3: 4 }))
   })
 
-  it("a leader resigns if the followers that it cannot reach may complete a faster quorum", () => {
-    assert.isFalse(remains(5_000, { n2: 4 }))
+  it("a leader resigns after 1 s if commits wait for its disk because it cannot reach a follower", () => {
+    assert.isTrue(remains(999, { n2: 4 }))
+    assert.isFalse(remains(1_000, { n2: 4 }))
+  })
+
+  it.each([["n3", "down"], ["n3", "sick"], ["n2", "diverged"]] as const)(
+    "a leader that cannot reach n3 resigns only after 5 s if %s is %s",
+    (id, impairment) => {
+      const impairments = new Map([[NodeId.make(id), impairment]])
+      assert.isTrue(remains(4_999, { n2: 4 }, impairments))
+      assert.isFalse(remains(5_000, { n2: 4 }, impairments))
+    }
+  )
+
+  it("a leader that cannot reach a follower remains if the other follower's disk is stalled too", () => {
+    assert.isTrue(remains(1_000, { n2: 3 }))
+    assert.isTrue(remains(60_000, { n2: 3 }))
   })
 
   it("a leader resigns when 64 MiB wait for its disk, even if its followers lag", () => {

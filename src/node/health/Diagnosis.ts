@@ -123,7 +123,7 @@ const faultyLink = (survey: Survey, a: NodeId, b: NodeId): Diagnosis | null => {
 }
 
 /** Whether this node or one of its linked peers has a link to the member. A stopped node has no faulty links. */
-const isRunning = ({ reports, self }: Survey, id: NodeId): boolean => {
+export const isRunning = ({ reports, self }: Survey, id: NodeId): boolean => {
   const reachedFrom = (from: NodeId) => reports.get(from)?.links.flatMap(({ isUp, peer }) => isUp ? [peer] : []) ?? []
   return id === self || [self, ...reachedFrom(self)].some((from) => reachedFrom(from).includes(id))
 }

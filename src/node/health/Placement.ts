@@ -8,7 +8,7 @@ import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { Impairments } from "../../raft/RaftState.ts"
 import type { PastTransfer } from "../../transport/HealthReport.ts"
-import { isSick, isTooSlow } from "./Diagnosis.ts"
+import { isRunning, isSick, isTooSlow } from "./Diagnosis.ts"
 import { linkBetween, quorumOf, type Survey } from "./Survey.ts"
 
 export interface Move {
@@ -24,6 +24,7 @@ export interface Move {
 export const impairmentsIn = (survey: Survey): Impairments => {
   const others = survey.voters.filter((id) => id !== survey.self)
   return new Map([
+    ...others.filter((id) => !isRunning(survey, id)).map((id) => [id, "down"] as const),
     ...others.filter((id) => isSick(survey, id)).map((id) => [id, "sick"] as const),
     ...others.filter((id) => survey.reports.get(id)?.isDiverged).map((id) => [id, "diverged"] as const)
   ])

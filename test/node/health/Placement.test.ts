@@ -2,10 +2,30 @@
  * Table tests of the leader placement policy.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { bestMove, isPostponed, type Move, nextAutomaticCount } from "../../../src/node/health/Placement.ts"
+import {
+  bestMove,
+  impairmentsIn,
+  isPostponed,
+  type Move,
+  nextAutomaticCount
+} from "../../../src/node/health/Placement.ts"
 import { Term } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { type Case, hungDisk, slowDisk, surveyOf } from "./surveys.ts"
+
+describe("impairmentsIn", () => {
+  it.each<[string, Case, Record<string, string>]>([
+    ["a stopped follower", { nodes: { n3: null }, links: { n3: "down" } }, { n3: "down" }],
+    ["a follower that only the other follower can reach", { nodes: { n3: null }, links: { "n1 n3": "down" } }, {}],
+    ["a follower without reports", { nodes: { n3: null }, links: { n3: "unmeasured" } }, {}],
+    ["a slow and a diverged follower", { nodes: { n2: slowDisk, n3: { isDiverged: true } } }, {
+      n2: "sick",
+      n3: "diverged"
+    }]
+  ])("with %s", (_, given, expected) => {
+    assert.deepStrictEqual(Object.fromEntries(impairmentsIn(surveyOf(given))), expected)
+  })
+})
 
 describe("bestMove", () => {
   it.each<[string, Case, string | null]>([
