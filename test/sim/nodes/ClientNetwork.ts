@@ -63,6 +63,9 @@ export const balancerPort = 8080
 /** The interval of the load balancer's health checks, and how long a node may fail them. */
 const [checkMillis, unreadyMillisMax] = [500, 2_000]
 
+/** Long enough for a client to retry a rejected request, which it does after a second. */
+const rejectionPeriodMillis = 2_000
+
 export class ClientNetwork {
   readonly #deps: Dependencies
   /** The connections that their clients have not closed. */
@@ -165,11 +168,13 @@ export class ClientNetwork {
 
   /**
    * The status with which the load balancer rejects a request to this port, or null. A healthy client has no other
-   * faults, so some of its requests are rejected at any time.
+   * faults, so some of its requests are rejected in every other period. Without the calm periods no bound would hold,
+   * because each retry could be rejected too.
    */
   rejectionOf({ isHealthy }: ClientHost, port: number): number | null {
     const { cluster, rng, stats, time } = this.#deps
-    const rate = time.now() < this.#rejectsUntil ? 0.5 : isHealthy && !cluster.isOver ? 0.2 : 0
+    const isCalm = !isHealthy || cluster.isOver || Math.floor(time.now() / rejectionPeriodMillis) % 2 === 0
+    const rate = time.now() < this.#rejectsUntil ? 0.5 : isCalm ? 0 : 0.4
     if (port !== balancerPort || !rng.chance(rate)) return null
     stats.gatewayRejections += 1
     return rng.pick([401, 404, 404, 502])
