@@ -158,12 +158,16 @@ export class NodeCluster {
     }
   })
 
-  /** A removed node stops when most voters in its log reject it, but those voters may have been removed too. */
+  /**
+   * A removed node stops when most voters in its log reject it. But those voters may have been removed too, and they
+   * admit it as long as its log extends beyond their commit index, which does not advance in an idle cluster.
+   */
   #cannotLearnOfRemoval(state: RaftState): boolean {
     const memberships = this.#world.configs.map(({ membership }) => membership.members)
     const current = memberships.at(-1) ?? []
     const hasStore = (members: typeof current) => members.some(({ storeId }) => storeId === state.storeId)
     if (hasStore(current) || !memberships.some(hasStore)) return false
+    if (state.log.lastIndex > (this.leader?.state?.commitIndex ?? Infinity)) return true
     const remains = ({ nodeId, voter }: Member) => voter && current.some((member) => member.nodeId === nodeId)
     return membersOf(state).filter(remains).length < quorumOf(state)
   }
