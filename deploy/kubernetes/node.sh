@@ -73,11 +73,23 @@ start() {
   exec holdfast start --node-id "$HOSTNAME" --peers "$peers" $join
 }
 
+# Pods that are replaced in quick succession cannot link until a DNS cache drops their old addresses. Both are ready,
+# because they reach this node, but without this node they have no quorum.
+await_links() {
+  while holdfast status --json --nodes 127.0.0.1:7081 2>/dev/null | grep -o '[^"]*: no link to [^"]*' |
+    grep -qvw -- "$HOSTNAME"; do
+    sleep 1 || return 0
+  done
+}
+
 # Kubernetes kills the node when the pod's grace period ends, and the node needs ten seconds of it to stop.
 leave() {
   # Services keep routing requests to this pod for a few more seconds.
   sleep 5
-  if [ "$number" -lt "$founders" ]; then return; fi
+  if [ "$number" -lt "$founders" ]; then
+    timeout 20 sh "$0" await_links
+    return
+  fi
   # A pod cannot know whether it will return, and the cluster must not count on one that does not.
   timeout 20 sh -c 'until holdfast members remove "$0" --nodes "$1"; do sleep 2; done' "$HOSTNAME" "$nodes"
 }

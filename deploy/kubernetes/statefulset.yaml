@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: 4b2781c494d92f0b4e16ba3e9d9ac361080c68f9aea5d7b7e4eb19f85f2a6b0d
+        checksum/script: c6451e5519ed7367c916c1763fa0033dd5d935dd1b2f007a32602f66935ab3eb
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40

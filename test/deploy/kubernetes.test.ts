@@ -163,6 +163,20 @@ describe("deploy/kubernetes", () => {
     assert.isAtMost(seconds.reduce((sum, each) => sum + each, 10), pod.terminationGracePeriodSeconds)
   })
 
+  it.each([
+    ["waits", "holdfast-2: no link to holdfast-1"],
+    ["waits", "holdfast-2: no link to the leader, holdfast-1"],
+    ["does not wait", "holdfast-2: no link to the leader, holdfast-0"],
+    ["does not wait", "holdfast-0: no link to holdfast-1"],
+    ["does not wait", "holdfast-2: disk syncs take 2.0 s"]
+  ])("the preStop hook of holdfast-0 %s during the diagnosis %s", (expected, message) => {
+    const ownStatus = JSON.stringify({ nodes: [{ nodeId: "holdfast-0", diagnoses: [{ message }] }] })
+    assert.strictEqual(
+      run("holdfast-0", "await_links", { ownStatus }).said === "" ? "does not wait" : "waits",
+      expected
+    )
+  })
+
   it("the kustomization lists every manifest except the ServiceMonitor", () => {
     const { resources }: { readonly resources: ReadonlyArray<string> } = parse(read("kustomization.yaml"))
     assert.sameMembers([...resources, "monitor.yaml"], files)
