@@ -29,6 +29,20 @@ const failOnce = (disk: SnapshotStoreMemory.MemoryDisk, step: number): void => {
   disk.trouble = Effect.suspend(() => left-- === 0 ? Effect.fail(failure("io", "memory", "once")) : Effect.void)
 }
 
+/** Receives all bytes of a large snapshot without adopting it. */
+const receivedWithUnsyncedEnd = Effect.gen(function*() {
+  const from = yield* open(SnapshotStoreMemory.makeDisk())
+  const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])
+  const disk = SnapshotStoreMemory.makeDisk()
+  const store = yield* open(disk)
+  const incoming = yield* store.receive(stored)
+  // The first append is large enough to be synced, and the second is not.
+  const last = stored.bytes - 100
+  yield* incoming.append(0, yield* from.read(stored, 0, last))
+  yield* incoming.append(last, yield* from.read(stored, last, 100))
+  return { disk, from, incoming, store, stored }
+})
+
 /** Transfers the rest of a snapshot from another store. */
 const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored: StoredSnapshot) {
   const receiving = yield* store.receive(stored)
@@ -163,19 +177,11 @@ describe("The latest snapshot", () => {
     "a snapshot survives a power failure if %s resumes a file that could be neither synced nor deleted",
     (resumer) =>
       Effect.gen(function*() {
-        const from = yield* open(SnapshotStoreMemory.makeDisk())
-        const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])
-        const disk = SnapshotStoreMemory.makeDisk()
-        const first = yield* open(disk)
-        const incoming = yield* first.receive(stored)
-        // The first append is large enough to be synced, and the second is not.
-        const last = stored.bytes - 100
-        yield* incoming.append(0, yield* from.read(stored, 0, last))
-        yield* incoming.append(last, yield* from.read(stored, last, 100))
+        const { disk, from, incoming, store, stored } = yield* receivedWithUnsyncedEnd
         disk.trouble = failure("full", "memory", "ENOSPC")
         yield* Effect.flip(incoming.adopt)
         disk.trouble = Effect.void
-        yield* receiveAll(resumer === "the same store" ? first : yield* open(disk), from, stored)
+        yield* receiveAll(resumer === "the same store" ? store : yield* open(disk), from, stored)
         SnapshotStoreMemory.crash(disk)
         const { blocks, latest } = yield* open(disk)
         assert.deepStrictEqual(latest(), stored)
@@ -200,14 +206,7 @@ describe("The latest snapshot", () => {
     "a snapshot survives a power failure if its transfer resumes while an earlier sync %s, and that sync fails",
     (condition) =>
       Effect.gen(function*() {
-        const from = yield* open(SnapshotStoreMemory.makeDisk())
-        const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])
-        const disk = SnapshotStoreMemory.makeDisk()
-        const store = yield* open(disk)
-        const incoming = yield* store.receive(stored)
-        const last = stored.bytes - 100
-        yield* incoming.append(0, yield* from.read(stored, 0, last))
-        yield* incoming.append(last, yield* from.read(stored, last, 100))
+        const { disk, incoming, store, stored } = yield* receivedWithUnsyncedEnd
         const isSyncing = yield* Latch.make()
         disk.trouble = Effect.andThen(isSyncing.open, Effect.never)
         const adoption = yield* Effect.forkChild(incoming.adopt)
