@@ -60,7 +60,15 @@ export const releases = [
     peerProtocol: 6,
     httpApi: 4
   },
-  { name: "0.4.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 6, httpApi: 5 }
+  {
+    name: "0.4.0",
+    commit: "13d10450f646880464a8ad99048f7d43ebb25800",
+    lockSnapshot: 6,
+    entries: [9],
+    peerProtocol: 6,
+    httpApi: 5
+  },
+  { name: "0.5.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 6, httpApi: 5 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!
