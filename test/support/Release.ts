@@ -3,7 +3,7 @@ import { Effect, Semaphore } from "effect"
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
-import { earlierReleases } from "../../src/data/Releases.ts"
+import { currentRelease, earlierReleases } from "../../src/data/Releases.ts"
 import { succeeds } from "./Prerequisite.ts"
 import { outputSync, runIn } from "./Process.ts"
 import { launcher } from "./Program.ts"
@@ -11,6 +11,7 @@ import { launcher } from "./Program.ts"
 export interface Released {
   readonly version: string
   readonly commit: string
+  readonly httpApi: number
   /** The shell command that turns the checkout into an installation. */
   readonly make: string
   /** The entry point of the Promise client. */
@@ -27,7 +28,10 @@ const unbundled = { make: "npm ci --omit=dev --prefer-offline", library: "src/pr
 
 /** The released versions by name, oldest first. */
 export const released = Object.fromEntries<Released>(
-  earlierReleases.map(({ commit, name }, at) => [name, { version: name, commit, ...at === 0 ? unbundled : bundled }])
+  earlierReleases.map(({ commit, httpApi, name }, at) => [
+    name,
+    { version: name, commit, httpApi, ...at === 0 ? unbundled : bundled }
+  ])
 ) as Readonly<Record<typeof earlierReleases[number]["name"], Released>>
 
 const root = join(import.meta.dirname, "../..")
@@ -36,6 +40,12 @@ const root = join(import.meta.dirname, "../..")
 export type Release = "current" | "previous" | Released
 
 export const previous: Released = Object.values(released).at(-1)!
+
+/** The values of `--release`. The first is the default. */
+export const releasesByName: Readonly<Record<string, Release>> = { current: "current", previous, ...released }
+
+export const hasStreamingApi = (release: Release): boolean =>
+  (typeof release === "string" ? { current: currentRelease, previous }[release] : release).httpApi >= 5
 
 /** A shallow clone lacks the commits of the releases. */
 export const commitOf = ({ commit }: Released) => succeeds("git", "-C", root, "cat-file", "-e", commit)

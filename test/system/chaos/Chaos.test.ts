@@ -9,11 +9,12 @@ import { externalClients } from "../../chaos/ExternalClients.ts"
 import { writeHistory } from "../../chaos/load/Verdict.ts"
 import { format } from "../../chaos/Report.ts"
 import { canRunPart } from "../../support/Prerequisite.ts"
+import { releasesByName } from "../../support/Release.ts"
 import * as Options from "../Options.ts"
 
 const minutes = Options.number("minutes", 10, 0.01)
 const nodes = Options.integer("nodes", 3, 3, 7)
-const release = Options.oneOf("release", ["current", "previous"])
+const release = releasesByName[Options.oneOf("release", Object.keys(releasesByName))]!
 const seed = Options.string("seed", String(Date.now() % 1_000_000))
 
 it.live(

@@ -1,6 +1,6 @@
 /**
  * Runs every conformance scenario against every client library, on one real cluster. `--transport http` disables the
- * stream in the clients, and `--release previous` runs the nodes of the previous release.
+ * stream in the clients, and `--release` runs the nodes of an earlier release.
  */
 import { describe, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
@@ -8,12 +8,12 @@ import * as Cluster from "../../conformance/Cluster.ts"
 import { subjects } from "../../conformance/Subjects.ts"
 import { assertConforms, type Mode, stagesWith, start } from "../../conformance/Suite.ts"
 import { canRunPart, has } from "../../support/Prerequisite.ts"
+import { hasStreamingApi, releasesByName } from "../../support/Release.ts"
 import * as Options from "../Options.ts"
 
-const release = Options.oneOf("release", ["current", "previous"])
+const release = releasesByName[Options.oneOf("release", Object.keys(releasesByName))]!
 const configured = Options.oneOf("transport", ["stream", "http"])
-// The previous release has no streaming API.
-const mode: Mode = { configured, expected: release === "previous" ? "http" : configured }
+const mode: Mode = { configured, expected: hasStreamingApi(release) ? configured : "http" }
 
 const stages = stagesWith(Options.integer("waiters", 200))
   .map((stage) => stage.filter(({ transport }) => transport !== "stream" || mode.expected === "stream"))
