@@ -53,6 +53,8 @@ export type Command =
   | { readonly op: "verify"; readonly id: number; readonly name: string; readonly token: number }
   /** Reports the `memory` of the process. */
   | { readonly op: "memory"; readonly id: number }
+  /** Reports the `leases` of all runs of the process that have been granted. */
+  | { readonly op: "leases"; readonly id: number }
   /** Reports the `leader` of an election and each change, until `cancel`. Then reports `done`. */
   | { readonly op: "observe"; readonly id: number; readonly client: number; readonly name: string }
   /** Reports each `change` of a lock, until `cancel`. Then reports `done`. */
@@ -64,6 +66,14 @@ export type Command =
   /** `check` reports `checked`; `beat` reports progress; `finish` ends the work; `cancel` ends the wait. */
   | { readonly op: "check" | "beat" | "finish" | "cancel"; readonly id: number }
 
+/** The client's view of the lock `name` of a run. An adapter reads `remainingMs` before `held`. */
+export interface Lease {
+  readonly token: number
+  /** The time until the lock is lost, if no further renewal succeeds. */
+  readonly remainingMs: number
+  readonly held: boolean
+}
+
 export type Event =
   | { readonly event: "opened" }
   | { readonly event: "closed" }
@@ -71,6 +81,7 @@ export type Event =
   | { readonly event: "verified"; readonly valid: boolean }
   /** The size of the live heap after a full collection. Only differences are meaningful. */
   | { readonly event: "memory"; readonly bytes: number }
+  | { readonly event: "leases"; readonly leases: ReadonlyArray<Lease> }
   | { readonly event: "change"; readonly type: string; readonly name: string | null }
   /** A warning of the library. Its `id` is 0. */
   | { readonly event: "warning"; readonly message: string }
@@ -154,6 +165,7 @@ export interface Client {
   readonly leader: (name: string) => Effect.Effect<string | null>
   readonly verify: (name: string, token: number) => Effect.Effect<boolean>
   readonly memory: Effect.Effect<number>
+  readonly leases: Effect.Effect<ReadonlyArray<Lease>>
   /** The stream ends when the scope closes. */
   readonly observe: (name: string) => Effect.Effect<Inbox, never, Scope.Scope>
   readonly watch: (prefix: string) => Effect.Effect<Inbox, never, Scope.Scope>
@@ -241,6 +253,7 @@ const open = Effect.fnUntraced(function*(channel: Channel, nodes: ReadonlyArray<
     leader: (name) => Effect.map(query({ op: "leader", id, name }, "leader"), ({ value }) => value),
     verify: (name, token) => Effect.map(query({ op: "verify", id, name, token }, "verified"), ({ valid }) => valid),
     memory: Effect.map(query({ op: "memory", id }, "memory"), ({ bytes }) => bytes),
+    leases: Effect.map(query({ op: "leases", id }, "leases"), ({ leases }) => leases),
     observe: (name) => stream((streamId) => ({ op: "observe", id: streamId, client: id, name })),
     watch: (prefix) => stream((streamId) => ({ op: "watch", id: streamId, client: id, prefix })),
     close

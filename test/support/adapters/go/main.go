@@ -201,6 +201,18 @@ func warn(format string, args ...any) {
 	}
 }
 
+func leases() []map[string]any {
+	all := []map[string]any{}
+	runs.Range(func(_, r any) bool {
+		if lock := r.(*run).lock.Load(); lock != nil {
+			left := lock.Remaining().Milliseconds()
+			all = append(all, map[string]any{"token": lock.Token(), "remainingMs": left, "held": lock.Err() == nil})
+		}
+		return true
+	})
+	return all
+}
+
 func liveBytes() uint64 {
 	var stats runtime.MemStats
 	runtime.GC()
@@ -240,6 +252,8 @@ func main() {
 			}()
 		case "memory":
 			c.emit("memory", "bytes", liveBytes())
+		case "leases":
+			c.emit("leases", "leases", leases())
 		case "run":
 			c.start((*run).hold, clients[c.Client])
 		case "observe":

@@ -67,6 +67,11 @@ def report_item(command: Command, item: LockEvent | Holder | None) -> None:
         emit(command, "leader", value=item and item.value)
 
 
+def report_leases(command: Command, locks: Iterable[Lock | AsyncLock | None]) -> None:
+    leases = [{"token": lock.token, "remainingMs": lock.remaining * 1000, "held": lock.held} for lock in locks if lock]
+    emit(command, "leases", leases=leases)
+
+
 def report_memory(command: Command) -> None:
     tracemalloc.start()
     gc.collect()

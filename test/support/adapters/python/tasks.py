@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from holdfast import AsyncClient, AsyncLock, HoldfastError
 
-from protocol import Command, emit, error_name, names, options, report, report_item, report_memory
+from protocol import Command, emit, error_name, names, options, report, report_item, report_leases, report_memory
 
 
 @dataclass
@@ -90,6 +90,8 @@ async def handle(command: Command) -> None:
                 report_item(command, await clients[command["id"]].leader(command["name"]))
             case "verify":
                 emit(command, "verified", valid=await clients[command["id"]].check(command["name"], command["token"]))
+            case "leases":
+                report_leases(command, [each.lock for each in runs.values()])
             case "memory":
                 report_memory(command)
             case "run" | "observe" | "watch":

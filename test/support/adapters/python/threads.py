@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from holdfast import Client, HoldfastError, Lock
 
-from protocol import Command, emit, error_name, names, options, report, report_item, report_memory
+from protocol import Command, emit, error_name, names, options, report, report_item, report_leases, report_memory
 
 
 @dataclass
@@ -85,6 +85,8 @@ def handle(command: Command) -> None:
                 report_item(command, clients[command["id"]].leader(command["name"]))
             case "verify":
                 emit(command, "verified", valid=clients[command["id"]].check(command["name"], command["token"]))
+            case "leases":
+                report_leases(command, [each.lock for each in runs.copy().values()])
             case "memory":
                 report_memory(command)
             case _:

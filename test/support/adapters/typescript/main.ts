@@ -3,8 +3,9 @@
  */
 import { AsyncResource } from "node:async_hooks"
 import { createInterface } from "node:readline"
+import type { HeldLock } from "../../../../src/client/engine/HeldLock.ts"
 import { type Client, createClient, type Lock } from "../../../../src/promise.ts"
-import type { Command, Event } from "../Adapter.ts"
+import type { Command, Event, Lease } from "../Adapter.ts"
 
 type CommandOf<Op extends Command["op"]> = Extract<Command, { readonly op: Op }>
 
@@ -89,6 +90,13 @@ const watch = async ({ client, id, prefix }: CommandOf<"watch">, { cancel: { sig
   }
 }
 
+/** Only the Effect API exposes the remaining lease, so this reads the object behind the handle. */
+const leaseOf = (lock: Lock): Lease => {
+  const key = Object.getOwnPropertySymbols(lock).find(({ description }) => description === "getHeldLock")!
+  const { grant, leftMillis }: HeldLock = Reflect.get(lock, key)()
+  return { token: grant.token, remainingMs: leftMillis, held: lock.state !== "lost" }
+}
+
 const open = async ({ id, nodes }: CommandOf<"open">): Promise<Event> => {
   clients.set(id, await createClient({ nodes }))
   return { event: "opened" }
@@ -113,6 +121,8 @@ const handle = async (command: Command): Promise<void> => {
     case "memory":
       globalThis.gc!()
       return emit(id, { event: "memory", bytes: process.memoryUsage().heapUsed })
+    case "leases":
+      return emit(id, { event: "leases", leases: [...runs.values()].flatMap(({ lock }) => lock ? leaseOf(lock) : []) })
     case "run":
       return start(id, (started) => hold(command, started))
     case "observe":

@@ -11,6 +11,7 @@ import holdfast.LockLostException;
 import holdfast.LockOptions;
 import holdfast.RejectedException;
 import holdfast.UnavailableException;
+import holdfast.internal.gson.JsonArray;
 import holdfast.internal.gson.JsonElement;
 import holdfast.internal.gson.JsonObject;
 import holdfast.internal.gson.JsonParser;
@@ -80,6 +81,7 @@ public final class Adapter {
                         }))
                         .start();
             case "memory" -> command.emit("memory", "bytes", liveBytes());
+            case "leases" -> command.emit("leases", "leases", leases());
             case "run", "observe", "watch" -> {
                 var run = new Run(command, clients.get((int) command.number("client")));
                 runs.put(command.id(), run);
@@ -87,6 +89,21 @@ public final class Adapter {
             }
             default -> Optional.ofNullable(runs.get(command.id())).ifPresent(run -> run.control(command));
         }
+    }
+
+    private JsonArray leases() {
+        var leases = new JsonArray();
+        for (Run run : runs.values()) {
+            if (!run.locks.isEmpty()) {
+                HoldfastLock lock = run.locks.get(0);
+                var lease = new JsonObject();
+                lease.addProperty("token", lock.token());
+                lease.addProperty("remainingMs", lock.remaining().toMillis());
+                lease.addProperty("held", lock.isHeld());
+                leases.add(lease);
+            }
+        }
+        return leases;
     }
 
     private static long liveBytes() {
@@ -297,6 +314,8 @@ public final class Adapter {
                     message.addProperty(name, number);
                 } else if (more[i + 1] instanceof Boolean flag) {
                     message.addProperty(name, flag);
+                } else if (more[i + 1] instanceof JsonElement element) {
+                    message.add(name, element);
                 } else {
                     message.addProperty(name, (String) more[i + 1]);
                 }
