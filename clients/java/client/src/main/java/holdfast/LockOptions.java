@@ -166,6 +166,8 @@ public final class LockOptions {
         /**
          * Keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner. With it,
          * a job that is scheduled on several hosts runs only once. See also {@link HoldfastLock#reserve}.
+         *
+         * <p>A shorter {@link #maxHold} takes precedence, and the acquire then logs a warning.
          */
         public Builder atLeast(Duration atLeast) {
             this.atLeast = requireNonNegative("atLeast", atLeast);
@@ -202,7 +204,8 @@ public final class LockOptions {
 
         /**
          * Names the locks that the caller holds until this acquire returns, for deadlock detection. For a blocking
-         * acquire, the default is the locks that the calling thread has acquired with blocking methods.
+         * acquire, the default is the locks that the calling thread has acquired with blocking methods. A lock of
+         * another client is ignored with a warning.
          */
         public Builder holding(List<HoldfastLock> holding) {
             this.holding = List.copyOf(holding);

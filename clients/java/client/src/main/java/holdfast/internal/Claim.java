@@ -34,10 +34,14 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
         return Millis.of(options.atLeast());
     }
 
+    /** Returns 0 if the hold is unlimited. */
+    long maxHold() {
+        return options.maxHold().map(Millis::of).orElse(0L);
+    }
+
     /** Returns how long before the end of the maximum hold the lock counts as lost. */
     long holdMargin() {
-        long maxHold = options.maxHold().map(Millis::of).orElse(0L);
-        return maxHold - Millis.usable(maxHold);
+        return maxHold() - Millis.usable(maxHold());
     }
 
     /** Returns the next acquire request, given the time waited so far and the time left until the wait limit. */

@@ -14,6 +14,7 @@ final class Cluster {
     final Nodes nodes;
     final Hedger hedger = new Hedger();
     final AccessFailures accessFailures = new AccessFailures();
+    final OptionWarnings optionWarnings;
     final Pacer pacer;
     final Cleanups cleanups;
     final SurplusSessions surplusSessions;
@@ -51,6 +52,7 @@ final class Cluster {
         this.scheduler = scheduler;
         this.transport = new StreamTransport(this, scheduler, http);
         this.nodes = new Nodes(urls, scheduler, transport);
+        optionWarnings = new OptionWarnings(scheduler);
         pacer = new Pacer(scheduler);
         cleanups = new Cleanups(scheduler, this::disconnectIfDone);
         surplusSessions = new SurplusSessions(this);

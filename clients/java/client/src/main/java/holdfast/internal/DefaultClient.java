@@ -387,8 +387,12 @@ public final class DefaultClient implements HoldfastClient {
             // A lock of another client may belong to another cluster.
             if (lock instanceof DefaultLock own && engine.owns(own)) {
                 holding.add(own.session);
+            } else {
+                engine.optionWarnings().onForeignLock(name);
             }
         }
-        return new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding);
+        var claim = new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding);
+        engine.optionWarnings().checkMinimumHold(claim, "atLeast", claim.atLeast());
+        return claim;
     }
 }

@@ -22,6 +22,7 @@ final class DefaultLock implements HoldfastLock {
     private final Lease lease;
     private final long token;
     private final long progress;
+    private final long grantedAt;
 
     DefaultLock(Session session, long token) {
         this.session = session;
@@ -29,6 +30,7 @@ final class DefaultLock implements HoldfastLock {
         scheduler = session.cluster.scheduler;
         lease = session.lease;
         progress = session.claim.options().progress().map(Millis::of).orElse(0L);
+        grantedAt = scheduler.now();
     }
 
     @Override
@@ -101,7 +103,7 @@ final class DefaultLock implements HoldfastLock {
     }
 
     Operation<Boolean> reservation(Duration duration) {
-        long until = scheduler.now() + Millis.of(duration);
+        long until = endOfHold("reserve", duration);
         long timeout = Math.max(session.claim.ttl(), Acquisition.REQUEST_TIMEOUT);
         return new Operation<>(session.cluster, timeout, () -> session.reserve(until));
     }
@@ -120,7 +122,7 @@ final class DefaultLock implements HoldfastLock {
 
     @Override
     public void releaseAfter(Duration hold) {
-        session.release(scheduler.now() + Millis.of(hold));
+        session.release(endOfHold("releaseAfter", hold));
         awaitRelease();
     }
 
@@ -131,6 +133,15 @@ final class DefaultLock implements HoldfastLock {
                 .outlastingClose()
                 .start()
                 .thenAccept(done -> {});
+    }
+
+    private long endOfHold(String method, Duration duration) {
+        long hold = Millis.of(duration);
+        long end = scheduler.now() + hold;
+        if (hold > 0) {
+            session.cluster.optionWarnings.checkMinimumHold(session.claim, method, end - grantedAt);
+        }
+        return end;
     }
 
     /** Ends the lease now, and releases the lock in the background. */

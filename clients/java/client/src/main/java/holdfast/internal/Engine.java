@@ -117,6 +117,10 @@ final class Engine {
                 .thenCompose(CompletableFuture::allOf);
     }
 
+    OptionWarnings optionWarnings() {
+        return cluster.optionWarnings;
+    }
+
     boolean owns(DefaultLock lock) {
         return lock.session.cluster == cluster;
     }

@@ -1,0 +1,45 @@
+package holdfast.internal;
+
+import static java.time.Duration.ofMillis;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.LockOptions;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class OptionWarningsTest {
+    private final Simulation sim = new Simulation();
+    private final DefaultClient client = sim.client("a");
+    private final LockOptions.Builder limited = LockOptions.builder().maxHold(ofMillis(2_000));
+
+    @Test
+    void minimumHoldAboveTheMaximumHoldIsLoggedOnceAndEndsAtTheMaximum() {
+        sim.hold(client, "unlimited", LockOptions.builder().atLeast(ofMillis(9_000)));
+        sim.hold(client, "equal", limited.atLeast(ofMillis(2_000)));
+        sim.hold(client, "x", limited.atLeast(ofMillis(9_000))).releaseAsync();
+        sim.hold(client, "y", limited);
+        assertThat(sim.warnings).singleElement().asString().contains("\"x\"", "minimum hold", "maximum hold");
+        sim.advance(1_999);
+        assertThat(sim.isTaken("x")).isTrue();
+        sim.advance(1);
+        assertThat(sim.isTaken("x")).isFalse();
+    }
+
+    @Test
+    void reservationBeyondTheRestOfTheMaximumHoldIsLogged() {
+        sim.advance(5_000);
+        var lock = (DefaultLock) sim.hold(client, "x", limited);
+        sim.advance(500);
+        sim.result(lock.reservation(ofMillis(1_500)).start());
+        assertThat(sim.warnings).isEmpty();
+        sim.result(lock.reservation(ofMillis(1_501)).start());
+        assertThat(sim.warnings).singleElement().asString().contains("reserve", "maximum hold");
+    }
+
+    @Test
+    void holdingOptionWithALockOfAnotherClientIsLogged() {
+        sim.hold(client, "x", LockOptions.builder().holding(List.of(sim.hold(client, "own"))));
+        sim.hold(client, "y", LockOptions.builder().holding(List.of(sim.hold(sim.rival, "foreign"))));
+        assertThat(sim.warnings).singleElement().asString().contains("\"y\"", "deadlock detection");
+    }
+}
