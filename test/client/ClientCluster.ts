@@ -22,6 +22,8 @@ import { serverDefaults } from "../support/ServerDefaults.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
+type Options = Omit<ClientOptions, "nodes"> & { readonly isRemote?: boolean }
+
 const addressOf = (id: NodeId) => `127.0.0.1:${7080 + Number(id.replace(/\D/g, ""))}`
 
 interface LinkState {
@@ -141,9 +143,9 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
     linkedTo: () => [...faults.links].map(({ id }) => id),
     crash: (id: NodeId) => Effect.andThen(cluster.crash(id), endLinks(id)),
     /** Creates a client that closes with the scope. */
-    client: Effect.fnUntraced(function*(options: Omit<ClientOptions, "nodes"> = {}) {
+    client: Effect.fnUntraced(function*({ isRemote = false, ...options }: Options = {}) {
       const layer = LockClient.layer(options).pipe(
-        Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),
+        Layer.provide([Layer.succeed(ClientTransport, { ...transport, isRemote }), LeaseClock.layer]),
         Layer.provide(Layer.effect(MachineUptime, machineUptime(faults)))
       )
       return Context.get(yield* Layer.build(Layer.fresh(layer)), LockClient)

@@ -97,10 +97,11 @@ export class AcquireAttempt implements Waiter {
     else if (this.#phase !== "unsent" && caller.deadline > this.#waitsUntil) this.resend()
   }
 
-  /** Removes a caller that no longer wants the lock. */
-  leave(caller: AttemptCaller): void {
+  /** Removes a caller that no longer wants the lock. Calls `done` when nothing remains in the cluster on its behalf. */
+  leave(caller: AttemptCaller, done: () => void): void {
     this.#callers.delete(caller)
-    if (this.#callers.size === 0 && !this.#isOver) this.#withdraw()
+    if (this.#callers.size === 0 && !this.#isOver) this.#withdraw(done)
+    else done()
   }
 
   resend(): void {
@@ -269,14 +270,15 @@ export class AcquireAttempt implements Waiter {
   }
 
   /** Cancels the attempt by sending a non-blocking acquire, which dequeues the waiter or reveals a late grant. */
-  #withdraw(): void {
+  #withdraw(done = () => {}): void {
     const session = this.#session
     const claim = this.#claim
     this.#end()
     if (this.#call !== null) session.dispatcher.drop(this.#call)
     if (this.#phase === "dropped") {
       session.seqs.done(this.seq)
-      return claim?.removeAttempt(this)
+      claim?.removeAttempt(this)
+      return done()
     }
     this.#call = session.dispatcher.submit({
       session,
@@ -292,16 +294,18 @@ export class AcquireAttempt implements Waiter {
       settle: (result) => {
         session.rejectedWithdrawals.delete(this.seq)
         session.seqs.done(this.seq)
-        if (result._tag === "Granted" && result.expiresInMs > 0) this.#discardGrant(this.#grantOf(result))
+        if (result._tag === "Granted" && result.expiresInMs > 0) this.#discardGrant(this.#grantOf(result), done)
+        else done()
         claim?.removeAttempt(this)
       }
     })
     return undefined
   }
 
-  #discardGrant(grant: Grant): void {
+  #discardGrant(grant: Grant, done = () => {}): void {
     if (this.#session.isKnownOver) this.#session.releaseIfUnused(grant, this.#claim)
-    else if (this.#claim?.hasReleased(grant.token) !== true) new HeldLock(grant).discard()
+    else if (this.#claim?.hasReleased(grant.token) !== true) return new HeldLock(grant).discard(done)
+    return done()
   }
 }
 

@@ -39,11 +39,11 @@ export class Acquisition implements AttemptCaller {
     else this.#start()
   }
 
-  /** Cancels the acquire. Does nothing if the acquire has already been granted or rejected. */
-  cancel(): void {
-    if (this.#isOver) return
+  /** Cancels the acquire, unless it has been granted or rejected. Calls `done` when the waiter has left the queue. */
+  cancel(done = () => {}): void {
+    const attempt = this.#isOver ? null : this.#attempt
     this.#isOver = true
-    this.#attempt?.leave(this)
+    return attempt === null ? done() : attempt.leave(this, done)
   }
 
   granted(lock: HeldLock): void {
@@ -63,7 +63,7 @@ export class Acquisition implements AttemptCaller {
 
   failed(problem: Problem, isFresh: boolean): void {
     if (this.#sessions.isClosed) return this.#reject(closedError())
-    // The node removed the waiter from the queue, because its stream closed and the client resumed the wait too late.
+    // A 0.4.0 node removed the waiter, because its stream closed and the client resumed the wait too late.
     if (problem._tag === "LockHeld" && this.request.waitMillis !== null) return this.missed()
     const isRetryable = problem._tag === "SessionExpired" || problem._tag === "RequestStale" ||
       problem._tag === "WaitTimeout"

@@ -40,6 +40,10 @@ import { SessionPool } from "./SessionPool.ts"
 /** Restores the caller's interruptibility, as in `Effect.uninterruptibleMask`. */
 type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 
+interface Cancelable {
+  readonly cancel: (done: () => void) => void
+}
+
 export class Client extends Context.Service<Client, {
   /** The default TTL. */
   readonly ttlMillis: number
@@ -49,7 +53,12 @@ export class Client extends Context.Service<Client, {
    */
   readonly acquire: (request: AcquireRequest, restore: Restore) => Effect.Effect<HeldLock, AcquireError>
   /** The callback form of `acquire`. It needs no fiber, and creates no tracing span. */
-  readonly begin: (request: AcquireRequest, listener: AcquireListener) => Pick<Acquisition, "cancel">
+  readonly begin: (request: AcquireRequest, listener: AcquireListener) => Cancelable
+  /**
+   * Cancels an acquire, and waits up to `cancelMillisMax` until it has left the queue, because the process may exit
+   * next. The withdrawal then continues in the background.
+   */
+  readonly cancel: (acquisition: Cancelable, done: () => void) => void
   /**
    * Releases a lock and waits for the response. If the cluster is slow or rejects the request, the effect succeeds
    * anyway and the release continues in the background.
@@ -86,6 +95,8 @@ export const EnclosingWork = Context.Reference<ReadonlyArray<HeldLock>>("client/
   defaultValue: () => []
 })
 
+const cancelMillisMax = 500
+
 const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
   if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
@@ -94,10 +105,20 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   const shutdown = makeShutdown(dispatcher, sessions, yield* Clock.Clock)
   yield* Effect.addFinalizer(() => Effect.andThen(shutdown.drain, close(dispatcher, sessions)))
   const warn = warnOnce(fork)
+  const cancel: Client["Service"]["cancel"] = (acquisition, done) => {
+    const withdrawn = Latch.makeUnsafe()
+    acquisition.cancel(() => withdrawn.openUnsafe())
+    if (transport.isRemote !== true || !dispatcher.isResponsive || dispatcher.isClosed || withdrawn.isOpen()) {
+      return done()
+    }
+    return void fork(Effect.ensuring(Effect.timeoutOption(withdrawn.await, cancelMillisMax), Effect.sync(done)))
+  }
   return Client.of({
     ttlMillis,
     ...shutdown,
-    acquire: (request, restore) => traced(warn(request), (request) => acquire(dispatcher, sessions, request, restore)),
+    acquire: (request, restore) =>
+      traced(warn(request), (request) => acquire(dispatcher, sessions, cancel, request, restore)),
+    cancel,
     begin: (request, listener) => new Acquisition(dispatcher, sessions, warn(request), listener),
     release: (lock) => Effect.callback((resume) => lock.release(() => resume(Effect.void))),
     finish: (lock) => Effect.callback((resume) => lock.finish(() => resume(Effect.void))),
@@ -191,23 +212,24 @@ const sendAlone = (transport: ClientTransport["Service"], request: CleanupReques
 const acquire = (
   dispatcher: Dispatcher,
   sessions: SessionPool,
+  cancel: Client["Service"]["cancel"],
   request: AcquireRequest,
   restore: Restore
 ): Effect.Effect<HeldLock, AcquireError> =>
   Effect.suspend(() => {
-    let lock: HeldLock | null = null
-    let acquisition: Acquisition | null = null
+    let pending: Cancelable | undefined
     const decided = Effect.callback<HeldLock, AcquireError>((resume) => {
-      const granted = (held: HeldLock) => {
-        lock = held
-        resume(Effect.succeed(held))
+      const granted = (lock: HeldLock) => {
+        // The grant and the interruption may arrive in the same event-loop iteration.
+        pending = { cancel: (done) => lock.discard(done) }
+        resume(Effect.succeed(lock))
       }
       const rejected = (error: AcquireError) => resume(Effect.fail(error))
-      acquisition = new Acquisition(dispatcher, sessions, request, { granted, rejected })
+      const acquisition = new Acquisition(dispatcher, sessions, request, { granted, rejected })
+      pending ??= acquisition
     })
-    // The grant and the interruption may arrive in the same event-loop iteration.
-    const cancel = Effect.sync(() => lock === null ? acquisition?.cancel() : lock.discard())
-    return Effect.onInterrupt(restore(decided), () => cancel)
+    return Effect.onInterrupt(restore(decided), () =>
+      Effect.callback<void>((resume) => pending ? cancel(pending, () => resume(Effect.void)) : resume(Effect.void)))
   })
 
 type OutcomeOf<Tag> = Extract<Outcome, { readonly _tag: Tag }>

@@ -255,12 +255,13 @@ export class HeldLock implements Handle {
   }
 
   /** Disposes of a handle that was never returned to a caller. Releases the grant unless another handle shares it. */
-  discard(): void {
-    if (this.grant.claim?.isInUse(this.grant.token, this) !== true) return this.release(() => {})
+  discard(done = () => {}): void {
+    if (this.grant.claim?.isInUse(this.grant.token, this) !== true) return this.release(done)
     this.#isReleasedByHolder = true
     this.#releaseState = "done"
     this.lose("released")
-    return this.#unregister()
+    this.#unregister()
+    return done()
   }
 
   #startTimer(): void {

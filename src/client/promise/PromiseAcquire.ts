@@ -32,10 +32,7 @@ const beginUntil = (
   { granted, rejected }: AcquireListener
 ): void => {
   let isPending = true
-  const abort = () => {
-    acquisition.cancel()
-    rejected(signal.reason)
-  }
+  const abort = () => engine.cancel(acquisition, () => rejected(signal.reason))
   const afterDetach = <A>(settle: (result: A) => void) => (result: A) => {
     isPending = false
     signal.removeEventListener("abort", abort)

@@ -14,7 +14,7 @@ import { describeReadError } from "../../config/KeyFileErrors.ts"
 import { CredentialsError, NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
 import { untrustedCertificate } from "./ConnectionErrorHints.ts"
-import { authenticated, type Credentials, credentialsFromKey, CurrentCredentials } from "./Credentials.ts"
+import { authenticated, type Credentials, credentialsFromKey, CurrentCredentials, withRotation } from "./Credentials.ts"
 import { caFile, unverifiedWarning, withTrustRoots } from "./TrustRoots.ts"
 
 export type CredentialsLookup = Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
@@ -214,10 +214,10 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
       })
       if (isKeyRequired || keyless === null) return yield* withKey
       yield* keyFile.observe
-      const withoutKey = Effect.map(keyless.connect(address, onOutcomes, preference), (link) => ({
-        ...link,
-        hasOtherKey: Effect.map(keyFile.lacksKey, (lacks) => !lacks && (isKeyRequired = true))
-      }))
+      const withoutKey = Effect.map(keyless.connect(address, onOutcomes, preference), (link) =>
+        withRotation(link, {
+          hasOtherKey: Effect.map(keyFile.lacksKey, (lacks) => !lacks && (isKeyRequired = true))
+        }))
       return yield* Effect.catchIf(withoutKey, requiresKey, () => withKey)
     }),
     watch: (prefix) =>

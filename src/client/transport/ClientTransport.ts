@@ -96,6 +96,11 @@ export class ClientTransport extends Context.Service<ClientTransport, {
   readonly nodesNow?: Effect.Effect<ReadonlyArray<string>>
   /** Whether this transport can connect directly to the leader, at the address that the nodes report. */
   readonly followsLeader: boolean
+  /**
+   * Whether the cluster outlives this process. A canceled acquire then waits up to half a second until it has left the
+   * queue. Default: false, so that a test with a frozen clock cannot hang.
+   */
+  readonly isRemote?: boolean
   /** Connects to a node, and succeeds when the node has responded. The connection closes with the scope. */
   readonly connect: (
     address: string,

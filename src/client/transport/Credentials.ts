@@ -7,7 +7,7 @@ import * as AccessKeyFormat from "../../access/AccessKeyFormat.ts"
 import { claimedExpiryOf, isIdentityToken, tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { CredentialsError, NoAnswer } from "../ClientErrors.ts"
-import { ClientTransport } from "./ClientTransport.ts"
+import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { withTrustRoots } from "./TrustRoots.ts"
 
 export interface Credentials {
@@ -77,7 +77,7 @@ export const authenticated = (
   inner: Transport,
   lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
 ): Transport => {
-  const mayRetry = makeTokenRetryLimit()
+  const rotationOf = makeRotation()
   return {
     ...inner,
     connect: (address, onOutcomes, preference) =>
@@ -88,12 +88,38 @@ export const authenticated = (
           CurrentCredentials,
           Effect.succeed(used)
         )
-        const key = used[0]?.key ?? ""
-        if (!isIdentityToken(key)) return { ...link, hasOtherKey: hasChanged(lookup, used) }
-        const hasOtherKey = Effect.flatMap(hasChanged(lookup, used), (has) => has ? mayRetry : Effect.succeed(false))
-        return { ...link, hasOtherKey, tokenReplaced: awaitNewToken(lookup, key, used[0]?.isFromFile === true) }
+        const currentKey = Effect.map(lookup, ([current]) => current?.key)
+        return withRotation(link, rotationOf(currentKey, used[0]?.key, used[0]?.isFromFile))
       }),
     watch: (prefix) => Stream.provideService(inner.watch(prefix), CurrentCredentials, lookup)
+  }
+}
+
+export type Rotation = Required<Pick<Link, "hasOtherKey">> & Pick<Link, "tokenReplaced">
+
+/** Adds a source of keys to a connection, which may already have another: the `headers` function. */
+export const withRotation = (link: Link, rotation: Rotation): Link => ({
+  ...link,
+  ...rotation,
+  hasOtherKey: Effect.flatMap(
+    link.hasOtherKey ?? Effect.succeed(false),
+    (has) => has ? Effect.succeed(true) : rotation.hasOtherKey
+  )
+})
+
+type Key = string | null | undefined
+
+/** Returns a function that detects when the application replaces the key with which a connection was opened. */
+export const makeRotation = () => {
+  const mayRetry = makeTokenRetryLimit()
+  return <E>(lookup: Effect.Effect<Key, E>, used: Key, isFromFile = false): Rotation => {
+    // A failed lookup counts as a change, since the next lookup may return a key.
+    const hasChanged = Effect.match(lookup, { onFailure: () => true, onSuccess: (current) => current !== used })
+    if (typeof used !== "string" || !isIdentityToken(used)) return { hasOtherKey: hasChanged }
+    return {
+      hasOtherKey: Effect.flatMap(hasChanged, (has) => has ? mayRetry : Effect.succeed(false)),
+      tokenReplaced: awaitNewToken(Effect.orElseSucceed(lookup, () => used), used, isFromFile)
+    }
   }
 }
 
@@ -112,12 +138,6 @@ const makeTokenRetryLimit = (): Effect.Effect<boolean> => {
   })
 }
 
-/** Whether the access key has changed. A failed lookup counts as a change, since the next lookup may return a key. */
-const hasChanged = (
-  lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
-  [used]: ReadonlyArray<Credentials>
-) => Effect.match(lookup, { onFailure: () => true, onSuccess: ([current]) => current?.key !== used?.key })
-
 const tokenCheckMillisMin = 1_000
 const tokenCheckMillisMax = 3_600_000
 const tokenFileCheckMillisMax = 5_000
@@ -128,7 +148,7 @@ const tokenFileCheckMillisMax = 5_000
  * often, because the issuer may withdraw the token's signing key before the token expires.
  */
 const awaitNewToken = Effect.fnUntraced(function*(
-  lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
+  lookup: Effect.Effect<Key>,
   used: string,
   isFromFile: boolean
 ): Effect.fn.Return<void> {
@@ -140,8 +160,8 @@ const awaitNewToken = Effect.fnUntraced(function*(
     // The node now rejects the token, and the client handles that as it does for an access key.
     if (remainingMillis <= 0) return yield* Effect.never
     yield* Effect.sleep(Math.min(Math.max(tokenCheckMillisMin, remainingMillis / 2), checkMillisMax))
-    const [current] = yield* Effect.orElseSucceed(lookup, () => [])
-    if (current !== undefined && current.key !== used) return
+    const current = yield* lookup
+    if (current !== undefined && current !== used) return
   }
 })
 

@@ -15,6 +15,7 @@ import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.
 import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { describeHttpError } from "./ConnectionErrorHints.ts"
+import { makeRotation } from "./Credentials.ts"
 import { isSingleNode } from "./DnsDiscovery.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 import * as IdleConnections from "./IdleConnections.ts"
@@ -43,6 +44,7 @@ export const layer = (nodes: ReadonlyArray<HttpNode>, { streaming = false } = {}
           return [...found.keys()]
         }),
         followsLeader: false,
+        isRemote: true,
         connect: Effect.fnUntraced(function*(address: string, onOutcomes: OnOutcomes) {
           const target = found.get(address)
           if (target === undefined) return yield* new NoAnswer({ address, why: removed })
@@ -54,9 +56,12 @@ export const layer = (nodes: ReadonlyArray<HttpNode>, { streaming = false } = {}
         watch: (prefix) => watch(nodes, prefix)
       }
       if (!streaming) return Effect.succeed(http)
+      const rotationOf = makeRotation()
       return withStreaming(http, (address) => {
         const target = found.get(address)
-        return target ? dialWebSocket(target) : Effect.fail(new DialFailed({ kind: "unreachable", why: removed }))
+        return target
+          ? dialWebSocket(target, rotationOf)
+          : Effect.fail(new DialFailed({ kind: "unreachable", why: removed }))
       })
     })
   )

@@ -55,6 +55,10 @@ export const withKey = (headers: HeaderValues, key: string, isProxied: boolean) 
     ? { ...headers, [keyHeader]: key }
     : { ...headers, authorization: `Bearer ${key}` }
 
+/** Returns the credential that a node reads from these headers. */
+export const keyIn = (headers: HeaderValues): string | undefined =>
+  headers[keyHeader] ?? headers["authorization"]?.replace(/^Bearer +/i, "")
+
 /** Basic authentication, as in RFC 7617. */
 const basic = (username: string, password: string): string =>
   `Basic ${Buffer.from(`${unescaped(username)}:${unescaped(password)}`).toString("base64")}`

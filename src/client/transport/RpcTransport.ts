@@ -31,6 +31,7 @@ export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTran
         return [...found.keys()]
       }),
       followsLeader: true,
+      isRemote: true,
       connect: (address, onOutcomes) => {
         const to = found.get(address) ?? Option.getOrUndefined(parseAddress(address))
         // The leader's address comes from a node and may be malformed.

@@ -1,16 +1,18 @@
 /** The WebSocket handshake against scripted servers, and the settings that select a client's transport. */
 import { WebSocketServer } from "@effect/platform-node/NodeWS"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Effect, Fiber, Latch, Layer, Logger, Option, Queue, Stream } from "effect"
+import { ConfigProvider, Context, Effect, Fiber, Latch, Layer, Logger, Option, Queue, Schema, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import { once } from "node:events"
 import { createServer, type IncomingMessage, type Server } from "node:http"
 import { createServer as createTlsServer } from "node:https"
+import { Unauthenticated } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { LockClient } from "../../../src/client/LockClient.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import { parseNode } from "../../../src/client/transport/NodeUrl.ts"
+import { hasCustomFetch } from "../../../src/client/transport/streaming/CustomFetch.ts"
 import { dialWebSocket } from "../../../src/client/transport/streaming/WebSocketDial.ts"
 import { listen } from "../../support/Listener.ts"
 
@@ -109,10 +111,53 @@ describe("A WebSocket to a node", () => {
       const key = Symbol.for("undici.globalDispatcher.1")
       const agent = Reflect.get(globalThis, key)
       yield* Effect.addFinalizer(() => Effect.sync(() => Reflect.set(globalThis, key, agent)))
-      for (const dispatcher of [{ dispatch: () => true }, new agent.constructor({ connect: { ca: "" } })]) {
+      const subclass = new class extends agent.constructor {}()
+      for (const dispatcher of [{ dispatch: () => true }, new agent.constructor({ connect: { ca: "" } }), subclass]) {
         Reflect.set(globalThis, key, dispatcher)
         assert.strictEqual((yield* Effect.flip(dialing)).kind, "unsupported")
       }
+    }))
+
+  it.effect("the default dispatcher is recognized after a bundler has renamed its class", () =>
+    Effect.gen(function*() {
+      yield* Effect.promise(() => fetch("data:,"))
+      const { constructor } = Reflect.get(globalThis, Symbol.for("undici.globalDispatcher.1"))
+      const { name } = constructor
+      yield* Effect.addFinalizer(() => Effect.sync(() => Object.defineProperty(constructor, "name", { value: name })))
+      Object.defineProperty(constructor, "name", { value: "e" })
+      assert.isFalse(yield* hasCustomFetch)
+    }))
+})
+
+describe("A `headers` function", () => {
+  const limits = {
+    messageBytes: 1_024,
+    messageRequests: 1,
+    waits: 1,
+    waitMs: 1,
+    idleMs: 30_000,
+    graceMs: 1,
+    sessions: null
+  }
+  const unauthenticated = Schema.encodeSync(Unauthenticated)(new Unauthenticated({ detail: "Revoked." }))
+
+  it.live("a request that is rejected with the old key is sent again on a stream with the new key", () =>
+    Effect.gen(function*() {
+      let key = "old"
+      const server = createServer()
+      new WebSocketServer({ server }).on("connection", (ws, { headers }) => {
+        ws.send(JSON.stringify([{ event: "node", nodeId: "a", leaderId: "a", ready: true, limits }]))
+        ws.on("message", (data) => {
+          const result = headers.authorization === `Bearer ${key}` ? { status: 200, valid: true } : unauthenticated
+          ws.send(JSON.stringify([{ id: JSON.parse(String(data))[0].id, ...result }]))
+        })
+      })
+      const nodes = [`http://127.0.0.1:${(yield* listen(server)).port}`]
+      const layer = LockClient.layerHttp({ nodes, headers: () => ({ Authorization: `Bearer ${key}` }) })
+      const client = Context.get(yield* Layer.build(layer), LockClient)
+      assert.isTrue(yield* client.check("a", 1))
+      key = "new"
+      assert.isTrue(yield* client.check("a", 1))
     }))
 })
 

@@ -20,13 +20,25 @@ const proxyVariables = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"].flatMap((name)
 const globalDispatcher = (version: number): unknown =>
   Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`))
 
-/** The default dispatcher of undici is an `Agent` without `connect` options. undici has no accessor for the options. */
+/** Dispatchers are recognized by their shape, because bundlers rename classes. An unknown shape counts as custom. */
 const hasCustomDispatcher = (): boolean =>
-  [globalDispatcher(1), globalDispatcher(2)].filter(Predicate.isObject).some((dispatcher) => {
-    const { name } = dispatcher.constructor
-    // undici 8 publishes an adapter of its dispatcher under version 1.
-    if (name !== "Agent") return name !== "Dispatcher1Wrapper"
-    const key = Object.getOwnPropertySymbols(dispatcher).find(({ description }) => description === "options")
-    const options = key && dispatcher[key]
-    return Predicate.hasProperty(options, "connect") && options.connect !== undefined
-  })
+  [globalDispatcher(1), globalDispatcher(2)].filter(Predicate.isObject).some((dispatcher) =>
+    !isAdapter(dispatcher) && !isDefaultAgent(dispatcher)
+  )
+
+/** undici 8 publishes an adapter of its dispatcher under version 1. */
+const isAdapter = (dispatcher: object): boolean => Predicate.hasProperty(dispatcher.constructor, "wrapHandler")
+
+/** The default is an `Agent` without `connect` options. Unlike its subclasses, it directly extends `DispatcherBase`. */
+const isDefaultAgent = (dispatcher: object): boolean => {
+  const options = privateField(dispatcher, "options")
+  if (!Predicate.isObject(options) || privateField(dispatcher, "factory") === undefined) return false
+  const base = Object.getPrototypeOf(Object.getPrototypeOf(dispatcher))
+  return options["connect"] === undefined && Object.hasOwn(base, "destroyed") &&
+    privateField(dispatcher, "clients") instanceof Map
+}
+
+const privateField = (object: object, name: string): unknown => {
+  const key = Object.getOwnPropertySymbols(object).find(({ description }) => description === name)
+  return key && Reflect.get(object, key)
+}

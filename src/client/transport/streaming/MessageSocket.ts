@@ -2,8 +2,11 @@
  * The interface between the streaming transport and a WebSocket. Tests and the simulator implement it in memory.
  */
 import { Data, type Effect, type Scope, type Stream } from "effect"
+import type { Rotation } from "../Credentials.ts"
 
 export interface MessageSocket {
+  /** Detects a new credential from the `headers` function, whose result is sent only in the handshake. */
+  readonly rotation?: Rotation
   /** The incoming text messages. The stream ends when the connection closes. */
   readonly messages: Stream.Stream<string>
   /** Sends a text message, and succeeds when the socket can accept the next message or has closed. */

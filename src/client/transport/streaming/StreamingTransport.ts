@@ -109,18 +109,20 @@ class ConnectAttempt {
     const { book, dial } = this.#shared
     const duration = this.#isUpgrade ? upgradeMillisMax : dialMillisMax
     return dial(address).pipe(
-      Effect.flatMap((socket) => StreamingConnection.open(socket, this.#onOutcomes)),
+      Effect.bindTo("socket"),
+      Effect.bind("connection", ({ socket }) => StreamingConnection.open(socket, this.#onOutcomes)),
       Effect.timeoutOrElse({ duration, orElse: () => Effect.fail(timedOut) }),
       Effect.tapError((failure) =>
         Effect.sync(() => {
           if (this.#failure.kind === "transient") this.#failure = failure
         })
       ),
-      Effect.map((connection): Link => {
+      Effect.map(({ connection, socket }): Link => {
         const { nodeId, ready } = connection.node
         this.#hasReachedNode = true
         book.streamed(address, nodeId)
         return {
+          ...socket.rotation,
           address,
           nodeId,
           isReady: ready,

@@ -9,8 +9,9 @@ import { type Cause, Deferred, Effect, Queue, type Scope, Stream } from "effect"
 import type { Socket } from "node:net"
 import { connectOptions } from "../../../net/HostNames.ts"
 import { codeOf, describeConnectError } from "../../ClientErrors.ts"
+import { makeRotation, type Rotation } from "../Credentials.ts"
 import { accessTo, isRetryableStatus } from "../HttpOperations.ts"
-import { hostOf, type HttpTarget } from "../NodeUrl.ts"
+import { hostOf, type HttpTarget, keyIn } from "../NodeUrl.ts"
 import { attemptMillis, dialVerified, resolveHost } from "../TlsDial.ts"
 import { hasCustomFetch } from "./CustomFetch.ts"
 import { DialFailed, type MessageSocket } from "./MessageSocket.ts"
@@ -22,28 +23,30 @@ const messageBytesMax = 64 * 1024 * 1024
 const unsentBytesMax = 64 * 1024
 
 export const dialWebSocket = Effect.fnUntraced(function*(
-  { headers, ip, url }: HttpTarget
+  { headers, ip, url }: HttpTarget,
+  rotationOf = makeRotation()
 ): Effect.fn.Return<MessageSocket, DialFailed, Scope.Scope> {
   const access = yield* Effect.mapError(accessTo(url, headers), unreachable)
   if (access.verifiers === null && (yield* hasCustomFetch)) {
     return yield* new DialFailed({ kind: "unsupported", why: "`fetch` has a proxy or other custom settings" })
   }
   const options = { headers: yield* Effect.mapError(access.headers, unreachable) }
+  const rotation = rotationOf(Effect.map(access.headers, keyIn), keyIn(options.headers))
   const { port, protocol } = new URL(url)
   const to = { host: hostOf(url), port: Number(port || (protocol === "https:" ? 443 : 80)) }
   const node = ip === undefined ? yield* Effect.mapError(resolveHost(to), unreachable) : { ...to, addresses: [ip] }
   if (access.verifiers === null) {
-    return yield* upgrade(url, { ...options, ...connectOptions(node.addresses, attemptMillis) })
+    return yield* upgrade(url, { ...options, ...connectOptions(node.addresses, attemptMillis) }, rotation)
   }
   const { tls } = yield* Effect.acquireRelease(
     Effect.mapError(dialVerified(node, access.verifiers, "1.2"), connectionFailure),
     ({ tls }) => Effect.sync(() => tls.destroy()),
     { interruptible: true }
   )
-  return yield* upgrade(url, { ...options, createConnection: () => tls })
+  return yield* upgrade(url, { ...options, createConnection: () => tls }, rotation)
 })
 
-const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions) {
+const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions, rotation: Rotation) {
   const messages = yield* Queue.unbounded<string, Cause.Done>()
   const opened = Deferred.makeUnsafe<Socket, DialFailed>()
   const fail = (error: DialFailed) => Deferred.doneUnsafe(opened, Effect.fail(error))
@@ -63,6 +66,7 @@ const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions)
   // As over HTTP, only the timers of calls and sessions keep the process alive.
   const net = (yield* Deferred.await(opened)).unref()
   return {
+    rotation,
     messages: Stream.fromQueue(messages),
     send: (message) =>
       Effect.callback((resume) => {
