@@ -67,6 +67,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly ownOrigins: ReadonlyArray<string>
   /** The lock name prefixes that label the lock metrics. */
   readonly metricsPrefixes: ReadonlyArray<string>
+  /** Whether the HTTP port serves the streaming API. Default: enabled. */
+  readonly streamingApi?: "enabled" | "disabled"
   /** How long an HTTP connection may be idle. */
   readonly keepAliveMillis: number
   readonly dataDir: string
@@ -147,6 +149,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   etcdPort: values.etcdPort,
   ownOrigins: values.ownOrigins ?? [],
   metricsPrefixes: values.metricsPrefixes ?? [],
+  streamingApi: values.streamingApi,
   keepAliveMillis: values.keepAliveMillis,
   dataDir: values.dataDir ?? `.holdfast/${nodeId}`,
   clusterKeyFile: values.clusterKeyFile,

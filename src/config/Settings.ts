@@ -169,6 +169,12 @@ const http = {
     "Prefixes by which the lock metrics are grouped; by default none",
     Schema.NonEmptyString.check(Schema.isPattern(/[^*]$/))
   ),
+  streamingApi: choice(
+    "streamingApi",
+    ["enabled", "disabled"],
+    "enabled",
+    "Whether the node serves /v1/stream; without it, clients use plain HTTP, to which a gateway's rules apply"
+  ),
   keepAliveMillis: millis(
     "keepAliveMillis",
     620_000,

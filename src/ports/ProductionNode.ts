@@ -40,6 +40,7 @@ import * as EtcdPort from "./etcd/EtcdPort.ts"
 import { OwnOrigins } from "./http/CrossOriginCheck.ts"
 import * as HttpRoutes from "./http/HttpRoutes.ts"
 import * as HttpServerLayer from "./http/HttpServerLayer.ts"
+import { StreamingEnabled } from "./http/streaming/WebSocketRoute.ts"
 import * as RedisPort from "./redis/RedisPort.ts"
 import * as RpcServerLayer from "./rpc/RpcServerLayer.ts"
 
@@ -56,11 +57,12 @@ const transport = SimulatedPartitions.layerTransport.pipe(
   )
 )
 
-const http = fromConfig(({ host, httpPort, keepAliveMillis, ownOrigins }) =>
+const http = fromConfig(({ host, httpPort, keepAliveMillis, ownOrigins, streamingApi }) =>
   HttpRoutes.layer.pipe(
     Layer.provide([
       HttpServerLayer.layer({ host, port: httpPort, keepAliveMillis }),
-      Layer.succeed(OwnOrigins, new Set(ownOrigins))
+      Layer.succeed(OwnOrigins, new Set(ownOrigins)),
+      Layer.succeed(StreamingEnabled, streamingApi !== "disabled")
     ])
   )
 )

@@ -53,13 +53,15 @@ export const aroundPerform = (tracing: Tracing, perform: Perform): Perform => (o
     attributes: { "rpc.system": "holdfast", "rpc.method": method }
   })
   if (span === null) return perform(operation, inSession, settle)
+  let isSettled = false
   const cancel = perform(operation, { ...inSession, parent: span }, (response) => {
+    isSettled = true
     const outcome = "detail" in response ? problemNames[response._tag] : responseNames[response._tag]
     tracing.end(span, { "holdfast.outcome": outcome })
     settle(response)
   })
   return (reason) => {
-    tracing.end(span, { "holdfast.outcome": noResponseNames.left })
+    if (!isSettled) tracing.end(span, { "holdfast.outcome": noResponseNames.left })
     cancel(reason)
   }
 }

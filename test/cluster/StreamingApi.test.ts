@@ -1,10 +1,11 @@
 /** The streaming API on a cluster: closed connections, pushed events and the replacement of credentials. */
 import { assert, describe } from "@effect/vitest"
-import { type Cause, Clock, Context, Effect, Fiber, Layer, Queue, Stream } from "effect"
+import { type Cause, Clock, Context, Effect, Fiber, Layer, Queue, Random, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
-import { graceMillis, idleMillisMax, StreamingApi } from "../../src/ports/http/streaming/StreamingApi.ts"
+import { idleMillisMax, StreamingApi } from "../../src/ports/http/streaming/StreamingApi.ts"
+import { graceMillis, retryMillisMax } from "../../src/ports/http/streaming/UndeliveredAcquires.ts"
 import { Guard } from "../../src/server/access/AuthorizationGuard.ts"
 import { noCredentials } from "../../src/server/access/Caller.ts"
 import { LocalNode, localNodeOf } from "../../src/server/LocalNodeState.ts"
@@ -55,7 +56,7 @@ const connect = Effect.fnUntraced(function*(at: Running, caller = noCredentials)
       send({ op: "open", ttlMs: 600_000, notices: true }),
       ({ session }) => ({ op: "acquire", session, name, seq: 1, waitMs: 600_000 })
     )
-  return { send, prepare, events, close: Queue.end(inbox), closeCode: during(Fiber.join(served)) }
+  return { send, prepare, events, responses, close: Queue.end(inbox), closeCode: during(Fiber.join(served)) }
 })
 
 /** A cluster in which a client of the leader holds the lock `a`. */
@@ -68,7 +69,9 @@ const withHolder = Effect.gen(function*() {
   yield* holder.send(held)
   const release = Effect.suspend(() => holder.send({ op: "end", session: held.session }))
   const lock = Effect.suspend(() => holder.send({ op: "get", name: "a" }))
-  return { cluster, leaderId, followerId, follower: cluster.at(followerId), holder, release, lock }
+  const isValid = (token: number, name = "a") =>
+    Effect.map(holder.send({ op: "check", name, token }), ({ valid }) => valid)
+  return { cluster, leaderId, followerId, follower: cluster.at(followerId), holder, release, lock, isValid }
 })
 
 /** Adds a waiter on a follower, and closes its connection. */
@@ -83,13 +86,17 @@ const withClosedWaiter = Effect.gen(function*() {
 })
 
 describe("A closed connection", () => {
-  clusterTest("a waiter stays for the grace period, and a later resume gets lock-held", function*() {
-    const { acquire, holder, lock } = yield* withClosedWaiter
+  clusterTest("a waiter stays for the grace period, and a later resumption queues again", function*() {
+    const { acquire, holder, lock, release } = yield* withClosedWaiter
     yield* elapse(graceMillis - 100)
     assert.include(yield* lock, { queueLength: 1 })
     yield* elapse(500)
     assert.include(yield* lock, { queueLength: 0 })
-    assert.include(yield* holder.send(acquire), { type: "/problems/lock-held" })
+    const resumed = holder.send(acquire)
+    yield* elapse(100)
+    assert.include(yield* lock, { queueLength: 1 })
+    yield* release
+    assert.include(yield* resumed, { status: 200, token: 2 })
   })
 
   clusterTest("a waiter that resumes on another node keeps its place beyond the grace period", function*() {
@@ -102,12 +109,62 @@ describe("A closed connection", () => {
     assert.include(yield* resumed, { status: 200, token: 2 })
   })
 
-  clusterTest("a grant during the grace period is never withdrawn", function*() {
-    const { acquire, holder, release } = yield* withClosedWaiter
+  clusterTest("an undelivered grant ends with the grace period, and a later resumption gets a new token", function*() {
+    const { acquire, holder, isValid, release } = yield* withClosedWaiter
     yield* release
+    yield* elapse(graceMillis - 200)
+    assert.isTrue(yield* isValid(2))
+    yield* elapse(600)
+    assert.isFalse(yield* isValid(2))
+    assert.include(yield* holder.send(acquire), { token: 3 })
+  })
+
+  clusterTest("a grant that was passed to the socket stays, although its duplicate is withdrawn", function*() {
+    const { follower, isValid } = yield* withHolder
+    const client = yield* connect(follower)
+    const acquire = yield* client.prepare("b")
+    assert.include(yield* client.send(acquire), { token: 2 })
+    void client.send(acquire)
+    yield* client.close
     yield* elapse(2 * graceMillis)
-    assert.include(yield* holder.send({ op: "check", name: "a", token: 2 }), { valid: true })
+    assert.isTrue(yield* isValid(2, "b"))
+  })
+
+  clusterTest("a grant that a resumption has received on another node stays", function*() {
+    const { acquire, holder, isValid, release } = yield* withClosedWaiter
+    yield* release
     assert.include(yield* holder.send(acquire), { token: 2 })
+    yield* elapse(2 * graceMillis)
+    assert.isTrue(yield* isValid(2))
+  })
+
+  for (const closes of ["before", "during"]) {
+    clusterTest(`a waiter whose connection closes ${closes} an outage leaves the queue afterward`, function*() {
+      const { cluster, follower, followerId, lock } = yield* withHolder
+      const waiter = yield* connect(follower)
+      void waiter.send(yield* waiter.prepare())
+      yield* elapse(100)
+      if (closes === "before") yield* waiter.close
+      yield* cluster.network.isolate(followerId)
+      yield* elapse(2 * retryMillisMax)
+      void waiter.send({ op: "ping" })
+      yield* waiter.close
+      yield* elapse(2 * graceMillis)
+      for (const other of cluster.others(followerId)) yield* cluster.network.repair(followerId, other)
+      yield* elapse(graceMillis / 2)
+      assert.include(yield* lock, { queueLength: 1 })
+      yield* elapse(2 * graceMillis)
+      assert.include(yield* lock, { queueLength: 0 })
+    })
+  }
+
+  clusterTest("a node with a full disk withdraws a grant that it has not applied", function*() {
+    const { cluster, followerId, isValid, release } = yield* withClosedWaiter
+    cluster.disk(followerId).trouble("full")
+    yield* release
+    assert.isTrue(yield* isValid(2))
+    yield* elapse(2 * graceMillis)
+    assert.isFalse(yield* isValid(2))
   })
 
   clusterTest("a node that cannot apply the resumed acquire does not dequeue the waiter", function*() {
@@ -133,6 +190,59 @@ describe("A closed connection", () => {
     yield* elapse(750)
     assert.include(yield* lock, { queueLength: 0 })
   })
+})
+
+describe("Resumptions that race with the withdrawal", () => {
+  /** Runs `action` at a random time around the end of the grace period. */
+  const aroundGraceEnd = <A, R>(action: Effect.Effect<A, never, R>) =>
+    Effect.flatMap(
+      Random.nextIntBetween(-300, 1_200),
+      (millis) => Effect.forkScoped(Effect.delay(action, graceMillis + millis))
+    )
+
+  for (
+    const fault of ["no fault", "slow links", "a slow disk", "an isolated leader", "an isolated follower"] as const
+  ) {
+    clusterTest(`with ${fault}, every delivered grant stays, and no other grant or waiter does`, function*() {
+      const { cluster, followerId, holder, leaderId } = yield* withHolder
+      const anyNode = Effect.map(Random.nextIntBetween(0, 2), (at) => cluster.at(cluster.ids[at]!))
+      const races = []
+      for (let at = 0; at < 40; at++) {
+        const [held, acquire] = [yield* holder.prepare(`lock${at}`), yield* holder.prepare(`lock${at}`)]
+        yield* holder.send(held)
+        const connections = yield* Effect.replicateEffect(Effect.flatMap(anyNode, connect), 3)
+        void connections[0]!.send(acquire)
+        races.push({ held, acquire, connections })
+      }
+      yield* elapse(100)
+      for (const { acquire, connections: [first, ...later], held } of races) {
+        yield* first!.close
+        yield* aroundGraceEnd(Effect.sync(() => holder.send({ op: "end", session: held.session })))
+        for (const { close, send } of later) {
+          const openMillis = yield* Random.nextIntBetween(0, 300)
+          yield* aroundGraceEnd(Effect.andThen(Effect.sync(() => send(acquire)), Effect.delay(close, openMillis)))
+        }
+      }
+      yield* elapse(graceMillis + 200)
+      if (fault === "slow links") yield* cluster.network.delay(leaderId, followerId, 120)
+      if (fault === "a slow disk") cluster.disk(followerId).syncTakes(200)
+      if (fault === "an isolated leader") yield* cluster.network.isolate(leaderId, { silent: true })
+      if (fault === "an isolated follower") yield* cluster.network.isolate(followerId, { silent: true })
+      yield* elapse(2 * graceMillis)
+      for (const id of cluster.ids) for (const other of cluster.others(id)) yield* cluster.network.repair(id, other)
+      yield* elapse(4 * graceMillis)
+      const deliveredCounts = new Set<number>()
+      for (const { acquire: { name }, connections, held } of races) {
+        yield* holder.send({ op: "end", session: held.session })
+        const responses = connections.flatMap((connection) => [...connection.responses.values()])
+        const delivered = new Set(responses.filter(({ status }) => status === 200).map(({ token }) => token))
+        const { holders } = yield* holder.send({ op: "get", name })
+        assert.deepStrictEqual((holders as Array<Item>).map(({ token }) => token), [...delivered], name)
+        deliveredCounts.add(delivered.size)
+      }
+      assert.sameMembers([...deliveredCounts], [0, 1])
+    })
+  }
 })
 
 describe("Events", () => {
@@ -247,6 +357,17 @@ describe("Credentials", () => {
     yield* elapse(100)
     yield* release
     assert.include(yield* resumed, { status: 200 })
+  })
+
+  clusterTest("the rate limit neither rejects nor counts the resumption of a granted acquire", function*() {
+    const { follower } = yield* withHolder
+    const { caller } = yield* keyOf(follower, "worker", 60_000, { limits: { rate: 2 } })
+    const { prepare, send } = yield* connect(follower, caller)
+    const [b, c, d] = [yield* prepare("b"), yield* prepare("c"), yield* prepare("d")]
+    yield* send(b)
+    yield* elapse(100)
+    const responses = yield* Effect.all([b, b, c, d, b].map(send))
+    assert.deepStrictEqual(responses.map(({ status }) => status), [200, 200, 200, 429, 200])
   })
 
   clusterTest("the account's session limit is announced and enforced", function*() {

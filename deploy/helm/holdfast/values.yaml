@@ -29,6 +29,7 @@ replicas: 3
 # Node settings, by their keys in docs/reference/settings.md, except for the addresses, ports and paths that the chart sets.
 # For example:
 #   metricsPrefixes: [billing/, deploy/]
+#   streamingApi: disabled  # if a gateway restricts requests by method or path
 settings: {}
 
 # The origin at which people open the dashboard. It may make changes, and alerts link to it unless `ingress` is enabled.

@@ -49,8 +49,9 @@ export class Guard extends Context.Service<Guard, {
   readonly permissionsOf: (caller: Caller) => Permissions | null
   /**
    * Counts an acquire against the caller's rate limit. Returns an error if the limit is exceeded, and otherwise null.
+   * A resumption does not count. `isResumption` is called only if the caller has a rate limit.
    */
-  readonly checkRate: (caller: Caller) => Overloaded | null
+  readonly checkRate: (caller: Caller, isResumption?: () => boolean) => Overloaded | null
   /** Reverses `checkRate` for acquires that were not executed. */
   readonly refundRate: (caller: Caller, count: number) => void
   /** Calls `onDenied` once, when the operation is no longer allowed. Returns a function that stops watching. */
@@ -117,9 +118,10 @@ const make = Effect.gen(function*() {
     },
     isExempt,
     permissionsOf: (caller) => permissionsOf(resolve(caller), access()),
-    checkRate: (caller) => {
+    checkRate: (caller, isResumption) => {
       const principal = resolve(caller)
-      return "account" in principal && principal.account !== undefined ? rateLimiter.take(principal.account) : null
+      const account = "account" in principal ? principal.account : undefined
+      return account?.limits?.rate === undefined || isResumption?.() === true ? null : rateLimiter.take(account)
     },
     refundRate: (caller, count) => {
       const principal = resolve(caller)

@@ -110,16 +110,13 @@ const guardPerform = (
   })
 }
 
-/** A waiter may always resume its wait, or a client with many waiters would lose their places at a failover. */
+/** A resumption is exempt, or a client with many waiters would lose their places and grants at a failover. */
 const checkRate = (
   guard: Guard["Service"],
-  { isQueuedHere }: LockPrimitives,
+  { hasClaimHere }: LockPrimitives,
   { lock, owner }: AcquireOperation,
   { caller = noCredentials, session }: SessionContext
-) => {
-  const error = guard.checkRate(caller)
-  return error === null || isQueuedHere(lock, session, owner) ? null : error
-}
+) => guard.checkRate(caller, () => hasClaimHere(lock, session, owner))
 
 /** A denied step ends the batch like a failed one. The caller learns the reason when it sends that step alone. */
 const guardBatch = (

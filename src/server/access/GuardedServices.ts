@@ -38,7 +38,7 @@ type Unguarded =
   | "onSettled"
   | "openSession"
   | "hasSession"
-  | "isQueuedHere"
+  | "hasClaimHere"
   | "unready"
 
 type Services = (Locks | Events | ClusterAdmin | ClusterStatus | DashboardOverview | Metrics | AccessAdmin)["Service"]

@@ -8,7 +8,7 @@
 export type CancelReason =
   /** The caller no longer needs the reply, for example because its RPC stream closed. The client may reconnect. */
   | "detached"
-  /** The client's WebSocket closed, and the client has not resumed the wait within the grace period. */
+  /** The client's WebSocket closed before a grant was sent on it, and the grace period has ended. */
   | "not-resumed"
   /** A long-poll request ended. The client's next request takes over the queue position. */
   | "poll-ended"
@@ -29,8 +29,6 @@ export type CancelAction =
   | "forget"
   /** The waiter leaves the queue. If the lock was granted in the meantime, the grant remains. */
   | "dequeue"
-  /** Like `dequeue`, but without first reading the queue, which is safe only for an acquire with a `seq`. */
-  | "end-wait"
   /** The waiter leaves the queue. If the lock was granted in the meantime, the grant ends. */
   | "withdraw"
 
@@ -50,10 +48,9 @@ export const cancelActionFor = (reason: CancelReason, facts: AcquireFacts): Canc
   switch (reason) {
     case "detached":
       return "watch"
-    case "not-resumed":
-      return "end-wait"
     case "poll-ended":
       return "forget"
+    case "not-resumed":
     case "disconnected":
       return keepsGrant ? "forget" : withdrawal
     case "denied":

@@ -43,7 +43,7 @@ export const layer = Layer.effect(
         ).pipe(
           Effect.match({ onFailure: () => false, onSuccess: (claim) => claim?.token === null })
         ),
-      isQueuedHere: makeIsQueuedHere(node),
+      hasClaimHere: makeHasClaimHere(node),
       drain: draining.drain
     })
   })
@@ -63,10 +63,10 @@ const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
   }
 }
 
-const makeIsQueuedHere = (node: RaftNode["Service"]): LockPrimitives["isQueuedHere"] => (name, session, owner) => {
+const makeHasClaimHere = (node: RaftNode["Service"]): LockPrimitives["hasClaimHere"] => (name, session, owner) => {
   const query = { _tag: "Claim", lock: LockName.make(name), session, owner: Owner.make(owner) } as const
   const found = Effect.runSync(node.queryStale(query))
-  return found._tag === "Claim" && found.claim?.token === null
+  return found._tag === "Claim" && found.claim !== null
 }
 
 const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>

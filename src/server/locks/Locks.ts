@@ -71,8 +71,8 @@ export interface LockPrimitives extends AcquirePrimitives {
   ) => Effect.Effect<OwnClaim | null, NodeTooOld | Unreadable>
   /** Whether an owner is known to be in the lock's queue. A node with a stale state queries the leader. */
   readonly isWaiting: (name: string, session: SessionHash, owner: string) => Effect.Effect<boolean>
-  /** Like `isWaiting`, but from this node's state alone. */
-  readonly isQueuedHere: (name: string, session: SessionHash, owner: string) => boolean
+  /** Whether an owner holds or waits for a lock, according to this node's state. */
+  readonly hasClaimHere: (name: string, session: SessionHash, owner: string) => boolean
   /** Returns the session with the given hash, or null. Used by the Redis and etcd ports. */
   readonly session: (session: SessionHash) => Effect.Effect<SessionDetail | null, NodeTooOld | Unreadable>
   /** Atomically reads the first holder of each of several locks, to prepare a `Transact` command. */

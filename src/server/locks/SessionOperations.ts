@@ -106,23 +106,24 @@ export type Perform = (operation: SessionOperation, inSession: SessionContext, s
 
 type Node = Proposer & Pick<RaftNode["Service"], "access">
 
-type Withdraw = (attempt: Acquire) => void
+type Withdraw = (attempt: Acquire, reason: CancelReason) => void
 
 /**
  * Returns a function that withdraws one acquire attempt in the background. Later attempts are unaffected.
  *
- * While there is no leader, the withdrawal is retried 30 times; after that, the session's TTL cleans up. If the session
- * has no TTL, the withdrawal is retried until there is a leader.
+ * While there is no leader, the withdrawal is retried 30 times; after that, the session's TTL cleans up. It is retried
+ * without limit if the session has no TTL, or after a grace period. No grace period ends during an outage, so those
+ * withdrawals cannot accumulate.
  */
 export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
   Effect.map(
     FiberSet.makeRuntime(),
-    (run): Withdraw => ({ lock, implicitSession, owner, request: attempt, session }) => {
+    (run): Withdraw => ({ lock, implicitSession, owner, request: attempt, session }, reason) => {
       const abandon = Effect.flatMap(
         node.nextRequest,
         (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt })
       )
-      const times = implicitSession?.ttlMs === Infinity ? Infinity : 30
+      const times = implicitSession?.ttlMs === Infinity || reason === "not-resumed" ? Infinity : 30
       run(Effect.ignore(Effect.retry(abandon, { schedule: Schedule.spaced("1 second"), times })))
     }
   )
@@ -173,19 +174,10 @@ class StartedOperation {
     if (operation._tag !== "Acquire" || command?._tag !== "Acquire") return
     const { draining, withdraw } = this.#dependencies
     const facts = { ...acquireFactsOf(operation, this.#inSession), isDraining: draining.isDone }
-    const action = cancelActionFor(reason, facts)
-    if (action === "end-wait" && command.waitMs > 0) return this.#endWait(command)
     // The other actions depend on permissions, so `GuardedLocks.ts` performs them.
-    if (action !== "withdraw") return
+    if (cancelActionFor(reason, facts) !== "withdraw") return
     this.#command = undefined
-    withdraw(command)
-  }
-
-  /** A non-blocking retry leaves the queue, and never ends a grant. If the retry fails, the session's TTL cleans up. */
-  #endWait(acquire: Acquire): void {
-    // The retry must not undo a later change of the number of permits.
-    const params = acquireParamsOf({ ...acquire.params, resize: false })
-    this.#dependencies.node.propose((request) => ({ ...acquire, request, params, waitMs: 0 }), 0, () => {})
+    withdraw(command, reason)
   }
 
   #propose(session: SessionHash, fallback: SessionHash | undefined): void {

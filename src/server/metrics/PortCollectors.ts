@@ -37,10 +37,26 @@ export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
   }
   to.gauge("rpc_connections", "Open client RPC connections.", traffic.rpcConnections)
   to.counter("rpc_requests_total", "RPC requests; each may carry many operations.", traffic.rpcRequests)
-  to.gauge("stream_connections", "Open connections of the streaming API.", traffic.streamConnections)
-  to.counter("stream_requests_total", "Requests received over the streaming API.", traffic.streamRequests)
+  collectStreams(to, traffic)
   collectRedis(to, traffic)
   collectEtcd(to, traffic)
+}
+
+const collectStreams = (to: Exposition, traffic: Traffic): void => {
+  to.gauge("stream_connections", "Open connections of the streaming API.", traffic.streamConnections)
+  to.counter("stream_requests_total", "Requests received over the streaming API.", traffic.streamRequests)
+  for (const [op, { seconds, statuses }] of traffic.streamResponses) {
+    for (const [status, count] of statuses) {
+      const labels = { op, status: String(status) }
+      to.counter("stream_responses_total", "Responses of the streaming API, by operation and status.", count, labels)
+    }
+    to.histogram(
+      "stream_request_duration_seconds",
+      "Duration of a request of the streaming API, including the wait for a lock.",
+      seconds,
+      { op }
+    )
+  }
 }
 
 const collectRedis = (to: Exposition, { redisCommands, redisConnections, redisRefusals }: Traffic): void => {

@@ -6,12 +6,15 @@ import { Context, Layer } from "effect"
 import { Histogram } from "../../node/metrics/Histogram.ts"
 import type { Requirement } from "../access/RequiredPermissions.ts"
 
-export interface RouteTraffic {
-  readonly method: string
-  readonly route: string
+interface Responses {
   readonly seconds: Histogram
   /** The number of responses for each status. */
   readonly statuses: Map<number, number>
+}
+
+export interface RouteTraffic extends Responses {
+  readonly method: string
+  readonly route: string
 }
 
 /** The reason for a denied request: no key, an invalid key, or a key whose account lacks the permission. */
@@ -28,6 +31,8 @@ export interface Traffic {
   rpcRequests: number
   streamConnections: number
   streamRequests: number
+  /** The responses of the streaming API, by operation. */
+  readonly streamResponses: Map<string, Responses>
   redisConnections: number
   redisCommands: number
   /** Rejected Redis commands, by name. */
@@ -50,6 +55,7 @@ export const makeTraffic = (): Traffic => ({
   rpcRequests: 0,
   streamConnections: 0,
   streamRequests: 0,
+  streamResponses: new Map(),
   redisConnections: 0,
   redisCommands: 0,
   redisRefusals: new Map(),
@@ -84,7 +90,7 @@ export const Traffic = Context.Service<Traffic>("server/metrics/Traffic")
 export const layerTraffic = Layer.sync(Traffic, makeTraffic)
 
 /**
- * The histogram buckets for HTTP request duration, in seconds. They reach one hour, because an acquire's duration
+ * The histogram buckets for request duration, in seconds. They reach one hour, because an acquire's duration
  * includes its wait.
  */
 const bounds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60, 600, 3600]
@@ -99,6 +105,21 @@ export const countResponse = (
   const key = `${method} ${route}`
   const counts = traffic.http.get(key) ?? { method, route, seconds: new Histogram(bounds), statuses: new Map() }
   traffic.http.set(key, counts)
+  record(counts, status, seconds)
+}
+
+export const countStreamResponse = (
+  { streamResponses }: Traffic,
+  op: string,
+  status: number,
+  seconds: number
+): void => {
+  let counts = streamResponses.get(op)
+  if (counts === undefined) streamResponses.set(op, counts = { seconds: new Histogram(bounds), statuses: new Map() })
+  record(counts, status, seconds)
+}
+
+const record = (counts: Responses, status: number, seconds: number): void => {
   counts.seconds.observe(seconds)
   counts.statuses.set(status, (counts.statuses.get(status) ?? 0) + 1)
 }

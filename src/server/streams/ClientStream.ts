@@ -54,7 +54,17 @@ export interface Encoding<Item> {
   readonly notice: (session: string) => Item | null
 }
 
+export interface StreamObserver {
+  /** The monotonic time in milliseconds. */
+  readonly now: () => number
+  /** Called for each response that the stream sends. */
+  readonly responded: (operation: StreamOperation, result: StreamResult, millis: number) => void
+  /** Called for a completed acquire that may be queued or granted, although the stream will never send its grant. */
+  readonly undelivered: (cancel: Cancel) => void
+}
+
 export interface ClientStreamOptions<Item> {
+  readonly observer?: StreamObserver | undefined
   readonly encoding: Encoding<Item>
   readonly caller: Caller
   readonly locks: Locks["Service"]
@@ -137,16 +147,20 @@ export class ClientStream<Item> {
     }
   }
 
-  #respond(operation: StreamOperation, result: StreamResult): void {
-    if (!this.#isClosed) this.send(this.#options.encoding.response(operation, result))
+  #respond(operation: StreamOperation, result: StreamResult, startedAt?: number): void {
+    if (this.#isClosed) return
+    const { encoding, observer } = this.#options
+    observer?.responded(operation, result, startedAt === undefined ? 0 : observer.now() - startedAt)
+    this.send(encoding.response(operation, result))
   }
 
   // These operations are rare, so each can have a fiber.
   #startSessionless(operation: SessionlessOperation): void {
-    const { caller, fork, locks } = this.#options
+    const { caller, fork, locks, observer } = this.#options
+    const startedAt = observer?.now()
     const settle = (result: StreamResult) => {
       this.#inFlight.delete(operation.id)
-      this.#respond(operation, result)
+      this.#respond(operation, result, startedAt)
     }
     // The fiber finishes quickly, so it is not interrupted when the client disconnects.
     this.#inFlight.set(operation.id, () => {})
@@ -159,13 +173,17 @@ export class ClientStream<Item> {
   }
 
   #startInSession(operation: Tagged<SessionTag>, session: string, seqDone: number | undefined): void {
+    const { caller, locks, observer } = this.#options
+    const startedAt = observer?.now()
     let isSettled = false
     const { fallback, adoptingAccount, session: hash } = this.#sessions.hashesOf(session)
-    const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller: this.#options.caller }
-    const cancel = this.#options.locks.perform(operation, inSession, (reply) => {
+    const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller }
+    const cancel = locks.perform(operation, inSession, (reply) => {
       isSettled = true
-      this.#inFlight.delete(operation.id)
-      this.#respond(operation, reply as StreamResult)
+      const wasInFlight = this.#inFlight.delete(operation.id)
+      const isUndelivered = reply._tag === "Granted" ? this.#isClosed : reply._tag === "OutcomeUnknown"
+      if (isUndelivered && wasInFlight && operation._tag === "Acquire") observer?.undelivered(cancel)
+      this.#respond(operation, reply as StreamResult, startedAt)
     })
     if (!isSettled) this.#inFlight.set(operation.id, cancel)
   }

@@ -7,11 +7,12 @@ import { Tracing } from "../../node/tracing/Tracing.ts"
 import type { Caller } from "../access/Caller.ts"
 import { Locks } from "../locks/Locks.ts"
 import { aroundPerform } from "../ServerSpans.ts"
-import { ClientStream, type Encoding } from "./ClientStream.ts"
+import { ClientStream, type Encoding, type StreamObserver } from "./ClientStream.ts"
 
 interface Connection<Item> {
   readonly caller: Caller
   readonly encoding: Encoding<Item>
+  readonly observer?: StreamObserver
   readonly send: (items: ReadonlyArray<Item>) => void
   /** Called when the node shuts down. `send` is not called afterward. */
   readonly ended: () => void
@@ -43,12 +44,13 @@ export const make = Effect.fnUntraced(function*<Item>(waitMillisMax: number) {
   yield* subscription(() => locks.onNotice((session) => streams.forEach((_, stream) => stream.notify(session))))
 
   const open = (connection: Connection<Item>) => {
-    const { caller, encoding } = connection
+    const { caller, encoding, observer } = connection
     const onItems = () => {
       // An application's tests may have replaced `queueMicrotask` with a fake.
       if (pending.push(stream) === 1) void Promise.resolve().then(flush)
     }
-    const stream: ClientStream<Item> = new ClientStream({ encoding, caller, locks, waitMillisMax, fork, onItems })
+    const options = { encoding, observer, caller, locks, waitMillisMax, fork, onItems }
+    const stream: ClientStream<Item> = new ClientStream(options)
     if (hasEnded) connection.ended()
     else streams.set(stream, connection)
     return stream

@@ -196,7 +196,7 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
     return Locks.makeLocks({
       onSettled: () => () => {},
       onNotice: () => () => {},
-      isQueuedHere: () => false,
+      hasClaimHere: () => false,
       hasSession: () => true,
       claim: () => Effect.succeed(null),
       session: () => Effect.succeed(null),

@@ -153,8 +153,8 @@ describe("An acquire", () => {
     "the rate limit rejects only a new acquire (already queued: %s)",
     (isQueued) =>
       Effect.gen(function*() {
-        const { guard, start, started, watches } = yield* setUp(null, { ...queued, isQueuedHere: () => isQueued })
-        guard.checkRate.mockReturnValue(new Overloaded({}))
+        const { guard, start, started, watches } = yield* setUp(null, { ...queued, hasClaimHere: () => isQueued })
+        guard.checkRate.mockImplementation((_, isResumption) => isResumption!() ? null : new Overloaded({}))
         start({ _tag: "RenewSession" })
         assert.isEmpty(watches)
         start(acquire)

@@ -186,7 +186,9 @@ describe("Keys and accounts", () => {
       const { guard } = yield* setUp
       const callers = [worker, operator, noCredentials]
       for (const _ of [1, 2]) {
-        expect([...callers, worker].map(guard.checkRate)).toMatchObject([null, null, null, { _tag: "Overloaded" }])
+        expect([...callers, worker].map((caller) => guard.checkRate(caller))).toMatchObject([null, null, null, {
+          _tag: "Overloaded"
+        }])
         for (const caller of callers) guard.refundRate(caller, 1)
       }
     }))

@@ -17,7 +17,7 @@ describe("cancelActionFor", () => {
   it.each<[CancelReason, CancelAction, CancelAction, CancelAction, CancelAction]>([
     // The reason, then the action for: an explicit session, the same during shutdown, an implicit session, keepsGrant.
     ["detached", "watch", "watch", "watch", "watch"],
-    ["not-resumed", "end-wait", "end-wait", "end-wait", "end-wait"],
+    ["not-resumed", "withdraw", "forget", "withdraw", "forget"],
     ["poll-ended", "forget", "forget", "forget", "forget"],
     ["disconnected", "withdraw", "forget", "withdraw", "forget"],
     ["denied", "withdraw", "forget", "withdraw", "dequeue"],

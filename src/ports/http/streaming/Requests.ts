@@ -28,6 +28,21 @@ export interface Authenticate {
 /** Never log a request: its session ID or key is a plain string. */
 export type Request = Authenticate | StreamOperation & { readonly session?: string; readonly seqDone?: number }
 
+/** The `op` label of the metrics. */
+export const opNames: Readonly<Record<Request["_tag"], string>> = {
+  OpenSession: "open",
+  RenewSession: "renew",
+  EndSession: "end",
+  Acquire: "acquire",
+  Release: "release",
+  Look: "get",
+  Check: "check",
+  Free: "free",
+  Authenticate: "authenticate",
+  Ping: "ping",
+  Rejected: "invalid"
+}
+
 type Unchecked = Readonly<Record<string, unknown>> & { readonly id: number }
 
 export type DecodeMessage = (message: string | Uint8Array) => Effect.Effect<ReadonlyArray<Request>, InvalidRequest>

@@ -9,33 +9,34 @@ import type { Encoding, StreamResult } from "../../../server/streams/ClientStrea
 const encodeProblem = Schema.encodeSync(Problem)
 const encodeLock = Schema.encodeSync(LockView)
 
+export const statusOf = (result: StreamResult): number => {
+  if (result instanceof Error) return result.status
+  if (result._tag === "SessionOpened") return 201
+  return result._tag === "SessionEnded" || result._tag === "Pong" ? 204 : 200
+}
+
 const responseOf = (id: number, result: StreamResult): object => {
+  const status = statusOf(result)
   switch (result._tag) {
     case "Granted":
-      return {
-        id,
-        status: 200,
-        token: result.token,
-        expiresInMs: result.expiresInMs,
-        holdEndsInMs: result.holdEndsInMs
-      }
+      return { id, status, token: result.token, expiresInMs: result.expiresInMs, holdEndsInMs: result.holdEndsInMs }
     case "Released":
-      return { id, status: 200, released: true }
+      return { id, status, released: true }
     case "SessionRenewed":
-      return { id, status: 200, ttlMs: result.ttlMs, expiresInMs: result.expiresInMs, notices: result.notices }
+      return { id, status, ttlMs: result.ttlMs, expiresInMs: result.expiresInMs, notices: result.notices }
     case "SessionOpened": {
       const { expiresInMs, session, ttlMs } = result
-      return { id, status: 201, session: Redacted.value(session), ttlMs, expiresInMs }
+      return { id, status, session: Redacted.value(session), ttlMs, expiresInMs }
     }
     case "SessionEnded":
     case "Pong":
-      return { id, status: 204 }
+      return { id, status }
     case "Seen":
-      return { id, status: 200, ...encodeLock(result.lock) }
+      return { id, status, ...encodeLock(result.lock) }
     case "Checked":
-      return { id, status: 200, valid: result.valid }
+      return { id, status, valid: result.valid }
     case "Freed":
-      return { id, status: 200, freed: true, endsInMs: result.endsInMs, alsoEnds: result.alsoEnds }
+      return { id, status, freed: true, endsInMs: result.endsInMs, alsoEnds: result.alsoEnds }
     default:
       return { id, ...encodeProblem(result) }
   }

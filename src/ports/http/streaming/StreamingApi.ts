@@ -2,7 +2,7 @@
  * Serves the streaming API (`docs/reference/streaming.md`) on any connection that carries messages: Stream → Schema →
  * client stream. `WebSocketRoute.ts` supplies the connections of the HTTP port.
  */
-import { Context, Data, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
+import { Clock, Context, Data, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
 import { Limits } from "../../../api/Limits.ts"
 import { InvalidRequest, Overloaded } from "../../../api/Problems.ts"
 import { Forbidden, Unauthenticated } from "../../../api/ProblemsAfterFirstRelease.ts"
@@ -12,12 +12,20 @@ import { failWhenDenied, Guard } from "../../../server/access/AuthorizationGuard
 import { type Caller, credentialIn, withCredential } from "../../../server/access/Caller.ts"
 import { LocalNode } from "../../../server/LocalNodeState.ts"
 import { stopped } from "../../../server/locks/Drain.ts"
-import { Traffic } from "../../../server/metrics/TrafficCounters.ts"
-import { type ClientStream, waitingMax } from "../../../server/streams/ClientStream.ts"
+import { countStreamResponse, Traffic } from "../../../server/metrics/TrafficCounters.ts"
+import { type ClientStream, type StreamObserver, waitingMax } from "../../../server/streams/ClientStream.ts"
 import * as StreamSet from "../../../server/streams/StreamSet.ts"
 import * as NodeEvents from "./NodeEvents.ts"
-import { type Authenticate, messageBytesMax, messageDecoder, messageRequestsMax, type Request } from "./Requests.ts"
-import { closingEvent, encodeResponse, encoding, joinMessages } from "./Responses.ts"
+import {
+  type Authenticate,
+  messageBytesMax,
+  messageDecoder,
+  messageRequestsMax,
+  opNames,
+  type Request
+} from "./Requests.ts"
+import { closingEvent, encodeResponse, encoding, joinMessages, statusOf } from "./Responses.ts"
+import { graceMillis, UndeliveredAcquires } from "./UndeliveredAcquires.ts"
 
 export interface Connection {
   /** The authenticated caller. */
@@ -37,7 +45,6 @@ export class StreamingApi extends Context.Service<StreamingApi, {
 }
 
 export const idleMillisMax = 30_000
-export const graceMillis = 2_000
 
 /** The `waitMs` setting limits HTTP requests, which can wait longer by polling. A stream needs no polling. */
 const waitMillisMin = 3_600_000
@@ -53,10 +60,16 @@ class GoingAway extends Data.TaggedError("GoingAway")<{ readonly problem: Proble
 const makeShared = Effect.gen(function*() {
   const limits = yield* Limits
   const waitMs = Math.max(waitMillisMin, limits.waitMillisMax)
+  const clock = yield* Clock.Clock
+  const traffic = yield* Traffic
+  const responded: StreamObserver["responded"] = ({ _tag }, result, millis) =>
+    countStreamResponse(traffic, opNames[_tag], statusOf(result), millis / 1000)
   return {
+    now: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6,
+    responded,
     guard: yield* Guard,
     node: yield* LocalNode,
-    traffic: yield* Traffic,
+    traffic,
     streams: yield* StreamSet.make<string>(waitMs),
     subscribe: yield* NodeEvents.make({
       messageBytes: messageBytesMax,
@@ -80,13 +93,15 @@ const make = Effect.map(
 )
 
 const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...connection }: Connection) {
-  const { fork, guard, streams, traffic } = shared
+  const { fork, guard, node, now, responded, streams, traffic } = shared
   // A copy, because `authenticate` changes it.
   const caller = { ...connection.caller }
   const shutdown = yield* Deferred.make<never, GoingAway>()
+  const undelivered = new UndeliveredAcquires(node.freshness, now)
   const stream = yield* streams.add({
     caller,
     encoding,
+    observer: { now, responded, undelivered: (cancel) => undelivered.add(cancel) },
     send: (items) => joinMessages(items, send),
     ended: () => Deferred.doneUnsafe(shutdown, Effect.fail(new GoingAway({ problem: stopped() })))
   })
@@ -94,7 +109,7 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       traffic.streamConnections -= 1
-      fork(dequeueAfterGrace(shared, stream))
+      fork(undelivered.withdrawAfterGrace(stream))
     })
   )
   yield* shared.subscribe(caller, (event) => stream.send(event))
@@ -107,10 +122,10 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
     return code
   }
   return yield* Effect.raceAllFirst([
-    Stream.runForEach(
-      messages,
-      (message) => Effect.flatMapEager(decode(message), (requests) => handler.receive(requests, message.length))
-    ),
+    Stream.runForEach(messages, (message) => {
+      undelivered.forgetRetried()
+      return Effect.flatMapEager(decode(message), (requests) => handler.receive(requests, message.length))
+    }),
     handler.failWhenIdle,
     guard.isExempt(caller) ? Effect.never : failWhenDenied(guard, caller, "whoAmI"),
     Deferred.await(shutdown)
@@ -175,9 +190,15 @@ class RequestHandler {
   }
 
   #authenticate({ id, key }: Authenticate): Effect.Effect<void> {
+    const { now, traffic } = this.#shared
+    const startedAt = now()
+    const respond = (status: number, response: string) => {
+      countStreamResponse(traffic, opNames.Authenticate, status, (now() - startedAt) / 1000)
+      this.#stream.send(response)
+    }
     return Effect.match(replaceCredential(this.#shared, this.#caller, key), {
-      onFailure: (problem) => this.#stream.send(encodeResponse(id, problem)),
-      onSuccess: () => this.#stream.send(JSON.stringify({ id, status: 204 }))
+      onFailure: (problem) => respond(problem.status, encodeResponse(id, problem)),
+      onSuccess: () => respond(204, JSON.stringify({ id, status: 204 }))
     })
   }
 }
@@ -207,21 +228,4 @@ const replaceCredential = Effect.fnUntraced(function*({ guard, node }: Shared, c
     })
   }
   return Object.assign(caller, next)
-})
-
-const graceStepMillis = 250
-const dequeueStepMillis = 25
-
-/**
- * Removes the waiters of a closed connection from their queues. A wait that has resumed on any node is no longer in
- * flight, because the retry has superseded it. Only a node with a current state can know that.
- */
-const dequeueAfterGrace = Effect.fnUntraced(function*({ node }: Shared, stream: ClientStream<string>) {
-  let leftMillis = graceMillis + stream.inFlightCount
-  while (stream.inFlightCount > 0) {
-    yield* Effect.sleep(leftMillis > 0 ? graceStepMillis : dequeueStepMillis)
-    if (node.freshness.currentSince === null) continue
-    leftMillis -= graceStepMillis
-    if (leftMillis <= 0) stream.cancel("not-resumed", requestsPerTurn)
-  }
 })

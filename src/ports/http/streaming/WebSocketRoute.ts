@@ -3,12 +3,12 @@
  * goes through the same origin check and authentication as every other request.
  */
 import { type ServerOptions, WebSocket } from "@effect/platform-node/NodeWS"
-import { Cause, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
+import { Cause, Context, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
 import { Socket } from "effect/socket"
 import { IncomingMessage } from "node:http"
 import type { Socket as NetSocket } from "node:net"
-import { InvalidRequest } from "../../../api/Problems.ts"
+import { InvalidRequest, NotFound } from "../../../api/Problems.ts"
 import { allowed, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../../server/access/Caller.ts"
 import { Authenticate } from "../AuthMiddleware.ts"
@@ -16,6 +16,9 @@ import { messageBytesMax } from "./Requests.ts"
 import { closeCodes, StreamingApi } from "./StreamingApi.ts"
 
 export const route = { method: "GET", path: "/v1/stream" } as const
+
+/** The `streamingApi` setting. */
+export const StreamingEnabled = Context.Reference<boolean>("server/http/StreamingEnabled", { defaultValue: () => true })
 
 /** The node stops reading from a client that has this many unread bytes, and disconnects the client at the maximum. */
 const unreadBytesToPause = 1024 * 1024
@@ -75,7 +78,13 @@ const notUpgraded = new InvalidRequest({
   detail: "This path serves only WebSocket connections. A proxy must forward the `Upgrade` and `Connection` headers."
 })
 
+/** Nodes without the streaming API also return 404, so every client falls back to plain HTTP. */
+const disabled = new NotFound({ detail: "This node's `streamingApi` setting is `disabled`. Use the HTTP API." })
+
 export const layer = Layer.unwrap(Effect.gen(function*() {
+  if (!(yield* StreamingEnabled)) {
+    return HttpRouter.add(route.method, route.path, HttpServerRespondable.toResponse(disabled))
+  }
   const api = yield* StreamingApi
   const identify = (yield* Authenticate)(allowed(yield* Guard, "whoAmI", undefined, CurrentCaller))
   const fork = yield* FiberSet.makeRuntime()

@@ -3,11 +3,13 @@ import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { type Cause, Context, Effect, Exit, Layer, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { defaults, Limits } from "../../../../src/api/Limits.ts"
+import { Overloaded } from "../../../../src/api/Problems.ts"
 import { StreamingApi } from "../../../../src/ports/http/streaming/StreamingApi.ts"
 import { Guard } from "../../../../src/server/access/AuthorizationGuard.ts"
 import { type Caller, noCredentials } from "../../../../src/server/access/Caller.ts"
 import { LocalNode } from "../../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../../src/server/locks/Locks.ts"
+import type { Settle } from "../../../../src/server/locks/Propose.ts"
 import { makeTraffic, Traffic } from "../../../../src/server/metrics/TrafficCounters.ts"
 import { makeGuard } from "../../../server/access/ScriptedGuard.ts"
 import { stub } from "../../../support/Stub.ts"
@@ -30,7 +32,10 @@ const setUp = Effect.gen(function*() {
   const [{ denied, guard, watches }, traffic, cancel] = [makeGuard(), makeTraffic(), vi.fn()]
   const state = { nodeId: "n1", leaderId: "n1", stalled: null, tooSlow: null, staleness: null, sessions: null }
   const node = { ...state, currentSince: 0 as number | null, verifyMillis: 0, tokenAccount: "" }
-  const [readStatus, perform] = [vi.fn(() => node), vi.fn((_request: Item) => cancel)]
+  const [readStatus, perform] = [
+    vi.fn(() => node),
+    vi.fn((_request: Item, _session: object, _settle: Settle) => cancel)
+  ]
   const subscribe = () => () => {}
   const accountOf = ({ token }: Caller) => token === undefined ? "" : node.tokenAccount
   const local = { status: Effect.sync(readStatus), freshness: node, sessionLimit: () => node.sessions, accountOf }
@@ -78,6 +83,22 @@ describe("The node event", () => {
 })
 
 describe("Requests", () => {
+  it.effect("responses are counted by operation and status, with their durations", () =>
+    Effect.gen(function*() {
+      const { itemsIn, perform, send, traffic } = yield* setUp
+      send([...acquires(1), { id: 7, op: "ping" }, { id: 8, op: "any text" }, { id: 9, op: "authenticate", key: "" }])
+      yield* itemsIn(1_500)
+      perform.mock.lastCall![2](new Overloaded({}))
+      expect([...traffic.streamResponses].map(([op, { seconds, statuses }]) => [op, ...statuses, seconds.sum])).toEqual(
+        [
+          ["ping", [204, 1], 0],
+          ["invalid", [400, 1], 0],
+          ["authenticate", [401, 1], 0],
+          ["acquire", [429, 1], 1.5]
+        ]
+      )
+    }))
+
   it.effect.each([[30, 225], [100, 155]] as const)(
     "a message of %d KiB starts %d requests before another connection's request",
     ([kib, count]) =>

@@ -1,9 +1,10 @@
 /** The streaming API of a real node: the handshake, the wire format and invalid input. */
 import { assert, it, layer } from "@effect/vitest"
-import { Effect, Exit, Scope } from "effect"
+import { Context, Effect, Exit, Layer, Logger, Scope } from "effect"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { createConnection } from "node:net"
+import { LockClient } from "../../../../src/client/LockClient.ts"
 import * as RealNode from "../../../cli/support/RealNode.ts"
 import { tempDir } from "../../../support/TempDir.ts"
 import { encode, exchange, json, parse, post, send } from "../RawHttp.ts"
@@ -173,4 +174,13 @@ it.live("a node that shuts down answers its waiters, and closes with 1001", () =
     assert.include(yield* next, { id: 2, status: 504 })
     assert.include(yield* next, { event: "closing" })
     assert.deepStrictEqual(yield* next, { closed: 1001 })
+  }))
+
+it.live("with `streamingApi` disabled, the handshake gets 404, and a client locks over plain HTTP", () =>
+  Effect.gen(function*() {
+    const { http } = yield* RealNode.start(yield* tempDir, { streamingApi: "disabled" })
+    assert.include((yield* connect(http)).first, { status: 404 })
+    const library = Layer.provide(LockClient.layerHttp({ nodes: [`http://${http}`] }), Logger.layer([]))
+    const client = Context.get(yield* Layer.build(library), LockClient)
+    assert.strictEqual(yield* (yield* client.acquire("a")).token, 1)
   }))

@@ -1,0 +1,66 @@
+/**
+ * Withdraws the acquires of a closed connection, so that a dead client neither stays queued nor holds a lock for its
+ * TTL. A withdrawal can end a grant, so it covers only attempts whose grant was never passed to the socket. ADR 19 has
+ * the safety argument.
+ */
+import { Effect } from "effect"
+import type { FreshnessView } from "../../../node/Freshness.ts"
+import type { Cancel } from "../../../server/locks/Cancellation.ts"
+import { type ClientStream, waitingMax } from "../../../server/streams/ClientStream.ts"
+
+export const graceMillis = 2_000
+
+/** A client that is still sending messages this long after a 504 has retried that acquire. */
+export const retryMillisMax = 10_000
+
+const graceStepMillis = 250
+const withdrawalStepMillis = 25
+const withdrawalsPerStep = 256
+
+/** The completed acquires of one connection that may have left a waiter or a grant of which the client is unaware. */
+export class UndeliveredAcquires {
+  readonly #freshness: FreshnessView
+  readonly #now: () => number
+  /** Oldest first. */
+  readonly #attempts: Array<{ readonly cancel: Cancel; readonly atMillis: number }> = []
+
+  constructor(freshness: FreshnessView, now: () => number) {
+    this.#freshness = freshness
+    this.#now = now
+  }
+
+  /** An attempt beyond the limit is not withdrawn, and ends with its session. */
+  add(cancel: Cancel): void {
+    if (this.#attempts.length < waitingMax) this.#attempts.push({ cancel, atMillis: this.#now() })
+  }
+
+  /** Called for each message from the client. */
+  forgetRetried(): void {
+    if (this.#attempts.length === 0 || !this.#hasLeader) return
+    const cutoff = this.#now() - retryMillisMax
+    const firstRecent = this.#attempts.findIndex(({ atMillis }) => atMillis > cutoff)
+    this.#attempts.splice(0, firstRecent < 0 ? Infinity : firstRecent)
+  }
+
+  /** Waits for the grace period, and then withdraws these acquires and those that the closed stream has in flight. */
+  withdrawAfterGrace(stream: ClientStream<string>): Effect.Effect<void> {
+    const count = () => stream.inFlightCount + this.#attempts.length
+    return Effect.gen({ self: this }, function*() {
+      let leftMillis = graceMillis + count()
+      while (count() > 0) {
+        yield* Effect.sleep(leftMillis > 0 ? graceStepMillis : withdrawalStepMillis)
+        // Without a leader, the client cannot resume its waits.
+        if (!this.#hasLeader) continue
+        leftMillis -= graceStepMillis
+        if (leftMillis > 0) continue
+        const completed = this.#attempts.splice(0, withdrawalsPerStep)
+        for (const { cancel } of completed) cancel("not-resumed")
+        stream.cancel("not-resumed", withdrawalsPerStep - completed.length)
+      }
+    })
+  }
+
+  get #hasLeader(): boolean {
+    return this.#freshness.currentSince !== null || this.#freshness.staleness === "behind"
+  }
+}
