@@ -3,7 +3,7 @@
  * mark, and with any line endings. Comments and trailing commas are allowed. An error states the cause.
  */
 import { Result } from "effect"
-import type { Buffer } from "node:buffer"
+import { Buffer } from "node:buffer"
 
 /** Parses a configuration file. On failure, returns an error message to append to the file name. */
 export const parse = (bytes: Uint8Array): Result.Result<unknown, string> =>
@@ -27,8 +27,9 @@ export const textOf = (bytes: Uint8Array): Result.Result<string, string> => {
   })
 }
 
-/** Decodes a PEM file. Text between the blocks is ignored and may be in another encoding. */
-export const pemOf = (bytes: Buffer): string => Result.getOrElse(textOf(bytes), () => bytes.toString("latin1"))
+/** Decodes a PEM file. Text between the blocks is ignored and may be in another encoding. OpenSSL rejects bare CR. */
+export const pemOf = (bytes: Uint8Array): string =>
+  Result.getOrElse(textOf(bytes), () => Buffer.from(bytes).toString("latin1")).replace(/\r(?!\n)/g, "\n")
 
 /**
  * Detects the encoding from the byte order mark or the first character. JSON starts with an ASCII character, which has

@@ -14,7 +14,7 @@ import { timings, type Values } from "./Settings.ts"
 import { SettingsError } from "./SettingsError.ts"
 import { read } from "./SettingsReader.ts"
 import { checkTls, type Tls, tlsOf } from "./TlsSettings.ts"
-import { unknownNames, warningsOf } from "./Warnings.ts"
+import { joinedLines, unknownNames, warningsOf } from "./Warnings.ts"
 
 /** The values of the timing settings. */
 export type Timings = { readonly [Key in keyof typeof timings]: number }
@@ -115,7 +115,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
       ]
       if (Result.isFailure(cluster) || errors.length > 0) {
         // A missing setting may be present under a misspelled name.
-        return yield* new SettingsError({ errors: [...errors, ...unknownNames(sources)] })
+        return yield* new SettingsError({ errors: [...joinedLines(sources), ...errors, ...unknownNames(sources)] })
       }
       // There are no errors, so every setting has a valid value.
       const values = parsed.values as Values

@@ -57,6 +57,14 @@ export const unknownNames = (sources: ReadonlyArray<ConfigSource>): ReadonlyArra
     source.unknownNames.map((name) => unknownSetting(name, "the environment", keys.map(variableName)))
   )
 
+/** Shells and `node --env-file` read a file with CR line endings as one line, so one value contains the others. */
+export const joinedLines = (sources: ReadonlyArray<ConfigSource>): ReadonlyArray<string> =>
+  sources.flatMap(({ place, values }) =>
+    keys.filter((key) => typeof values[key] === "string" && /HOLDFAST_[A-Z_]+=/.test(values[key])).map((key) =>
+      `${place(key)} contains other variables: if they are from a file, save it with LF line endings instead of CR`
+    )
+  )
+
 /** Whether a listener on this host is reachable only from this machine. */
 export const isLoopback = (host: string): boolean =>
   host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host)

@@ -245,6 +245,15 @@ describe("A loopback host", () => {
     }))
 })
 
+it.effect.each(["", "\r"])(
+  "variables that are joined by %j are reported as a file with CR line endings",
+  (separator) =>
+    Effect.gen(function*() {
+      const [first] = yield* errorsOf({ HOLDFAST_HTTP_PORT: `8081${separator}HOLDFAST_HOST=::` })
+      assert.match(first!, /^HOLDFAST_HTTP_PORT contains other variables: .* line endings/)
+    })
+)
+
 describe("ownOrigins", () => {
   it.effect("ownOrigins accepts origins in the form that browsers send", () =>
     Effect.gen(function*() {

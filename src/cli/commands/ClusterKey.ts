@@ -6,6 +6,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { Buffer } from "node:buffer"
 import type { AccountView } from "../../api/AccessEndpoints.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
+import { pemOf } from "../../config/ConfigFile.ts"
 import { describeFileError } from "../../config/FileErrors.ts"
 import { type ClusterKey, curlPin, format, parse } from "../../net/ClusterKeyFile.ts"
 import { writeAtomically } from "../AtomicFile.ts"
@@ -136,7 +137,8 @@ const namedFile = (file: Option.Option<string>): Effect.Effect<string, UsageErro
 
 const keysIn = Effect.fnUntraced(function*(path: string) {
   const fs = yield* FileSystem.FileSystem
-  const text = yield* fs.readFileString(path).pipe(
+  const text = yield* fs.readFile(path).pipe(
+    Effect.map(pemOf),
     Effect.mapError((error) => unusable(path, `cannot be read: ${describeFileError(error)}`))
   )
   return yield* Effect.mapError(Effect.fromResult(parse(text)), (fault) => unusable(path, fault))
