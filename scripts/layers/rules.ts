@@ -20,7 +20,7 @@ const protocols = ["http", "rpc", "redis", "etcd"]
 
 const layers: ReadonlyArray<Layer> = [
   { name: "data", may: [], why: "byte codecs and data structures are generic" },
-  { name: "net", may: [], why: "sockets, TLS and framing are independent of any protocol" },
+  { name: "net", may: ["^src/(data|time)/"], why: "sockets, TLS and framing are independent of any protocol" },
   { name: "time", may: [], why: "timers depend only on the clock service" },
   { name: "raft", may: [], why: "consensus is independent of locks and I/O" },
   { name: "lock", may: ["^src/data/"], why: "the lock state machine is independent of consensus and I/O" },

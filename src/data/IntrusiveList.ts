@@ -5,20 +5,27 @@
  * their holders and waiters, so a forward scan never encounters a reference to a later record. The lists within each
  * lock and session have the same order.
  */
-export interface Created<T> {
-  /** The creation sequence number, which is unique. */
-  readonly order: number
+export interface Linked<T> {
   /** The adjacent records. Only the list sets these fields. */
   older: T | undefined
   newer: T | undefined
 }
 
-export class IntrusiveList<T extends Created<T>> {
+export interface Created<T> extends Linked<T> {
+  /** The creation sequence number, which is unique. */
+  readonly order: number
+}
+
+export class IntrusiveList<T extends Linked<T>> {
   #first: T | undefined = undefined
   #last: T | undefined = undefined
 
   get first(): T | undefined {
     return this.#first
+  }
+
+  get last(): T | undefined {
+    return this.#last
   }
 
   /** Appends the newest record. */

@@ -1,13 +1,14 @@
 /**
  * What the handlers of etcd calls depend on: the guarded lock service, and this node's own state.
  */
-import { Effect, Semaphore } from "effect"
+import { Effect } from "effect"
 import type { SecureRandom } from "effect/crypto"
 import type { Limits } from "../../api/Limits.ts"
 import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
+import { FifoSemaphore } from "../../net/FifoSemaphore.ts"
 import type { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../server/access/Caller.ts"
 import type { LocalNode } from "../../server/LocalNodeState.ts"
@@ -25,12 +26,12 @@ export interface Backend {
   readonly limits: Limits
   readonly random: SecureRandom.SecureRandom["Service"]
   /** These limit the requests in progress that cover many keys, because a batch is evaluated without yielding. */
-  readonly scans: Readonly<Record<"oneKey" | "largeRange" | "manyKeys", Semaphore.Semaphore>>
+  readonly scans: Readonly<Record<"oneKey" | "largeRange" | "manyKeys", FifoSemaphore>>
 }
 
 export const makeBackend = (services: Omit<Backend, "scans">): Backend => ({
   ...services,
-  scans: { oneKey: Semaphore.makeUnsafe(128), largeRange: Semaphore.makeUnsafe(16), manyKeys: Semaphore.makeUnsafe(2) }
+  scans: { oneKey: new FifoSemaphore(128), largeRange: new FifoSemaphore(16), manyKeys: new FifoSemaphore(2) }
 })
 
 /** The client that made a gRPC call, with the call's metadata. */
@@ -42,7 +43,7 @@ export interface Client {
   readonly timeoutMillis: number
   readonly isEncrypted: boolean
   /** Gives the call's connection one place in the queue for `scans.manyKeys`. Absent if there is no connection. */
-  readonly scanSlot?: Semaphore.Semaphore
+  readonly scanSlot?: FifoSemaphore
   /** Reserves a watch slot. Returns a function that releases the slot, or null if the watch limit is reached. */
   readonly reserveWatch: () => (() => void) | null
   /** Counts and logs a rejection that does not end the call. */

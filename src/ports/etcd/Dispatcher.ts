@@ -2,12 +2,13 @@
  * Dispatches the gRPC calls of a connection. It enforces concurrency limits, authenticates a call before reading its
  * body, applies the deadline and the require-leader flag, and logs rejected calls.
  */
-import { Cause, Effect, FiberSet, Semaphore } from "effect"
+import { Cause, Effect, FiberSet } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
 import { tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { Limits } from "../../api/Limits.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
+import { FifoSemaphore } from "../../net/FifoSemaphore.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 import type { Staleness } from "../../node/Freshness.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
@@ -78,7 +79,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
   const nodeBudgets = makeBudgets()
   const dispatcherFor = (connection: Connection): Dispatch => {
     const own = makeBudgets(nodeBudgets)
-    const scanSlot = Semaphore.makeUnsafe(1)
+    const scanSlot = new FifoSemaphore(1)
     const { identity } = connection
     return (stream, headers) => {
       const path = headers[":path"] ?? ""

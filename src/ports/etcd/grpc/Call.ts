@@ -3,8 +3,9 @@
  *
  * All bytes buffered for the call count against a memory budget, except for the stream's own small write buffer.
  */
-import { Array as Arr, Cause, Effect, Pull, Result, Semaphore, Stream } from "effect"
+import { Array as Arr, Cause, Effect, Pull, Result, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
+import { FifoSemaphore } from "../../../net/FifoSemaphore.ts"
 import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } from "../../../net/Framing.ts"
 import { type Pacer, parseSteps, requestSteps } from "../../CpuPacer.ts"
 import { Budget } from "./Budget.ts"
@@ -65,7 +66,7 @@ export class Call {
   readonly #options: CallOptions
   readonly #budget: Budget
   readonly #reader: FrameReader<GrpcError>
-  #writer: Semaphore.Semaphore | undefined = undefined
+  #writer: FifoSemaphore | undefined = undefined
   #chunks: Array<Uint8Array> = []
   #queuedBytes = 0
   #input: "unread" | "flowing" | "paused" | "discarded" = "unread"
@@ -118,7 +119,7 @@ export class Call {
       if (stream.destroyed || stream.writableEnded) return Effect.void
       if (!this.#budget.take(message.length)) return Effect.fail(buffersFull())
       return Effect.ensuring(
-        (this.#writer ??= Semaphore.makeUnsafe(1)).withPermits(1)(write),
+        (this.#writer ??= new FifoSemaphore(1)).withPermit(write),
         Effect.sync(() => this.#budget.release(message.length))
       )
     })
