@@ -4,11 +4,13 @@
  *
  * If a client sends nothing, or invalid TLS, its connection is closed and nothing else is affected.
  */
-import { Effect, Semaphore } from "effect"
+import { Effect } from "effect"
 import type { Socket } from "node:net"
+import { endsDuring } from "./AbandonedConnections.ts"
 import type { ClusterKey } from "./ClusterKeyFile.ts"
 import type { IdleConnections, Negotiate } from "./ConnectionLimiter.ts"
 import { contextOf, type SecureContext } from "./SecureContexts.ts"
+import { TimeShare } from "./TimeShare.ts"
 import { accept, type TLSSocket } from "./Tls.ts"
 import { isHoldfastClient, keyForServerName } from "./TlsClientHelloHints.ts"
 import { plainHost, recordOperator } from "./TlsIdentity.ts"
@@ -24,7 +26,7 @@ export interface Options {
   readonly alwaysRequestsCertificate: boolean
   /** The ALPN protocols in order of preference, for clients that require the server to confirm one (RFC 7301). */
   readonly protocols?: ReadonlyArray<string> | undefined
-  /** The total timeout for receiving the first byte and completing the TLS handshake. Default: 10,000 ms. */
+  /** The timeout for receiving the first byte, and again for completing the TLS handshake. Default: 10,000 ms. */
   readonly detectionMillisMax?: number | undefined
   /** Called with the address of a client whose TLS version is too old. */
   readonly onOldTlsVersion?: (from: string) => Effect.Effect<void>
@@ -39,12 +41,9 @@ export const make = (options: Options): Negotiate => {
     protocols,
     onOldTlsVersion = ignore
   } = options
-  const throttle = Semaphore.makeUnsafe(handshakesMax)
+  const handshakes = new TimeShare(handshakesPerBatch)
   const acceptTls = Effect.fnUntraced(function*(net: Socket, hello: Uint8Array): Effect.fn.Return<Socket | null> {
     const from = plainHost(net.remoteAddress)
-    yield* throttle.withPermits(1)(Effect.yieldNow)
-    // The client may have disconnected during the wait.
-    if (!net.readable) return null
     const current = yield* keys
     const context = certificate?.().context ?? contextOf(oldestOf(current))
     const contextFor = (name: string) => {
@@ -64,14 +63,17 @@ export const make = (options: Options): Negotiate => {
       )
     )
   })
-  const detect = Effect.fnUntraced(function*(net: Socket, idle: IdleConnections): Effect.fn.Return<Socket | null> {
-    const first = yield* idle.during(net, peek(net))
+  return Effect.fnUntraced(function*(net: Socket, idle: IdleConnections): Effect.fn.Return<Socket | null> {
+    const first = yield* orNullAfter(detectionMillisMax, idle.during(net, peek(net)))
     if (first === null) return null
-    return first[0] === handshakeByte ? yield* acceptTls(net, first) : net
+    if (first[0] !== handshakeByte) return net
+    const hasEnded = yield* orNullAfter(queuedMillisMax, endsDuring(net, handshakes.admit()))
+    return hasEnded === false ? yield* orNullAfter(detectionMillisMax, acceptTls(net, first)) : null
   })
-  return (net, idle) =>
-    Effect.timeoutOrElse(detect(net, idle), { duration: detectionMillisMax, orElse: () => Effect.succeed(null) })
 }
+
+const orNullAfter = <A>(millis: number, effect: Effect.Effect<A>): Effect.Effect<A | null> =>
+  Effect.timeoutOrElse(effect, { duration: millis, orElse: () => Effect.succeed(null) })
 
 const ignore = () => Effect.void
 
@@ -82,7 +84,10 @@ const handshakeByte = 0x16
  * How many handshakes may start in one iteration of the event loop. Without a limit, thousands of reconnecting clients
  * would delay the messages between nodes.
  */
-const handshakesMax = 16
+export const handshakesPerBatch = 4
+
+/** How long a connection may wait for its handshake to start. */
+const queuedMillisMax = 60_000
 
 /** Returns the first chunk without consuming it, or null if the connection ends first. */
 const peek = (net: Socket): Effect.Effect<Uint8Array | null> =>
