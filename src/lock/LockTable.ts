@@ -18,6 +18,7 @@ import { keyEvents, touchedKeys } from "./keys/EtcdWatchEvents.ts"
 import type { LatestKeyChanges } from "./keys/Revisions.ts"
 import type { LockCommand } from "./LockCommand.ts"
 import type { LockEvent } from "./LockEvent.ts"
+import type { LockQuery } from "./LockQuery.ts"
 import * as LockReader from "./LockReader.ts"
 import type { Settled } from "./LockReply.ts"
 import * as LockSearch from "./LockSearch.ts"
@@ -41,6 +42,7 @@ import { checkQuota, type QuotaExceeded } from "./MemoryQuota.ts"
 import { lockKeys } from "./MultiLockTransactions.ts"
 import * as QueueAndHistoryViews from "./QueueAndHistoryViews.ts"
 import type { LockExplanation, LockHolds } from "./QueueAndHistoryViews.ts"
+import { readSize } from "./ReadSize.ts"
 import type { FormatVersion, Part } from "./snapshot/Format.ts"
 import { SnapshotDecoder } from "./snapshot/SnapshotDecoder.ts"
 import { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
@@ -131,6 +133,8 @@ export interface LockTable {
   readonly place: (name: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   /** The number of waiters that a new acquire would queue behind; 0 if the owner already holds or waits. */
   readonly waitersAhead: (name: LockName, session: SessionHash, owner: Owner) => number
+  /** The approximate number of records in the result of a query. */
+  readonly readSize: (query: LockQuery) => number
   /** The whole state as text. Two tables with equal digests behave identically. */
   readonly digest: () => string
   /**
@@ -260,6 +264,7 @@ const readsOf = (state: () => LockState) =>
     waitersAhead: (name, session, owner) => LockReader.waitersAhead(state(), name, session, owner),
     keys: (names, now) => lockKeys(state(), names, now),
     readKeys: (txn) => readKeys(state(), txn),
+    readSize: (query) => readSize(state(), query),
     isSmallRange: (start, end) => isSmallRange(state(), start, end),
     keyEvents: (query) => keyEvents(state(), query),
     touchedKeys: (after) => touchedKeys(state(), after),

@@ -147,5 +147,5 @@ export const history = (state: LockState, name: LockName, now: number): LockHold
   return { present, past: state.recorder.history.of(name).toReversed() }
 }
 
-const queueListedMax = 1_000
+export const queueListedMax = 1_000
 const presentListedMax = 100

@@ -53,6 +53,7 @@ export class LockStore extends Context.Service<LockStore, {
   /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   readonly waitersAhead: LockTable["waitersAhead"]
+  readonly readSize: LockTable["readSize"]
   readonly isSmallRange: LockTable["isSmallRange"]
   readonly hasSession: (session: SessionHash) => boolean
   /** The earliest expiry deadline, in replicated time. Any later log entry triggers the expiry, even an empty entry. */
@@ -142,6 +143,7 @@ const figuresOf = (table: () => LockTable) => ({
   heldBackMillis: () => table().heldBackMillis,
   totals: () => table().totals(),
   latestKeyChanges: () => table().latestKeyChanges(),
+  readSize: (query: LockQuery.LockQuery) => table().readSize(query),
   isSmallRange: (start: string, end: string) => table().isSmallRange(start, end),
   longestTtl: () => table().longestTtl(),
   bytes: () => table().bytes()

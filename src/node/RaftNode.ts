@@ -110,6 +110,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
   /** Whether the session exists in this node's applied state. */
   readonly hasSession: (session: SessionHash) => boolean
+  /** The approximate number of records in the result of a query, according to this node's applied state. */
+  readonly readSize: (query: LockQuery) => number
   /** Whether a range of etcd keys is cheap to scan in this node's applied state. */
   readonly isSmallRange: (start: string, end: string) => boolean
   /** After a restore from backup, the time until locks are granted again. A node that is behind estimates it. */
@@ -221,6 +223,7 @@ const makeOperations = (
     untilDiverged: repair.untilDiverged,
     place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
     hasSession: (session) => lockStore.hasSession(session),
+    readSize: lockStore.readSize,
     isSmallRange: lockStore.isSmallRange,
     heldBackMillis: () =>
       Math.max(0, lockStore.heldBackMillis() - (freshness.staleness === "behind" ? freshness.ageMillis : 0)),

@@ -77,6 +77,8 @@ const make = Effect.gen(function*() {
 const readsOf = (table: LockTable, now: () => number) =>
   ({
     place: (lock, session, owner) => Effect.sync(() => table.place(lock, session, owner, now())),
+    // Large reads may wait for a timer, which would never fire in a test with a frozen clock.
+    readSize: () => 0,
     isSmallRange: table.isSmallRange,
     hasSession: (session) => table.hasSession(session),
     heldBackMillis: () => table.heldBackMillis,

@@ -16,6 +16,7 @@ import { wallTime } from "../TimestampFormat.ts"
 import type { Draining } from "./Drain.ts"
 import { nodeTooOld, orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
 import type { LockPrimitives } from "./Locks.ts"
+import { ReadLimiter } from "./ReadLimiter.ts"
 
 type TooOld = Extract<LockReply, { readonly _tag: "NodeTooOld" }>
 
@@ -26,12 +27,13 @@ type Run<E> = <Query extends LockQuery>(
 ) => Effect.Effect<Extract<LockQueryResult, Pick<Query, "_tag">>, E>
 
 export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
+  const limiter = new ReadLimiter()
   const send = (query: LockQuery, consistency: Consistency): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
     draining.read(
       Effect.suspend(() =>
         consistency === "stale" && !node.isDiverged()
-          ? node.queryStale(query)
-          : withDiagnosis(node, orUnreadable(node.query(query)))
+          ? limiter.local(node.readSize(query), node.queryStale(query))
+          : limiter.throughLeader(node.readSize(query), withDiagnosis(node, orUnreadable(node.query(query))))
       )
     )
   const sendNewer = (query: LockQuery, consistency: Consistency) =>

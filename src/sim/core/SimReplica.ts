@@ -89,6 +89,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   answer: unsupported,
   place: unsupported,
   hasSession: unsupported,
+  readSize: unsupported,
   isSmallRange: unsupported,
   access: unsupported,
   longestTtl: unsupported,

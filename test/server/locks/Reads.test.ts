@@ -13,7 +13,11 @@ it.effect("a search of 4,200 permitted locks returns each match once, and no loc
     const { table } = new Story({ ann: 1_000 })
     const permitted = Array.makeBy(4_200, (at) => `mine/${String(at).padStart(4, "0")}`)
     table.apply(1, ["a/99", ...permitted, "z/99"].map((lock) => acquire(lock, "ann", { lock })))
-    const node = { isDiverged: () => false, queryStale: (query: SearchQuery) => Effect.succeed(table.search(query, 1)) }
+    const node = {
+      isDiverged: () => false,
+      readSize: table.readSize,
+      queryStale: (query: SearchQuery) => Effect.succeed(table.search(query, 1))
+    }
     const { search } = makeReads(node as unknown as RaftNode["Service"], new Draining())
     for (const order of ["name", "held"] as const) {
       const { locks } = yield* search({ within: ["mine/*"], contains: "99", order, limit: 100, consistency: "stale" })
