@@ -2,6 +2,7 @@ package holdfast.internal;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import java.io.ByteArrayInputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.security.cert.CertificateException;
@@ -82,10 +83,7 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
             return null;
         }
         try (var input = new FileInputStream(file)) {
-            // Windows tools write byte order marks and UTF-16. Keys and identity tokens are ASCII.
-            String text =
-                    new String(input.readAllBytes(), ISO_8859_1).replaceAll("^(\\xEF\\xBB\\xBF|\\xFF\\xFE)|\\x00", "");
-            return new Key(text.strip(), file);
+            return new Key(decodeAscii(input.readAllBytes()).strip(), file);
         } catch (IOException e) {
             throw new IOException("cannot read the key file: " + e.getMessage(), e);
         }
@@ -93,7 +91,11 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
 
     private static List<X509Certificate> readCas(String file) throws IOException {
         try (var input = new FileInputStream(file)) {
-            var certificates = CertificateFactory.getInstance("X.509").generateCertificates(input);
+            byte[] bytes = input.readAllBytes();
+            String text = decodeAscii(bytes);
+            // The JDK also reads DER, which is binary.
+            var content = new ByteArrayInputStream(text.contains("-----BEGIN") ? text.getBytes(ISO_8859_1) : bytes);
+            var certificates = CertificateFactory.getInstance("X.509").generateCertificates(content);
             if (certificates.isEmpty()) {
                 throw new CertificateException("the file is empty");
             }
@@ -103,6 +105,13 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
         } catch (IOException e) {
             throw new IOException("cannot read the CA file: " + e.getMessage(), e);
         }
+    }
+
+    /** Accepts UTF-16, any line ending, and byte order marks, of which concatenated files have several. */
+    private static String decodeAscii(byte[] bytes) {
+        return new String(bytes, ISO_8859_1)
+                .replaceAll("\\xEF\\xBB\\xBF|[\\xFE\\xFF\\x00]", "")
+                .replaceAll("\r\n?", "\n");
     }
 
     /** Returns whether the text has the form of a JWT, whose first segment is a JSON object. */

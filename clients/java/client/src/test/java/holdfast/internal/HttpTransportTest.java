@@ -21,6 +21,7 @@ import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.ByteBuffer;
+import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -483,5 +484,37 @@ class HttpTransportTest {
         environment.put("HOSTNAME", "h".repeat(200));
         assertThat(settings("http://a", null).labelOrDefault())
                 .matches(".{100} pid " + ProcessHandle.current().pid());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+    void keyAndCaFilesAreReadWithAnyByteOrderMarkAndLineEnding(String encoding) throws Exception {
+        for (String mark : List.of("", "\ufeff")) {
+            for (String newline : List.of("\n", "\r\n", "\r")) {
+                String bundle = mark
+                        + Files.readString(Path.of(pemFile("named")))
+                        + mark
+                        + Files.readString(Path.of(pemFile("addressed")));
+                var files = Map.of("HOLDFAST_CA_FILE", bundle, "HOLDFAST_KEY_FILE", mark + TOKEN + "\n");
+                for (var file : files.entrySet()) {
+                    Path path = directory.resolve(file.getKey());
+                    Files.write(path, file.getValue().replaceAll("\\R", newline).getBytes(Charset.forName(encoding)));
+                    environment.put(file.getKey(), path.toString());
+                }
+                var credentials = Credentials.load(settings("https://a", null));
+                assertThat(credentials.key()).isEqualTo(TOKEN);
+                assertThat(credentials.trusts())
+                        .contains(new Trust.Authorities(List.of(certificate("named"), certificate("addressed"))));
+            }
+        }
+    }
+
+    @Test
+    void caFileMayBeInDerFormat() throws Exception {
+        Path file =
+                Files.write(directory.resolve("named.der"), certificate("named").getEncoded());
+        environment.put("HOLDFAST_CA_FILE", file.toString());
+        assertThat(Credentials.load(settings("https://a", null)).trusts())
+                .containsExactly(new Trust.Authorities(List.of(certificate("named"))));
     }
 }
