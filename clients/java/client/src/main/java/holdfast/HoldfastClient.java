@@ -64,7 +64,8 @@ public interface HoldfastClient extends AutoCloseable {
      *
      * @throws RejectedException if the wait limit has passed, or if the wait could never end because of a lock that
      *     this thread holds
-     * @throws InterruptedException if the thread is interrupted; the request then leaves the queue
+     * @throws InterruptedException if the thread is interrupted; the request has then left the queue, unless the
+     *     cluster needs over half a second to confirm that
      */
     HoldfastLock acquire(String name, LockOptions options) throws InterruptedException;
 
@@ -87,14 +88,13 @@ public interface HoldfastClient extends AutoCloseable {
     /**
      * Waits for a lock without blocking. The caller must close the lock, so prefer {@link #withLockAsync}.
      *
-     * <p>To end the wait, set {@link LockOptions.Builder#maxWait}, or use {@code cancel} or {@code orTimeout} on the
-     * future or on a stage that was derived from it. A timeout of {@code get} does not end the wait: the lock would
-     * still be granted and renewed.
+     * <p>To limit the wait, set {@link LockOptions.Builder#maxWait}. Calling {@code cancel} or {@code orTimeout} on this
+     * future, or on a stage that its methods return, ends the wait in the background; {@link #close} waits for that. A
+     * timeout of {@code get}, of {@code allOf}, or of another future's {@code thenCompose} does not end the wait.
      *
-     * <p>If the future is used only by stages such as {@code thenAcceptAsync}, and all of them end without running, for
-     * example by a timeout while their executor is busy, the lock is released and the future becomes canceled. After any
-     * other use, such as {@code join}, {@code exceptionally} or {@code toCompletableFuture}, only the application releases
-     * the lock. That includes the adapters of Reactor and Kotlin, so use {@link #withLockAsync} with those.
+     * <p>Once this future has completed, only the application releases the lock, even if a dependent stage times out or is
+     * rejected by its executor. The client logs a warning if the lock is neither fetched with {@code get} or {@code join}
+     * nor used. The adapters of Reactor and Kotlin can also drop the lock, so use {@link #withLockAsync} with those.
      */
     CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options);
 
@@ -174,7 +174,9 @@ public interface HoldfastClient extends AutoCloseable {
     /**
      * Ends all current and later calls of {@code lead} with {@link ClosedException}, and does not wait for them. The
      * task of a leader is interrupted as after a loss, but its lock is renewed until the task ends or the client is
-     * closed. Other locks are not affected, so a shutdown can call this method before it waits for its executors.
+     * closed. With {@link LockOptions.Builder#progress}, the task must keep calling {@link HoldfastLock#beat}.
+     *
+     * <p>Other locks are not affected, so a shutdown can call this method before it waits for its executors.
      */
     default void stopLeading() {}
 

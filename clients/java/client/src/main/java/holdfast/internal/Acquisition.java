@@ -28,6 +28,7 @@ final class Acquisition {
     private final CompletableFuture<DefaultLock> result = new CompletableFuture<>();
     private @Nullable CompletableFuture<Response> call;
     private @Nullable Session current;
+    private CompletableFuture<Boolean> sessionEnded = CompletableFuture.completedFuture(true);
 
     Acquisition(Cluster cluster, Renewer renewer, Claim claim, String label) {
         this.cluster = cluster;
@@ -62,6 +63,11 @@ final class Acquisition {
         return result;
     }
 
+    /** After a cancellation, completes when the cluster has freed the place in the queue or the grant. */
+    CompletableFuture<Boolean> withdrawal() {
+        return sessionEnded;
+    }
+
     private void abandonSession() {
         if (call != null) {
             call.cancel(false);
@@ -78,13 +84,14 @@ final class Acquisition {
         var open = cluster.call(request, claim.attemptTimeout(), deadline).onSurplus(cluster.surplusSessions::adopt);
         await(
                 open.start(cluster.opens),
-                opened -> acquireIn(
-                        new IdleSessions.Entry(opened.body().string("session"), claim.ttl(), opened.sentAt(), 0, 0)));
+                opened -> acquireIn(new IdleSessions.Entry(
+                        opened.body().string("session"), claim.ttl(), opened.sentAt(), 0, 0, null)));
     }
 
     private Session acquireIn(IdleSessions.Entry idle) {
         var session = new Session(cluster, renewer, claim, idle);
         current = session;
+        sessionEnded = session.ended;
         renewer.add(session);
         Runnable acquire = () -> poll(session, session.nextSeq(), scheduler.now(), false);
         if (claim.atLeast() > claim.ttl()) {
@@ -116,14 +123,33 @@ final class Acquisition {
                 session.lease.endBy(endsAt - claim.holdMargin(), Reason.MAX_HOLD);
                 session.reschedule();
             }
-            if (session.lease.isValid()) {
-                var lock = new DefaultLock(session, response.body().number("token"));
-                session.onGrant(lock.token(), hasMaxHold ? response.body().number("holdEndsInMs") : Millis.FOREVER);
-                result.complete(lock);
+            if (session.isContradictedBy(response.body())) {
+                confirm(session, response);
             } else {
-                restart();
+                accept(session, response);
             }
         });
+    }
+
+    /** Only a new renewal gives a deadline: the age of the grant is unknown, and so is that of a renewal in flight. */
+    private void confirm(Session session, Response grant) {
+        await(session.whileValid(session.renew()), renewal -> {
+            if (renewal.body().objects("notices").isEmpty()) {
+                accept(session, grant);
+            } else {
+                restart(); // The session may have been revoked because of its previous lock.
+            }
+        });
+    }
+
+    private void accept(Session session, Response grant) {
+        if (session.lease.isValid()) {
+            var lock = new DefaultLock(session, grant.body().number("token"));
+            session.onGrant(grant);
+            result.complete(lock);
+        } else {
+            restart();
+        }
     }
 
     private void await(CompletableFuture<Response> next, Consumer<Response> onSuccess) {

@@ -29,7 +29,6 @@ final class Cluster {
     final Limiter renewals = new Limiter(this::maxCalls);
     final Limiter releases = new Limiter(this::maxCalls);
     final Limiter withdrawals = new Limiter(this::maxCalls);
-    final Limiter idleEnds = new Limiter(this::maxCalls);
     /** Surplus sessions are a sign of overload, so few are ended at once. */
     final Limiter surplusEnds = new Limiter(() -> 4);
 
@@ -83,8 +82,7 @@ final class Cluster {
     }
 
     void failCalls(RuntimeException error) {
-        List.of(opens, reads, renewals, releases, withdrawals, idleEnds, surplusEnds)
-                .forEach(Limiter::clear);
+        List.of(opens, reads, renewals, releases, withdrawals, surplusEnds).forEach(Limiter::clear);
         List.copyOf(calls).forEach(call -> call.abort(error));
     }
 

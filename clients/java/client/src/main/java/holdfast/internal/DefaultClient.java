@@ -106,7 +106,7 @@ public final class DefaultClient implements HoldfastClient {
     public CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options) {
         var result = new GrantFuture<HoldfastLock>();
         var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
-        acquireUntil(result.settled, claim, lock -> result.deliver(lock, lock), result::completeExceptionally);
+        acquireUntil(result, claim, lock -> result.deliver(lock, lock), result::completeExceptionally);
         return result;
     }
 
@@ -114,7 +114,7 @@ public final class DefaultClient implements HoldfastClient {
     public CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options) {
         var result = new GrantFuture<Optional<HoldfastLock>>();
         var claim = claim(name, options, maxWait(options, 0), List.of());
-        acquireUntil(result.settled, claim, lock -> result.deliver(Optional.of(lock), lock), error -> {
+        acquireUntil(result, claim, lock -> result.deliver(Optional.of(lock), lock), error -> {
             if (Counters.isContention(error)) {
                 result.complete(Optional.empty());
             } else {

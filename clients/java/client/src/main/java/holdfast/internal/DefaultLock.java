@@ -22,7 +22,6 @@ final class DefaultLock implements HoldfastLock {
     private final Lease lease;
     private final long token;
     private final long progress;
-    private final long grantedAt;
 
     DefaultLock(Session session, long token) {
         this.session = session;
@@ -30,26 +29,29 @@ final class DefaultLock implements HoldfastLock {
         scheduler = session.cluster.scheduler;
         lease = session.lease;
         progress = session.claim.options().progress().map(Millis::of).orElse(0L);
-        grantedAt = scheduler.now();
     }
 
     @Override
     public String name() {
+        markUsed();
         return session.claim.name();
     }
 
     @Override
     public long token() {
+        markUsed();
         return token;
     }
 
     @Override
     public boolean isHeld() {
+        markUsed();
         return lease.isValid();
     }
 
     @Override
     public void check() {
+        markUsed();
         Reason reason = lease.stopReason();
         if (reason != null) {
             throw new LockLostException(name(), token, reason);
@@ -70,6 +72,7 @@ final class DefaultLock implements HoldfastLock {
 
     @Override
     public void beat() {
+        markUsed();
         if (progress > 0 && lease.beat(progress)) {
             scheduler.execute(session::reschedule);
         }
@@ -77,18 +80,21 @@ final class DefaultLock implements HoldfastLock {
 
     @Override
     public void onLost(Consumer<? super LockLostException> listener) {
+        markUsed();
         Objects.requireNonNull(listener, "listener");
         lease.onLoss(reason -> listener.accept(new LockLostException(name(), token, reason)));
     }
 
     @Override
     public void onNotice(Consumer<? super Notice> listener) {
+        markUsed();
         Objects.requireNonNull(listener, "listener");
         lease.onNotice(notice -> scheduler.deliver(() -> listener.accept(notice)));
     }
 
     @Override
     public Optional<Notice> notice() {
+        markUsed();
         return Optional.ofNullable(lease.notice());
     }
 
@@ -103,6 +109,7 @@ final class DefaultLock implements HoldfastLock {
     }
 
     Operation<Boolean> reservation(Duration duration) {
+        markUsed();
         long until = endOfHold("reserve", duration);
         long timeout = Math.max(session.claim.ttl(), Acquisition.REQUEST_TIMEOUT);
         return new Operation<>(session.cluster, timeout, () -> session.reserve(until));
@@ -135,11 +142,18 @@ final class DefaultLock implements HoldfastLock {
                 .thenAccept(done -> {});
     }
 
+    /** Avoids a volatile write, because several threads may check the lock before every step. */
+    private void markUsed() {
+        if (session.isUnused) {
+            session.isUnused = false;
+        }
+    }
+
     private long endOfHold(String method, Duration duration) {
         long hold = Millis.of(duration);
         long end = scheduler.now() + hold;
         if (hold > 0) {
-            session.cluster.optionWarnings.checkMinimumHold(session.claim, method, end - grantedAt);
+            session.cluster.optionWarnings.checkMinimumHold(session.claim, method, end - session.grantedAt);
         }
         return end;
     }
@@ -164,6 +178,6 @@ final class DefaultLock implements HoldfastLock {
 
     @Override
     public String toString() {
-        return "lock \"" + name() + "\" (token " + token + ")";
+        return "lock \"" + session.claim.name() + "\" (token " + token + ")";
     }
 }

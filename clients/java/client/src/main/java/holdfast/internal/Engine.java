@@ -41,13 +41,18 @@ final class Engine {
 
     /** If the caller completes the result first, a grant that arrives anyway is released. */
     Operation<DefaultLock> acquire(Claim claim) {
+        var acquisition = new Acquisition(cluster, renewer, claim, label);
         return new Operation<>(
-                cluster, Acquisition.timeout(claim), () -> startAcquisition(claim), lock -> lock.release(true));
+                        cluster,
+                        Acquisition.timeout(claim),
+                        () -> counted(acquisition::start),
+                        lock -> lock.release(true))
+                .awaitingCleanup(acquisition::withdrawal);
     }
 
-    private CompletableFuture<DefaultLock> startAcquisition(Claim claim) {
+    private CompletableFuture<DefaultLock> counted(Supplier<CompletableFuture<DefaultLock>> start) {
         long startedAt = scheduler.now();
-        var acquisition = new Acquisition(cluster, renewer, claim, label).start();
+        var acquisition = start.get();
         scheduler.when(acquisition, (lock, error) -> {
             if (error != null) {
                 counters.onFailure(error, acquisition.isCancelled() || cluster.isClosed());

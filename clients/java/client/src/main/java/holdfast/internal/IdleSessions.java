@@ -3,12 +3,17 @@ package holdfast.internal;
 import holdfast.internal.Scheduler.Timer;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The sessions whose lock was released, and which can save a later acquire one commit. An idle session is not renewed,
  * and is ended when its renewal would be due.
+ *
+ * <p>An idle session belongs to its stream. Once that has closed, the session is left to expire: a revocation notice may
+ * have been lost, or this process may be a clone whose original still uses the session.
  */
 final class IdleSessions {
     static final int MAX_SIZE = 1_024;
@@ -21,10 +26,21 @@ final class IdleSessions {
      * @param renewedAt when the last successful open or renewal was sent
      * @param seq the last sequence number, whose outcome is known
      * @param token the token of the previous grant, or 0
+     * @param stream the stream of the previous grant, or null
      */
-    record Entry(String id, long ttl, long renewedAt, long seq, long token) {
+    record Entry(
+            String id,
+            long ttl,
+            long renewedAt,
+            long seq,
+            long token,
+            @Nullable NodeStream stream) {
         long dueAt() {
             return renewedAt + ttl / 3;
+        }
+
+        boolean isConnected() {
+            return stream != null && stream.isOpen() && stream.isHealthy();
         }
     }
 
@@ -65,12 +81,16 @@ final class IdleSessions {
         }
         for (var iterator = entries.iterator(); iterator.hasNext(); ) {
             Entry entry = iterator.next();
-            if (entry.ttl == ttl && scheduler.now() < entry.dueAt()) {
+            if (entry.ttl == ttl && scheduler.now() < entry.dueAt() && entry.isConnected()) {
                 iterator.remove();
                 return entry;
             }
         }
         return null;
+    }
+
+    void onNotices(Set<String> ids) {
+        sweep(entry -> ids.contains(entry.id));
     }
 
     void endAll() {
@@ -99,6 +119,10 @@ final class IdleSessions {
     }
 
     private void end(Entry entry) {
-        cluster.surplusSessions.end(entry.id, cluster.idleEnds);
+        if (entry.stream != null && entry.stream.isOpen()) {
+            var ended = new CompletableFuture<Response>();
+            entry.stream.send(Request.end(entry.id), ended, ended::complete);
+            cluster.cleanups.add(ended, SurplusSessions.MAX_WAIT_IF_CLOSED);
+        }
     }
 }

@@ -93,11 +93,16 @@ final class Lease {
         update(old -> old.stop(reason));
     }
 
-    /** Restarts the progress timeout, and returns whether it had run out. */
+    /**
+     * Restarts the progress timeout, and returns whether it had run out. This also applies after the lease has stopped,
+     * because the session of a resigning leader is renewed for as long as its task makes progress.
+     */
     boolean beat(long interval) {
-        long stallsAt = state().stallsAt;
-        State next = update(old -> new State(old.renewedAt, scheduler.now() + interval, old.endsAt, old.reason, false));
-        return !next.isStopped && scheduler.now() >= stallsAt;
+        stopReason(); // A late beat must not change the reason for a loss.
+        long now = scheduler.now();
+        State previous = state.getAndUpdate(
+                old -> new State(old.renewedAt, now + interval, old.endsAt, old.reason, old.isStopped));
+        return scheduler.now() >= previous.stallsAt;
     }
 
     void endBy(long time, Reason reason) {

@@ -97,6 +97,10 @@ final class NodeStream {
         return limits.has("sessions");
     }
 
+    boolean isOpen() {
+        return !isClosed;
+    }
+
     boolean isHealthy() {
         return state.isTrue("ready") && silentFor < UNRESPONSIVE_AFTER;
     }

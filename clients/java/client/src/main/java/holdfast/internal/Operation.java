@@ -3,6 +3,7 @@ package holdfast.internal;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import holdfast.ClosedException;
+import holdfast.LockLostException;
 import holdfast.UnavailableException;
 import holdfast.internal.Scheduler.Timer;
 import java.util.concurrent.CompletableFuture;
@@ -20,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 final class Operation<T> {
     /** The work has the same deadline and a more precise error, so it gets this much time to fail first. */
     static final long GRACE = 1_000;
+    /** How long a blocking call that was canceled waits for its cleanup. */
+    static final long CLEANUP_TIMEOUT = 500;
 
     private static final AtomicLong CREATED = new AtomicLong();
 
@@ -33,6 +36,7 @@ final class Operation<T> {
     private final Supplier<CompletableFuture<T>> startWork;
     private final Consumer<T> discard;
     private volatile @Nullable CompletableFuture<T> work;
+    private volatile @Nullable Supplier<CompletableFuture<Boolean>> cleanup;
     private volatile Timer alarm = Timer.NONE;
     private volatile boolean isAbandoned;
     private volatile boolean outlastsClose;
@@ -62,6 +66,12 @@ final class Operation<T> {
         return this;
     }
 
+    /** Makes a canceled {@link #run} wait for a cleanup, because the process may exit next. The loop calls the supplier. */
+    Operation<T> awaitingCleanup(Supplier<CompletableFuture<Boolean>> cleanup) {
+        this.cleanup = cleanup;
+        return this;
+    }
+
     /** Starts the operation without blocking. */
     CompletableFuture<T> start() {
         try {
@@ -87,11 +97,33 @@ final class Operation<T> {
                 expire();
                 return result.get();
             }
-        } catch (InterruptedException | OutOfMemoryError e) {
+        } catch (OutOfMemoryError e) {
             abandon(e);
             throw e;
+        } catch (InterruptedException e) {
+            abandon(e);
+            awaitCleanup();
+            throw e;
         } catch (ExecutionException e) {
+            // These errors cancel a wait from another thread. After any other, the wait has ended or no node responds.
+            if (e.getCause() instanceof ClosedException || e.getCause() instanceof LockLostException) {
+                awaitCleanup();
+            }
             throw Futures.rethrow(e);
+        }
+    }
+
+    private void awaitCleanup() {
+        var pending = cleanup;
+        if (pending == null) {
+            return;
+        }
+        try {
+            var done = CompletableFuture.runAsync(this::finish, scheduler::execute)
+                    .thenComposeAsync(finished -> pending.get(), scheduler::execute);
+            Futures.getUninterruptibly(done, CLEANUP_TIMEOUT);
+        } catch (ExecutionException | TimeoutException e) {
+            // The cleanup continues in the background.
         }
     }
 

@@ -124,6 +124,7 @@ final class Renewer {
             }
         }
         if (isAnyDue) {
+            UnusedGrants.reportOverdue(scheduler, batch);
             batch.forEach(Session::beginRenewal);
             var groups = batch.stream().collect(partitioningBy(Session::canJoinBatch));
             groups.getOrDefault(false, List.of()).forEach(this::renewSingly);

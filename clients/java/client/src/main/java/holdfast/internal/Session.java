@@ -44,6 +44,13 @@ final class Session {
     /** The fencing token, or 0 before the grant. */
     long token;
 
+    long grantedAt;
+    /** Whether an asynchronous grant has been neither used nor reported. Any thread may use this field. */
+    volatile boolean isUnused;
+
+    /** The stream that has delivered the grant. If it closes, a notice may be lost. */
+    private @Nullable NodeStream stream;
+
     private long dueAt;
     private boolean isRenewing;
     private boolean renewsAgain;
@@ -80,13 +87,24 @@ final class Session {
         return ++seq;
     }
 
-    /** Returns whether the lock has ended with an ordinary release. */
+    /** Returns whether the lock has ended with an ordinary release, and no notice was missed. */
     boolean isReusable() {
-        return token != 0 && lease.stopReason() == Reason.RELEASED && !isRevoked && !isTainted;
+        return stream != null && stream.isOpen() && lease.stopReason() == Reason.RELEASED && !isRevoked && !isTainted;
     }
 
     IdleSessions.Entry toIdle() {
-        return new IdleSessions.Entry(id, claim.ttl(), lease.renewedAt(), seq, token);
+        return new IdleSessions.Entry(id, claim.ttl(), lease.renewedAt(), seq, token, stream);
+    }
+
+    /**
+     * Returns whether a grant reports clearly less time than the lease that was inherited from an earlier lock. The
+     * client's clock may have stopped between the two locks, as it does in a paused virtual machine.
+     */
+    boolean isContradictedBy(Json grant) {
+        long reported = grant.number("expiresInMs");
+        boolean isLimitedByMaxHold = grant.has("holdEndsInMs") && grant.number("holdEndsInMs") <= reported;
+        long assumed = lease.expiresAt() - scheduler.now();
+        return previousToken != 0 && !isLimitedByMaxHold && reported < assumed - claim.ttl() / 50;
     }
 
     /** Fetches a notice that a stream has announced. A renewal in flight may have preceded the notice. */
@@ -97,11 +115,13 @@ final class Session {
         }
     }
 
-    void onGrant(long token, long maxHoldLeft) {
-        long now = scheduler.now();
-        minimumHoldUntil = now + claim.atLeast();
-        grantEndsBy = now + maxHoldLeft;
-        this.token = token;
+    void onGrant(Response grant) {
+        Json body = grant.body();
+        grantedAt = scheduler.now();
+        minimumHoldUntil = grantedAt + claim.atLeast();
+        grantEndsBy = grantedAt + (body.has("holdEndsInMs") ? body.number("holdEndsInMs") : Millis.FOREVER);
+        stream = cluster.transport.streamTo(grant.node());
+        token = body.number("token");
     }
 
     /** Any thread may call this method. */

@@ -93,7 +93,12 @@ final class StreamTransport implements Transport {
     }
 
     boolean hasStream(Node node) {
-        return dialer != null && link(node).stream != null;
+        return streamTo(node) != null;
+    }
+
+    @Nullable
+    NodeStream streamTo(Node node) {
+        return dialer == null ? null : link(node).stream;
     }
 
     boolean hasAnyStream() {
@@ -139,6 +144,7 @@ final class StreamTransport implements Transport {
     }
 
     void onNotices(Set<String> sessions) {
+        cluster.idleSessions.onNotices(sessions);
         if (renewer != null) {
             renewer.onNotices(sessions);
         }

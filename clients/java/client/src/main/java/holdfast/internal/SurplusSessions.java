@@ -9,8 +9,9 @@ import java.util.concurrent.CompletableFuture;
  * a session has no lock, and expires by itself if its response is lost.
  */
 final class SurplusSessions {
+    static final long MAX_WAIT_IF_CLOSED = 1_000;
+
     private static final int MAX_AWAITED = 2 * Limiter.MAX_CALLS;
-    private static final long MAX_WAIT_IF_CLOSED = 1_000;
     private static final long END_TIMEOUT = 60_000;
 
     private final Cluster cluster;
@@ -38,15 +39,14 @@ final class SurplusSessions {
             timeout.cancel();
             awaited.remove(attempt);
             if (error == null && response.body().has("session")) {
-                end(response.body().string("session"), cluster.surplusEnds);
+                end(response.body().string("session"));
             }
             handled.complete(true);
         });
     }
 
-    /** Ends a session that has no lock. */
-    void end(String session, Limiter limiter) {
+    private void end(String session) {
         var call = cluster.call(Request.end(session), Hedger.MAX_ATTEMPT_TIMEOUT, scheduler.now() + END_TIMEOUT);
-        cluster.cleanups.add(call.start(limiter), MAX_WAIT_IF_CLOSED);
+        cluster.cleanups.add(call.start(cluster.surplusEnds), MAX_WAIT_IF_CLOSED);
     }
 }

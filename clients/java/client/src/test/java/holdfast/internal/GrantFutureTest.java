@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,51 +30,70 @@ class GrantFutureTest {
     }
 
     @Test
-    void stageThatTimesOutInABusyExecutorReleasesTheLock() {
-        timeOut(acquire.orTimeout(1, TimeUnit.HOURS).thenAcceptAsync(received::add, busyExecutor::add));
+    void stageThatTimesOutInABusyExecutorKeepsTheLockAndLogsOneWarning() {
+        timeOut(acquire.thenAcceptAsync(received::add, busyExecutor::add));
         assertThat(received).isEmpty();
-        assertThat(sim.isTaken("x")).isFalse();
-        assertThat(acquire).isCancelled();
+        assertThat(sim.warnings).hasSize(1);
+        sim.advance(3 * Simulation.TTL);
+        assertThat(sim.isTaken("x")).isTrue();
+        assertThat(sim.warnings).singleElement().asString().contains("\"x\"", "stays held");
+    }
+
+    @Test
+    void stageThatItsExecutorRejectsKeepsALockThatWasReadThroughAnyOf() {
+        sim.advance(0);
+        var lock = (HoldfastLock)
+                CompletableFuture.anyOf(acquire, new CompletableFuture<>()).join();
+        acquire.thenAcceptAsync(received::add, task -> {
+            throw new RejectedExecutionException();
+        });
+        assertThat(sim.isTaken("x")).isTrue();
+        assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
+    void combinedStageThatTimesOutEndsBothWaits() {
+        timeOut(client.acquireAsync("x").thenCombine(client.acquireAsync("x"), List::of));
+        assertThat(sim.server.waiters("x")).isZero();
         assertThat(sim.warnings).isEmpty();
     }
 
     @Test
-    void stageThatItsExecutorRejectsReleasesTheLock() {
-        acquire.thenAcceptAsync(received::add, task -> {
-            throw new RejectedExecutionException();
-        });
-        sim.advance(0);
-        assertThat(client.statistics().acquired()).isEqualTo(1);
-        assertThat(sim.isTaken("x")).isFalse();
-    }
-
-    @Test
-    void combinedStageThatTimesOutWithdrawsBothAcquires() {
-        sim.hold(sim.rival, "y");
-        timeOut(acquire.thenCombine(client.acquireAsync("y"), List::of));
-        assertThat(sim.isTaken("x")).isFalse();
-        assertThat(sim.server.waiters("y")).isZero();
-    }
-
-    @Test
-    void stageThatTimesOutAfterItHasStartedKeepsTheLock() {
-        timeOut(acquire.thenCompose(lock -> new CompletableFuture<>()));
+    void grantAfterAComposedTimeoutStaysHeldAndIsLoggedAfterOneTtl() {
+        var holder = sim.result(acquire);
+        timeOut(CompletableFuture.completedFuture("x")
+                .thenCompose(client::acquireAsync)
+                .thenAccept(HoldfastLock::close));
+        sim.advance(Simulation.TTL);
+        holder.releaseAsync();
+        sim.advance(Simulation.TTL - 1);
+        assertThat(sim.warnings).isEmpty();
+        sim.advance(1);
+        assertThat(sim.warnings).singleElement().asString().contains("\"x\"");
         assertThat(sim.isTaken("x")).isTrue();
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"join", "stage", "copy", "anyOf", "compose"})
-    void skippedStageKeepsALockThatHasAnotherUse(String use) {
-        var stage = acquire.thenAcceptAsync(received::add, busyExecutor::add);
+    @ValueSource(strings = {"join", "get", "token", "check", "release"})
+    void grantThatIsUsedIsNotLogged(String use) throws Exception {
+        client.acquireAsync("unused");
+        sim.advance(0);
         switch (use) {
-            case "join" -> sim.result(acquire);
-            case "stage" -> acquire.thenAcceptAsync(received::add, busyExecutor::add);
-            case "copy" -> acquire.copy();
-            case "anyOf" -> CompletableFuture.anyOf(acquire, new CompletableFuture<>());
-            default -> CompletableFuture.completedFuture(1).thenCompose(value -> acquire);
+            case "join" -> acquire.join();
+            case "get" -> acquire.get();
+            case "token" -> acquire.thenApply(HoldfastLock::token);
+            case "check" -> acquire.thenAccept(HoldfastLock::check);
+            default -> acquire.thenCompose(HoldfastLock::releaseAsync);
         }
-        timeOut(stage);
-        assertThat(acquire.join().isHeld()).isTrue();
+        sim.advance(3 * Simulation.TTL);
+        assertThat(sim.warnings).singleElement().asString().doesNotContain("\"x\"");
+    }
+
+    @Test
+    void manyUnusedGrantsShareOneWarningWithTenNames() {
+        IntStream.range(1, 25).forEach(i -> client.acquireAsync("x" + i));
+        sim.advance(3 * Simulation.TTL);
+        assertThat(sim.warnings).singleElement().asString().contains("\"x9\" and 15 more");
     }
 
     @Test

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.LockOptions;
 import holdfast.internal.ScriptedStreams.Received;
+import java.io.IOException;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -280,5 +281,98 @@ class IdleSessionsTest {
         sim.advance(2_000);
         assertThat(release).isCompleted();
         assertThat(nodes.httpRequests).extracting(Request::op).containsOnlyOnce("end");
+    }
+
+    private Json nextGrantExpiresIn(long millis) {
+        Json grant = nodes.success("acquire").with("expiresInMs", millis);
+        nodes.nextReply.put("acquire", grant);
+        return grant;
+    }
+
+    private void reconnect() {
+        nodes.dials.get(0).fail(new IOException("reset"));
+        sim.advance(0);
+        sim.result(client.holdersAsync("x"));
+    }
+
+    @Test
+    void grantWithLessTimeThanAssumedAwaitsANewRenewalWhichStartsTheLease() {
+        cycle();
+        sim.advance(1_000);
+        nextGrantExpiresIn(500);
+        nodes.withheld.add("renew");
+        var acquire = client.acquireAsync("y");
+        sim.advance(0);
+        nodes.received("renew").get(0).reply(nodes.success("renew"));
+        sim.advance(10);
+        assertThat(acquire).isNotDone();
+        nodes.received("renew").get(1).reply(nodes.success("renew"));
+        assertThat(sim.result(acquire).remaining()).hasMillis(Millis.usable(TTL) - 10);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"5780, 9000, 0", "5779, 9000, 1", "2000, 2000, 0", "1999, 2000, 1"})
+    void grantNeedsARenewalIfItLacksOver2PercentOfTheTtlUnlessTheMaximumHoldExplainsThat(
+            long expiresIn, long maxHold, int renewals) {
+        cycle();
+        sim.advance(100);
+        nextGrantExpiresIn(expiresIn).with("holdEndsInMs", maxHold);
+        sim.hold(client, "y", LockOptions.builder().maxHold(ofMillis(maxHold)));
+        assertThat(nodes.received("renew")).hasSize(renewals);
+    }
+
+    @Test
+    void shortGrantWhoseSessionThenExpiresIsReplaced() {
+        cycle();
+        nextGrantExpiresIn(1);
+        nodes.nextReply.put("renew", problem(404, "session-expired"));
+        assertNotReused();
+    }
+
+    @Test
+    void shortGrantOfARevokedSessionIsReplaced() {
+        cycle();
+        nextGrantExpiresIn(3_000);
+        nodes.nextReply.put(
+                "renew", nodes.success("renew").with("notices", List.of(new Json().with("endsInMs", 3_000))));
+        assertNotReused();
+    }
+
+    @Test
+    void idleSessionOfAClosedStreamIsNeitherReusedNorEnded() {
+        cycle();
+        reconnect();
+        assertNotReused();
+        sim.advance(TTL);
+        assertThat(nodes.received("end")).isEmpty();
+        assertThat(nodes.httpRequests).isEmpty();
+    }
+
+    @Test
+    void endOfAnIdleSessionIsNotRetriedOnAnotherConnection() {
+        cycle();
+        nodes.withheld.add("end");
+        sim.advance(TTL);
+        reconnect();
+        sim.advance(TTL);
+        assertThat(nodes.received("end")).hasSize(1);
+        assertThat(nodes.httpRequests).isEmpty();
+    }
+
+    @Test
+    void sessionThatMayHaveLostANoticeWithItsStreamIsEndedByItsRelease() {
+        var lock = sim.hold(client, "x");
+        nodes.withheld.add("renew");
+        reconnect();
+        sim.result(lock.releaseAsync());
+        assertThat(nodes.received("end")).hasSize(1);
+        assertNotReused();
+    }
+
+    @Test
+    void noticeForAnIdleSessionPreventsReuse() {
+        cycle();
+        nodes.dials.get(0).pushNotice("s1");
+        assertNotReused();
     }
 }

@@ -1,6 +1,7 @@
 package holdfast.internal;
 
 import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.LockOptions;
@@ -10,13 +11,13 @@ import org.junit.jupiter.api.Test;
 class OptionWarningsTest {
     private final Simulation sim = new Simulation();
     private final DefaultClient client = sim.client("a");
-    private final LockOptions.Builder limited = LockOptions.builder().maxHold(ofMillis(2_000));
+    private final LockOptions.Builder limited = LockOptions.builder().maxHold(ofSeconds(2));
 
     @Test
     void minimumHoldAboveTheMaximumHoldIsLoggedOnceAndEndsAtTheMaximum() {
-        sim.hold(client, "unlimited", LockOptions.builder().atLeast(ofMillis(9_000)));
-        sim.hold(client, "equal", limited.atLeast(ofMillis(2_000)));
-        sim.hold(client, "x", limited.atLeast(ofMillis(9_000))).releaseAsync();
+        sim.hold(client, "unlimited", LockOptions.builder().atLeast(ofSeconds(9)));
+        sim.hold(client, "equal", limited.atLeast(ofSeconds(2)));
+        sim.hold(client, "x", limited.atLeast(ofSeconds(9))).releaseAsync();
         sim.hold(client, "y", limited);
         assertThat(sim.warnings).singleElement().asString().contains("\"x\"", "minimum hold", "maximum hold");
         sim.advance(1_999);
@@ -41,5 +42,15 @@ class OptionWarningsTest {
         sim.hold(client, "x", LockOptions.builder().holding(List.of(sim.hold(client, "own"))));
         sim.hold(client, "y", LockOptions.builder().holding(List.of(sim.hold(sim.rival, "foreign"))));
         assertThat(sim.warnings).singleElement().asString().contains("\"y\"", "deadlock detection");
+    }
+
+    @Test
+    void conflictIsLoggedAgainAfter1000Others() {
+        limited.atLeast(ofSeconds(9));
+        for (int i = 0; i <= 1_000; i++) {
+            client.acquireAsync(
+                    "x", limited.maxHold(ofMillis(2_000 + i % 1_000)).build());
+        }
+        assertThat(sim.warnings).hasSize(1_001);
     }
 }

@@ -2,6 +2,7 @@ package holdfast.internal;
 
 import static java.time.Duration.ofDays;
 import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.LockLostException.Reason;
@@ -89,6 +90,22 @@ class SessionTest {
         assertThat(sim.inFlight()).isNotEmpty();
         sim.advance(1);
         assertThat(sim.inFlight()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1000", "7000"})
+    void resigningLeaderIsRenewedOnlyWhileItMakesProgress(long beatInterval) {
+        options.progress(ofSeconds(2));
+        var lock = hold();
+        lock.session.resign();
+        while (sim.now() < 4 * Simulation.TTL) {
+            sim.advance(beatInterval);
+            lock.beat();
+        }
+        assertThat(lock.isHeld()).isFalse();
+        assertThat(sim.isTaken("x")).isTrue();
+        sim.advance(2_000 + Simulation.TTL);
+        assertThat(sim.isTaken("x")).isFalse();
     }
 
     @Test

@@ -372,6 +372,20 @@ class StreamTransportTest {
     }
 
     @Test
+    void waitWhoseKeyIsRevokedResumesAfterANewHandshake() {
+        var wait = nodes.client("a").acquireAsync("busy");
+        sim.advance(12_000);
+        var rejected = nodes.last("acquire");
+        rejected.reply(problem(401, "unauthenticated"));
+        sim.advance(500);
+        var resumed = nodes.last("acquire");
+        assertThat(resumed.connection()).isNotSameAs(rejected.connection());
+        assertThat(resumed.session()).isEqualTo(rejected.session());
+        resumed.reply(nodes.success("acquire"));
+        assertThat(sim.result(wait).isHeld()).isTrue();
+    }
+
+    @Test
     void renewalWithRejectedCredentialsIsResentOverHttp() {
         var lock = sim.hold(client, "x");
         nodes.nextReply.put("renew", problem(401, "unauthenticated"));
