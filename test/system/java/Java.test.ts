@@ -19,6 +19,7 @@ import { assertSameAsJdbc } from "./comparison.ts"
 import { assertKotlinRuns } from "./kotlin.ts"
 import { assertReleasedTestsPass } from "./releasedTests.ts"
 import { assertIntegrationsWork, build } from "./spring.ts"
+import { needsNewerJava, reportSkips, takeSkips } from "./surefire.ts"
 
 /** The root of a built copy of the Maven project. */
 class Project extends Context.Service<Project, string>()("test/system/java/Project") {}
@@ -26,7 +27,6 @@ class Project extends Context.Service<Project, string>()("test/system/java/Proje
 const install = (project: string) => maven(project, "--activate-profiles", "lint,release", "install", ...writeClassPath)
 
 const newerJava = javaWithVirtualThreads()
-const hasNewerJava = () => newerJava === undefined ? "/usr/lib/jvm has no Java 21 or later" : null
 
 const withProject = layer(Layer.effect(Project, Effect.tap(temporaryProject, install)), { excludeTestServices: true })
 
@@ -38,16 +38,19 @@ describe.runIf(has(java))("Java", () => {
     it.effect("the public APIs and the Spring properties are as recorded", () =>
       Effect.map(Effect.flatMap(Project, surfaceOf), assertRecordedIn(javaDirectory)))
 
-    if (!isShort) {
-      it.effect.runIf(has(hasNewerJava))(
-        "the client's unit tests pass with virtual threads",
-        () =>
-          Effect.gen(function*() {
-            const output = yield* maven(yield* Project, "--projects", "client", `-Djvm=${newerJava}`, "surefire:test")
-            assert.match(output, /Tests run: [1-9]/)
-          })
-      )
+    it.effect("the unit tests that need virtual threads pass on a newer Java, and other skips are reported", () =>
+      Effect.gen(function*() {
+        const project = yield* Project
+        const skips = takeSkips(project)
+        if (newerJava === undefined || !skips.some(needsNewerJava)) return reportSkips(skips)
+        reportSkips(skips.filter((skip) => !needsNewerJava(skip)))
+        const tests = skips.filter(needsNewerJava).map(({ test }) => test)
+        const selection = isShort ? [`-Dtest=${tests.join()}`, "-Dsurefire.failIfNoSpecifiedTests=false"] : []
+        yield* maven(project, `-Djvm=${newerJava}`, ...selection, "surefire:test")
+        reportSkips(takeSkips(project))
+      }))
 
+    if (!isShort) {
       it.effect("a Kotlin program compiles and runs", () => Effect.flatMap(Project, assertKotlinRuns))
 
       it.effect("jobs run as with ShedLock's JDBC provider, except as documented", () =>
