@@ -10,8 +10,15 @@ import { maven } from "../../../scripts/packages/maven.ts"
 import { root } from "../../../scripts/packages/tools.ts"
 import { runIn } from "../../support/Process.ts"
 import { released } from "../../support/Release.ts"
+import { needsNewerJava, reportSkips, takeSkips } from "./surefire.ts"
 
 const modules = ["client", "spring-boot-starter"]
+
+/** The tests that expect a wrong result. */
+const outdated: Readonly<Record<string, ReadonlyArray<string>>> = {
+  // Releasing the lock of a thread that had ended allowed two holders. The current tests cover the opt-in property.
+  "0.4.0": ["HoldfastLockRegistryTest#lockIsReleasedOnlyIfItsThreadHasEndedWithoutCallingGrant"]
+}
 
 /** Replaces the tests of a project from `copyJavaSources` that was built. */
 export const assertReleasedTestsPass = Effect.fnUntraced(function*(project: string) {
@@ -20,7 +27,7 @@ export const assertReleasedTestsPass = Effect.fnUntraced(function*(project: stri
     ({ commit }) => Effect.map(runIn(root)("git", "ls-tree", commit, "clients/java"), (entry) => entry !== "")
   )
   assert.ok(releases.length > 0, "no release has Java packages")
-  for (const { commit } of releases) {
+  for (const { commit, version } of releases) {
     const tests = modules.map((module) => `${module}/src/test`)
     for (const path of [...tests, ...modules.map((module) => `${module}/target/test-classes`)]) {
       rmSync(join(project, path), { recursive: true, force: true })
@@ -28,6 +35,9 @@ export const assertReleasedTestsPass = Effect.fnUntraced(function*(project: stri
     const archive = join(project, "tests.tar")
     yield* runIn(root)("git", "archive", "--output", archive, `${commit}:clients/java`, ...tests)
     yield* runIn(project)("tar", "--extract", "--exclude", "internal", "--file", archive)
-    yield* maven(project, "-DfailIfNoTests", "-Dmaven.main.skip", "test")
+    const selection = ["*Test", ...(outdated[version] ?? []).map((test) => `!${test}`)]
+    yield* maven(project, "-DfailIfNoTests", "-Dmaven.main.skip", `-Dtest=${selection.join()}`, "test")
+    // The current versions of the tests of virtual threads run on a newer Java.
+    reportSkips(takeSkips(project).filter((skip) => !needsNewerJava(skip)))
   }
 })

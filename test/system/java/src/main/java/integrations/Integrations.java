@@ -110,7 +110,7 @@ public class Integrations {
                 context.getBean(LockRegistry.class), new DefaultCandidate("one", "restricted"));
         initiator.setApplicationEventPublisher(context);
         initiator.start();
-        awaitHealth("DOWN", "forbidden");
+        awaitHealth("UP", "forbidden");
         System.out.println("waiting for the permission");
         await(() -> initiator.getContext().isLeader());
         awaitHealth("UP");
@@ -135,8 +135,8 @@ public class Integrations {
     }
 
     private void awaitHealth(String status, String reason) throws Exception {
-        awaitHealth(status);
         await(() -> evaluate("@holdfastHealthIndicator.health().details").contains(reason));
+        awaitHealth(status);
     }
 
     /** Actuator's types differ between the versions of Spring Boot, but the names of its beans and methods do not. */

@@ -1,6 +1,7 @@
 package holdfast.spring;
 
 import holdfast.HoldfastClient;
+import java.lang.System.Logger.Level;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -20,6 +21,8 @@ import org.springframework.util.StringUtils;
 /** Configures the client, and the order in which it is closed. */
 @Configuration(proxyBeanMethods = false)
 final class ClientConfiguration {
+    private static final System.Logger LOGGER = System.getLogger(ClientConfiguration.class.getName());
+
     @Bean
     @ConditionalOnMissingBean
     HoldfastClient holdfastClient(HoldfastProperties properties, ObjectProvider<HoldfastClientCustomizer> customizers) {
@@ -28,8 +31,13 @@ final class ClientConfiguration {
                 .ttl(properties.ttl())
                 .streaming(properties.streaming());
         Optional.ofNullable(properties.label()).ifPresent(builder::label);
-        ownValue(properties.keyFile(), "HOLDFAST_KEY_FILE").map(Path::of).ifPresent(builder::keyFile);
-        ownValue(properties.key(), "HOLDFAST_KEY").ifPresent(builder::key);
+        Optional<String> keyFile = ownValue(properties.keyFile(), "HOLDFAST_KEY_FILE");
+        Optional<String> key = ownValue(properties.key(), "HOLDFAST_KEY");
+        keyFile.map(Path::of).ifPresent(builder::keyFile);
+        key.ifPresent(builder::key);
+        if (key.isPresent() && keyFile.isPresent()) {
+            LOGGER.log(Level.WARNING, "Ignoring holdfast.key-file, because holdfast.key is also set");
+        }
         ownValue(properties.caFile(), "HOLDFAST_CA_FILE").ifPresent(file -> {
             if (file.equals("default")) {
                 builder.trustDefaultCas();

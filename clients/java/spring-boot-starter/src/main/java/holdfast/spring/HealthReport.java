@@ -2,7 +2,9 @@ package holdfast.spring;
 
 import holdfast.HoldfastClient;
 import holdfast.HoldfastException;
+import holdfast.RejectedException;
 import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.Map;
 
 /** The health of a client, independent of the version of Spring Boot. */
@@ -17,9 +19,18 @@ record HealthReport(Status status, Map<String, ?> details) {
 
     static HealthReport of(HoldfastClient client) {
         try {
-            String node = client.ping(TIMEOUT);
-            var details = Map.of("node", node, "heldLocks", client.statistics().held());
-            return client.accessFailure().map(HealthReport::down).orElse(new HealthReport(Status.UP, details));
+            var details = new LinkedHashMap<String, Object>();
+            details.put("node", client.ping(TIMEOUT));
+            details.put("heldLocks", client.statistics().held());
+            RejectedException failure = client.accessFailure().orElse(null);
+            if (failure != null) {
+                // A missing permission affects one lock, and the caller has received the error.
+                if (failure.reason() != RejectedException.Reason.FORBIDDEN) {
+                    return down(failure);
+                }
+                details.put("rejection", failure.toString());
+            }
+            return new HealthReport(Status.UP, details);
         } catch (HoldfastException e) {
             return down(e);
         } catch (InterruptedException e) {

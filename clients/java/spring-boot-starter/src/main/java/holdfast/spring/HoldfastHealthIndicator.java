@@ -5,8 +5,8 @@ import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 
 /**
- * Reports the status {@code UP} if any node is ready within 3 seconds, which is enough for an election, and the client
- * has no {@linkplain HoldfastClient#accessFailure access failure}.
+ * Reports the status {@code UP} if any node is ready within 3 seconds, which is enough for an election, and the cluster
+ * accepts the client's credentials. A missing permission appears only in the detail {@code rejection}.
  *
  * <p>This class requires Spring Boot 4. For Spring Boot 3.5, see {@link HoldfastBoot3HealthIndicator}.
  */

@@ -65,6 +65,10 @@ public record HoldfastProperties(
      * Settings of the Spring Integration lock registry.
      *
      * @param prefix Prefix of the lock names in the cluster, such as billing/.
+     * @param releaseOnThreadExit Whether to release the lock of a thread that ends without unlocking. This is unsafe if
+     *     any work outlasts that thread, as with a lock that is taken at startup.
      */
-    public record Integration(@DefaultValue("") String prefix) {}
+    public record Integration(
+            @DefaultValue("") String prefix,
+            @DefaultValue("false") boolean releaseOnThreadExit) {}
 }

@@ -24,7 +24,8 @@ import java.util.concurrent.locks.Lock;
  * learns of it. A nested {@code lock} and the last {@code unlock} throw {@link LockLostException}. Keep the initiator's
  * heartbeat below a tenth of the TTL, so that it steps down in time.
  *
- * <p>If a thread ends without unlocking, its lock is released within a second, unless it has called {@link #grant}.
+ * <p>If a thread ends without unlocking, the registry logs a warning. The lock stays held, unless the registry was
+ * configured to release it.
  */
 public class HoldfastReentrantLock implements Lock {
     private static final Warnings REJECTIONS = new Warnings(System.getLogger(HoldfastReentrantLock.class.getName()));
@@ -45,7 +46,7 @@ public class HoldfastReentrantLock implements Lock {
 
     /**
      * Returns this thread's grant, for its fencing token and to learn of a loss. The caller may pass it to other
-     * threads, but must not close it. After this call, the lock stays held if this thread ends without unlocking.
+     * threads, but must not close it. After this call, the end of this thread never releases the lock.
      *
      * @throws IllegalMonitorStateException if this thread has not acquired the lock
      */

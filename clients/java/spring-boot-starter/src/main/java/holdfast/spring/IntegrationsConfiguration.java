@@ -70,7 +70,8 @@ final class IntegrationsConfiguration {
         @Bean
         @ConditionalOnMissingBean(LockRegistry.class)
         HoldfastLockRegistry holdfastLockRegistry(HoldfastClient client, HoldfastProperties properties) {
-            return new HoldfastLockRegistry(client, properties.integration().prefix());
+            var settings = properties.integration();
+            return new HoldfastLockRegistry(client, settings.prefix(), settings.releaseOnThreadExit());
         }
     }
 
@@ -81,8 +82,8 @@ final class IntegrationsConfiguration {
         @Bean
         @ConditionalOnMissingBean(LockRegistry.class)
         HoldfastBoot3LockRegistry holdfastLockRegistry(HoldfastClient client, HoldfastProperties properties) {
-            return new HoldfastBoot3LockRegistry(
-                    client, properties.integration().prefix());
+            var settings = properties.integration();
+            return new HoldfastBoot3LockRegistry(client, settings.prefix(), settings.releaseOnThreadExit());
         }
     }
 

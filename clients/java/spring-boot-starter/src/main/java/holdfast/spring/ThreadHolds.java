@@ -16,7 +16,13 @@ final class ThreadHolds {
     @SuppressWarnings("ThreadLocalUsage") // Each registry has its own locks, and removes a thread's last entry.
     private final ThreadLocal<@Nullable Map<String, Hold>> holds = new ThreadLocal<>();
 
-    static final class Hold {
+    private final boolean releaseOnThreadExit;
+
+    ThreadHolds(boolean releaseOnThreadExit) {
+        this.releaseOnThreadExit = releaseOnThreadExit;
+    }
+
+    final class Hold {
         final HoldfastLock grant;
         int count = 1;
         /** Whether {@code tryLock} has reported the loss. */
@@ -41,7 +47,7 @@ final class ThreadHolds {
             return grant;
         }
 
-        /** Only the owner can unlock, so the lock of a thread that has ended would otherwise be renewed forever. */
+        /** The end of the owner does not prove that the lock is unused: {@code main} may lock for the whole service. */
         private void checkOwner() {
             // This is read first, because the owner may unlock and end between the two reads.
             boolean isAlive = owner.isAlive();
@@ -53,7 +59,12 @@ final class ThreadHolds {
                 return;
             }
             String problem = "Thread \"" + owner.getName() + "\" has ended without unlocking " + grant;
-            if (isExposed) {
+            if (!releaseOnThreadExit) {
+                LOGGER.log(
+                        Level.WARNING,
+                        problem + ". The lock stays held until the client is closed."
+                                + " To release such locks, set holdfast.integration.release-on-thread-exit");
+            } else if (isExposed) {
                 LOGGER.log(
                         Level.WARNING, problem + ". The lock stays held, because another thread may use its grant()");
             } else {

@@ -11,9 +11,11 @@ import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.logging.Logger;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.junit.jupiter.api.Test;
@@ -214,5 +216,21 @@ class HoldfastAutoConfigurationTest {
                 .run(context -> assertThat(context).hasNotFailed());
         shared.lead(
                 "x", LockOptions.defaults(), lock -> assertThat(lock.isHeld()).isTrue());
+    }
+
+    @Test
+    void keyFileThatTheKeyOverridesIsLogged() {
+        var warnings = new ArrayList<String>();
+        Logger logger = Logger.getLogger(ClientConfiguration.class.getName());
+        logger.setFilter(record -> !warnings.add(record.getMessage()));
+        try {
+            runner.withPropertyValues("holdfast.urls=https://127.0.0.1:8081", "holdfast.key=e30.e30.c2ln")
+                    .run(context -> assertThat(warnings).isEmpty())
+                    .withPropertyValues("holdfast.key-file=missing.key")
+                    .run(context -> assertThat(context).hasNotFailed());
+            assertThat(warnings).singleElement().asString().contains("Ignoring holdfast.key-file");
+        } finally {
+            logger.setFilter(null);
+        }
     }
 }

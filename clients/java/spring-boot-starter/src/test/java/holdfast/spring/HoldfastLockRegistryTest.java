@@ -19,6 +19,8 @@ import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.integration.leader.Context;
 import org.springframework.integration.leader.DefaultCandidate;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
@@ -29,6 +31,11 @@ class HoldfastLockRegistryTest {
     private final HoldfastLockRegistry registry = new HoldfastLockRegistry(client, "app/");
     private final Logger logger = Logger.getLogger(HoldfastReentrantLock.class.getName());
     private final BlockingQueue<String> warnings = new LinkedBlockingQueue<>();
+    // Closing the client would wait for the locks that these tests leave held.
+    private final ApplicationContextRunner application = new ApplicationContextRunner()
+            .withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class))
+            .withBean(HoldfastClient.class, () -> client, bean -> bean.setDestroyMethodName(""))
+            .withPropertyValues("holdfast.integration.prefix=app/");
 
     @BeforeEach
     void captureWarnings() {
@@ -139,7 +146,29 @@ class HoldfastLockRegistryTest {
     }
 
     @Test
-    void lockIsReleasedOnlyIfItsThreadHasEndedWithoutCallingGrant() throws InterruptedException {
+    void lockOfAThreadThatHasEndedStaysHeldByDefaultEvenWithATtl() {
+        application.run(context -> {
+            var bean = context.getBean(HoldfastLockRegistry.class);
+            assertKeptAfterThreadExit("app/bean", () -> bean.obtain("bean").lock());
+            assertKeptAfterThreadExit("app/ttl", () -> registry.obtain("ttl").lock(ofHours(1)));
+            assertKeptAfterThreadExit("boot3", new HoldfastBoot3LockRegistry(client, "").obtain("boot3")::lock);
+        });
+    }
+
+    private void assertKeptAfterThreadExit(String name, Runnable lock) throws InterruptedException {
+        new Thread(lock, "starter").start();
+        assertThat(warnings.take()).contains("starter", name, "stays held", "release-on-thread-exit");
+        assertThat(client.tryAcquire(name)).isEmpty();
+    }
+
+    @Test
+    void propertyReleasesALockOnlyIfItsThreadHasEndedWithoutCallingGrant() {
+        application
+                .withPropertyValues("holdfast.integration.release-on-thread-exit=true")
+                .run(context -> assertReleasesOnThreadExit(context.getBean(HoldfastLockRegistry.class)));
+    }
+
+    private void assertReleasesOnThreadExit(HoldfastLockRegistry registry) throws InterruptedException {
         assertThat(registry.obtain("alive").tryLock()).isTrue();
         var exposed = new CompletableFuture<HoldfastLock>();
         new Thread(() -> {
