@@ -77,7 +77,7 @@ export const describeConstraints = (limits: Limits) => ({
   take: `${integerText(1, limits.permitsMax)}, no more than \`permits\`, and 1 for a shared lock`,
   resize: "true or false",
   takeBackMs: integerText(0, withinMillisMax, "milliseconds"),
-  holding: `at most ${heldNamesMax} locks, each with its \`name\` and \`token\``,
+  holding: `at most ${heldNamesMax} locks, each with a valid \`name\` and its \`token\``,
   withinMs: integerText(0, withinMillisMax, "milliseconds"),
   reason: stringText(reasonBytesMax),
   scope: `"lock" or "session"`,
@@ -158,7 +158,7 @@ export const makeFields = (limits: Limits) => {
     take: described("take", integer(1, limits.permitsMax)),
     resize: described("resize", Schema.Boolean),
     takeBackMs: described("takeBackMs", integer(0, withinMillisMax)),
-    holding: described("holding", Schema.Array(HeldLockRef).check(Schema.isMaxLength(heldNamesMax))),
+    holding: described("holding", heldLocks(limits.nameBytesMax)),
     withinMs: described("withinMs", integer(0, withinMillisMax)),
     reason: described("reason", text(0, reasonBytesMax)),
     scope: described("scope", Schema.Literals(["lock", "session"])),
@@ -214,6 +214,12 @@ const integer = (minimum: number, maximum: number) => Schema.Int.check(Schema.is
 const waitIsWithin = (waitMillisMax: number) =>
   Schema.makeFilter(({ pollMs, waitMs }: { readonly pollMs?: number; readonly waitMs: number }) =>
     pollMs !== undefined || waitMs <= waitMillisMax ? undefined : { path: ["waitMs"], issue: "is too long" }
+  )
+
+const heldLocks = (nameLengthMax: number) =>
+  Schema.Array(HeldLockRef).check(
+    Schema.makeFilter((locks) => locks.every(({ name }) => name.length <= nameLengthMax)),
+    Schema.isMaxLength(heldNamesMax)
   )
 
 const isPermission = Schema.makeFilter((text: string) => Result.isSuccess(checked(text)))

@@ -25,13 +25,17 @@ export class BoundedWriter {
     this.#unreadBytesMax = unreadBytesMax
   }
 
+  get unreadBytes(): number {
+    return this.#net.writableLength + this.#backlogBytes
+  }
+
   write(bytes: Uint8Array | string): void {
     const net = this.#net
     if (!net.writable) return
     if (net.writableLength === 0) this.#queuedWrites = 0
     if (this.#backlogBytes === 0 && this.#queuedWrites++ < queuedWritesMax) net.write(bytes)
     else this.#append(typeof bytes === "string" ? Buffer.from(bytes) : bytes)
-    if (net.writableLength + this.#backlogBytes > this.#unreadBytesMax) net.destroy()
+    if (this.unreadBytes > this.#unreadBytesMax) net.destroy()
   }
 
   /** Gives the backlog to the socket. Call this before ending the socket. */

@@ -6,7 +6,9 @@ import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Limits } from "../api/Limits.ts"
 import { NodeConfig } from "../config/NodeConfig.ts"
+import { clientMemoryFor, CurrentClientMemory } from "../net/ClientMemory.ts"
 import { LockStore } from "../node/LockStore.ts"
+import { MemoryLimit } from "../node/MemoryQuota.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { AccessAdmin } from "../server/access/AccessAdmin.ts"
 import { Guard } from "../server/access/AuthorizationGuard.ts"
@@ -23,6 +25,7 @@ import { Events } from "../server/events/Events.ts"
 import * as IssuerReadiness from "../server/identity/IssuerReadiness.ts"
 import * as JwtVerifier from "../server/identity/JwtVerifier.ts"
 import { LocalNode } from "../server/LocalNodeState.ts"
+import * as BudgetedLocks from "../server/locks/BudgetedLocks.ts"
 import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
 import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
 import { Metrics } from "../server/metrics/Metrics.ts"
@@ -71,6 +74,9 @@ const rpc = fromConfig(({ host, rpcPort }) => RpcServerLayer.layer({ host, port:
   Layer.provide(StatusHints.layer)
 )
 
+/** The Redis and etcd ports have their own memory budgets. */
+const nativePorts = Layer.provide(Layer.merge(http, rpc), BudgetedLocks.layer)
+
 const redis = fromConfig(({ host, redisPort }) =>
   redisPort === null
     ? Layer.empty
@@ -112,12 +118,12 @@ const guarded = GuardedServices.layer.pipe(Layer.provide(services), Layer.provid
 
 const layer = leadershipTransfer.pipe(
   Layer.provideMerge(
-    Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, PostRestoreDelay.layer)
+    Layer.mergeAll(nativePorts, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, PostRestoreDelay.layer)
   ),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provide(verifier),
   Layer.provideMerge(node),
-  Layer.provide(layerTraffic),
+  Layer.provide([layerTraffic, Layer.effect(CurrentClientMemory, Effect.map(MemoryLimit, clientMemoryFor))]),
   Layer.provide(
     fromConfig(({ clusterKeyFile, limits, tls: { authority, certificate, plainHttp } }) =>
       Layer.mergeAll(

@@ -10,6 +10,7 @@ import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
+import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { type Certificate, OwnCertificate } from "../../transport/keys/OperatorCertificate.ts"
@@ -18,6 +19,7 @@ import * as ListenerSetup from "../ListenerSetup.ts"
 import { apiVersion } from "./ApiVersion.ts"
 import { Pipelining } from "./PipeliningThrottle.ts"
 import { withRuntimeOnly } from "./RequestContext.ts"
+import * as SocketBuffers from "./SocketBuffers.ts"
 import { closeIfRejected, UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
 
 export interface Options {
@@ -88,6 +90,7 @@ const makeServer = (keepAliveMillis: number): Server => {
 /** Accepts connections, and passes each one to the Node.js HTTP parser only after TLS detection. */
 const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: ConnectionLimiter, served: Set<Socket>) {
   const pipelining = new Pipelining(server, yield* FairScheduler.make)
+  const trackBuffers = SocketBuffers.makeTracker(server, yield* CurrentClientMemory)
   const [parse, ...others] = server.listeners("connection")
   if (parse === undefined) throw new Error("broken invariant: a node:http server has a connection listener")
   const serve = (socket: Socket) => {
@@ -95,6 +98,7 @@ const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: C
     socket.once("close", () => served.delete(socket))
     parse.call(server, socket)
     pipelining.serve(socket)
+    trackBuffers(socket)
     socket.resume()
   }
   server.on("upgrade", ({ socket }) => {

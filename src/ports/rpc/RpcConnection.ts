@@ -10,6 +10,7 @@ import type { RpcMessage, RpcSerialization } from "effect/rpc"
 import type { Socket } from "node:net"
 import { frameBodies, framed, keepAliveFrame, type StreamVersion } from "../../api/rpc/Wire.ts"
 import { BoundedWriter } from "../../net/BoundedWriter.ts"
+import { type ClientMemory, ConnectionBuffers } from "../../net/ClientMemory.ts"
 import { closeGracefully } from "../../net/ConnectionLimiter.ts"
 import type { FramingError } from "../../net/Framing.ts"
 import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
@@ -31,6 +32,7 @@ export interface ConnectionLimits {
 
 export interface RpcConnectionOptions {
   readonly limits: ConnectionLimits
+  readonly memory?: ClientMemory | null
   readonly serialization: RpcSerialization.RpcSerialization["Service"]
   readonly traffic: Traffic
   /** Yields to the other clients that have pending requests. */
@@ -47,6 +49,7 @@ type Request = RpcMessage.FromClientEncoded
 export class RpcConnection {
   readonly #net: Socket
   readonly #writer: BoundedWriter
+  readonly #buffers: ConnectionBuffers | null
   readonly #options: RpcConnectionOptions
   readonly #parser: RpcSerialization.Parser
   readonly #identity: TlsIdentity
@@ -66,6 +69,7 @@ export class RpcConnection {
     this.#options = options
     this.#parser = options.serialization.makeUnsafe()
     this.#identity = identityOf(net)
+    this.#buffers = options.memory ? new ConnectionBuffers(options.memory, net, () => this.#writer.unreadBytes) : null
   }
 
   /** Serves the stream protocol: Socket → Stream → Schema → lock service. Operations start as their bytes arrive. */
@@ -74,7 +78,7 @@ export class RpcConnection {
     version: StreamVersion,
     { decode, open }: ClientStreams["Service"]
   ): Effect.Effect<void, E | FramingError | SchemaIssue.Issue, Scope.Scope> {
-    const send = (outcomes: Uint8Array) => this.#writer.write(framed(outcomes))
+    const send = (outcomes: Uint8Array) => this.#write(framed(outcomes))
     const bodyBytesMax = this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax
     // Each chunk of the stream is one frame. `runForEachArray` saves the loop that `runForEach` would start for it.
     const batches = bytes.pipe(
@@ -106,7 +110,7 @@ export class RpcConnection {
     if (message._tag === "Exit") this.#requestsInFlight -= 1
     if (!this.#net.writable) return
     const bytes = this.#parser.encode(message)
-    if (bytes !== undefined) this.#writer.write(bytes)
+    if (bytes !== undefined) this.#write(bytes)
   }
 
   /** Destroys the connection when no message arrives within the timeout. */
@@ -146,10 +150,16 @@ export class RpcConnection {
     this.#isUnauthorized = true
   }
 
+  #write(bytes: Uint8Array | string): void {
+    this.#writer.write(bytes)
+    this.#buffers?.changed()
+  }
+
   /** Returns whether a frame is a keep-alive, and echoes keep-alives. Every frame resets the idle timeout. */
   #isKeepAlive(body: Uint8Array): boolean {
     this.#isActive = true
-    if (body.length === 0) this.#writer.write(keepAliveFrame)
+    this.#buffers?.consumed()
+    if (body.length === 0) this.#write(keepAliveFrame)
     else this.#options.traffic.rpcRequests += 1
     return body.length === 0
   }
@@ -180,6 +190,7 @@ export class RpcConnection {
     try {
       const messages = this.#parser.decode(chunk) as ReadonlyArray<Request>
       this.#isActive ||= messages.length > 0
+      if (messages.length > 0) this.#buffers?.consumed()
       this.#partialBytes = messages.length === 0 ? this.#partialBytes + chunk.length : 0
       const isOversized = this.#isUnauthorized && this.#partialBytes > unauthenticatedBytesMax
       return isOversized ? Effect.fail(new ProtocolViolation()) : Effect.succeed(messages)

@@ -7,6 +7,7 @@ import { RpcSerialization, RpcServer } from "effect/rpc"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
 import { WatchEvent } from "../../api/Events.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
+import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { FrameReader } from "../../net/Framing.ts"
@@ -79,6 +80,7 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
   const { connectionsMax, handshakeMillisMax } = options
   const listener: Listener = {
     limits: { ...defaultLimits, ...options },
+    memory: yield* CurrentClientMemory,
     traffic: yield* Traffic,
     serialization: yield* RpcSerialization.RpcSerialization,
     streams: yield* ClientStreams,

@@ -5,6 +5,7 @@ import { Clock, Context, Effect, Layer } from "effect"
 import { ownAddresses } from "../../config/AdvertisedAddresses.ts"
 import { NodeConfig } from "../../config/NodeConfig.ts"
 import { version } from "../../config/ReleaseVersion.ts"
+import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { FileStates } from "../../transport/keys/WatchedKeyFiles.ts"
 import { expiriesOf } from "../access/ExpiryWarnings.ts"
@@ -13,7 +14,7 @@ import { Exposition } from "./Exposition.ts"
 import { collectIssuers } from "./IssuerCollector.ts"
 import { collectLockGroups, groupLocks } from "./LockMetricsByGroup.ts"
 import { collectLocks, collectNode, collectRaft } from "./NodeCollectors.ts"
-import { collectFiles, collectRuntime, collectTraffic } from "./PortCollectors.ts"
+import { collectClientMemory, collectFiles, collectRuntime, collectTraffic } from "./PortCollectors.ts"
 import { RuntimeProbe } from "./RuntimeProbe.ts"
 import { Traffic } from "./TrafficCounters.ts"
 
@@ -30,6 +31,7 @@ const make = Effect.gen(function*() {
   const files = yield* FileStates
   const clock = yield* Clock.Clock
   const traffic = yield* Traffic
+  const clientMemory = yield* CurrentClientMemory
   const probe = yield* RuntimeProbe
   const { issuers } = yield* TokenVerifier
   const url = dashboardUrl(config)
@@ -44,6 +46,7 @@ const make = Effect.gen(function*() {
       for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, read)
       collectLockGroups(exposition, groups)
       collectTraffic(exposition, traffic)
+      if (clientMemory !== null) collectClientMemory(exposition, clientMemory)
       collectFiles(exposition, files, expiriesOf(files, access().state, clock.currentTimeMillisUnsafe()))
       if (config.identity !== null) collectIssuers(exposition, issuers, config.identity.keysAgeMillisMax)
       const runtime = probe()

@@ -1,6 +1,7 @@
 /**
  * Collects the metrics of the ports, the TLS files and the process for a scrape.
  */
+import type { ClientMemory } from "../../net/ClientMemory.ts"
 import type { FileState } from "../../transport/keys/WatchedKeyFiles.ts"
 import type { Expiry } from "../access/ExpiryWarnings.ts"
 import { permissionNames } from "../AuditAndMetricLabels.ts"
@@ -40,6 +41,16 @@ export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
   collectStreams(to, traffic)
   collectRedis(to, traffic)
   collectEtcd(to, traffic)
+}
+
+export const collectClientMemory = (
+  to: Exposition,
+  { evictions, maxBytes, rejections, usedBytes }: ClientMemory
+): void => {
+  to.gauge("client_memory_bytes", "Estimated memory of HTTP, RPC and stream requests and buffers.", usedBytes)
+  to.gauge("client_memory_max_bytes", "The memory budget for HTTP, RPC and stream clients.", maxBytes)
+  to.counter("client_memory_rejections_total", "Requests rejected because the client memory was full.", rejections)
+  to.counter("client_memory_evictions_total", "Connections closed to free their input or output buffers.", evictions)
 }
 
 const collectStreams = (to: Exposition, traffic: Traffic): void => {

@@ -5,7 +5,7 @@
  * Operations in flight continue after the stream ends. A waiter keeps its position in the lock's queue, so a retry in
  * the same session resumes the wait.
  */
-import { Effect, Iterable, Semaphore } from "effect"
+import { Effect, Iterable, Semaphore, Struct } from "effect"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
 import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
 import type { Operation, Problem, Release } from "../../api/rpc/StreamProtocol.ts"
@@ -13,6 +13,7 @@ import type { SessionOpened } from "../../api/SessionEndpoints.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import { type Caller, CurrentCaller } from "../access/Caller.ts"
+import type { BudgetRead } from "../locks/BudgetedLocks.ts"
 import type { Cancel } from "../locks/Cancellation.ts"
 import type { Locks } from "../locks/Locks.ts"
 import type { ReplyTo } from "../locks/Propose.ts"
@@ -68,6 +69,7 @@ export interface ClientStreamOptions<Item> {
   readonly encoding: Encoding<Item>
   readonly caller: Caller
   readonly locks: Locks["Service"]
+  readonly budgetRead: BudgetRead
   /** The maximum wait of one acquire. Longer waits are shortened, and the client retries to keep waiting. */
   readonly waitMillisMax: number
   /** Forks an effect in the node's scope, so that the effect outlives the stream. */
@@ -99,7 +101,7 @@ export class ClientStream<Item> {
   }
 
   start(requested: StreamOperation, session?: string, seqDone?: number): void {
-    const operation = clampWait(requested, this.#options.waitMillisMax)
+    const operation = withinLimits(requested, this.#options.waitMillisMax)
     if (operation._tag === "Rejected") return this.#respond(operation, operation.problem)
     const waits = operation._tag === "Acquire" && operation.waitMs > 0
     if (this.#inFlight.size >= (waits ? waitingMax : inFlightMax)) return this.#respond(operation, tooManyOperations())
@@ -156,7 +158,7 @@ export class ClientStream<Item> {
 
   // These operations are rare, so each can have a fiber.
   #startSessionless(operation: SessionlessOperation): void {
-    const { caller, fork, locks, observer } = this.#options
+    const { budgetRead, caller, fork, locks, observer } = this.#options
     const startedAt = observer?.now()
     const settle = (result: StreamResult) => {
       this.#inFlight.delete(operation.id)
@@ -168,8 +170,9 @@ export class ClientStream<Item> {
       Effect.provideService(CurrentCaller, caller),
       Effect.match({ onFailure: settle, onSuccess: settle })
     )
-    const unlessClosed = Effect.suspend(() => this.#isClosed ? Effect.void : run)
-    fork(operation._tag === "Look" ? this.#reads.withPermits(1)(unlessClosed) : run)
+    if (operation._tag !== "Look") return fork(run)
+    const queued = this.#reads.withPermits(1)(Effect.suspend(() => this.#isClosed ? Effect.void : run))
+    return fork(budgetRead(queued).pipe(Effect.catch((error) => Effect.sync(() => settle(error)))))
   }
 
   #startInSession(operation: Tagged<SessionTag>, session: string, seqDone: number | undefined): void {
@@ -189,10 +192,15 @@ export class ClientStream<Item> {
   }
 }
 
-const clampWait = (operation: StreamOperation, waitMillisMax: number): StreamOperation =>
-  operation._tag === "Acquire" && operation.waitMs > waitMillisMax
-    ? { ...operation, waitMs: waitMillisMax }
-    : operation
+/** A W3C `traceparent` has 55 characters. A waiter would retain a longer string, which identifies no trace. */
+const traceparentLengthMax = 256
+
+const withinLimits = (operation: StreamOperation, waitMillisMax: number): StreamOperation => {
+  if (operation._tag !== "Acquire") return operation
+  const { traceparent = "", waitMs } = operation
+  const acquire = traceparent.length > traceparentLengthMax ? Struct.omit(operation, ["traceparent"]) : operation
+  return waitMs > waitMillisMax ? { ...acquire, waitMs: waitMillisMax } : acquire
+}
 
 const execute = (locks: Locks["Service"], operation: SessionlessOperation): Effect.Effect<StreamResult, Problem> => {
   switch (operation._tag) {

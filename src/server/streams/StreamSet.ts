@@ -5,6 +5,7 @@
 import { Effect, FiberSet, type Scope } from "effect"
 import { Tracing } from "../../node/tracing/Tracing.ts"
 import type { Caller } from "../access/Caller.ts"
+import { makeBudgetRead } from "../locks/BudgetedLocks.ts"
 import { Locks } from "../locks/Locks.ts"
 import { aroundPerform } from "../ServerSpans.ts"
 import { ClientStream, type Encoding, type StreamObserver } from "./ClientStream.ts"
@@ -29,6 +30,7 @@ export interface StreamSet<Item> {
 
 export const make = Effect.fnUntraced(function*<Item>(waitMillisMax: number) {
   const locks = traced(yield* Locks, yield* Tracing)
+  const budgetRead = yield* makeBudgetRead
   const fork = yield* FiberSet.makeRuntime()
   const streams = new Map<ClientStream<Item>, Connection<Item>>()
   const pending: Array<ClientStream<Item>> = []
@@ -49,7 +51,7 @@ export const make = Effect.fnUntraced(function*<Item>(waitMillisMax: number) {
       // An application's tests may have replaced `queueMicrotask` with a fake.
       if (pending.push(stream) === 1) void Promise.resolve().then(flush)
     }
-    const options = { encoding, observer, caller, locks, waitMillisMax, fork, onItems }
+    const options = { encoding, observer, caller, locks, budgetRead, waitMillisMax, fork, onItems }
     const stream: ClientStream<Item> = new ClientStream(options)
     if (hasEnded) connection.ended()
     else streams.set(stream, connection)

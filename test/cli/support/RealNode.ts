@@ -22,20 +22,23 @@ export class RealNode extends Context.Service<RealNode, {
 }>()("test/cli/RealNode") {}
 
 /** Runs a node on `dataDir` until the scope closes, and waits until it is the leader. */
-export const start = Effect.fnUntraced(function*(dataDir: string, more: Readonly<Record<string, string>> = {}) {
-  const [http = 0, raft = 0, rpc = 0, redis = 0, etcd = 0] = yield* freePorts(5)
-  const peers = `solo@127.0.0.1:${raft}`
-  const compatPorts = { redisPort: `${redis}`, etcdPort: `${etcd}` }
-  const ports = { httpPort: `${http}`, raftPort: `${raft}`, rpcPort: `${rpc}`, ...compatPorts }
-  const { config } = yield* NodeConfig.load([flags({ nodeId: "solo", dataDir, peers, ...ports, ...more })])
-  const node = yield* Layer.build(ProductionNode.layer).pipe(
-    Effect.provideService(NodeConfig, config),
-    Effect.provideService(MemoryLimit, 0)
-  )
-  const { status } = Context.get(node, RaftNode)
-  yield* untilResult(status, ({ role }) => role === "Leader")
-  const at = (port: number) => `127.0.0.1:${port}`
-  return RealNode.of({ http: at(http), raft: at(raft), rpc: at(rpc), redis: at(redis), etcd: at(etcd) })
-}, Effect.provide([NodeFileSystem.layer, Logger.layer([])]))
+export const start = Effect.fnUntraced(
+  function*(dataDir: string, more: Readonly<Record<string, string>> = {}, memoryLimit = 0) {
+    const [http = 0, raft = 0, rpc = 0, redis = 0, etcd = 0] = yield* freePorts(5)
+    const peers = `solo@127.0.0.1:${raft}`
+    const compatPorts = { redisPort: `${redis}`, etcdPort: `${etcd}` }
+    const ports = { httpPort: `${http}`, raftPort: `${raft}`, rpcPort: `${rpc}`, ...compatPorts }
+    const { config } = yield* NodeConfig.load([flags({ nodeId: "solo", dataDir, peers, ...ports, ...more })])
+    const node = yield* Layer.build(ProductionNode.layer).pipe(
+      Effect.provideService(NodeConfig, config),
+      Effect.provideService(MemoryLimit, memoryLimit)
+    )
+    const { status } = Context.get(node, RaftNode)
+    yield* untilResult(status, ({ role }) => role === "Leader")
+    const at = (port: number) => `127.0.0.1:${port}`
+    return RealNode.of({ http: at(http), raft: at(raft), rpc: at(rpc), redis: at(redis), etcd: at(etcd) })
+  },
+  Effect.provide([NodeFileSystem.layer, Logger.layer([])])
+)
 
 export const layer = Layer.effect(RealNode, Effect.flatMap(tempDir, start))

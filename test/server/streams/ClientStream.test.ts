@@ -35,6 +35,7 @@ const makeStream = () => {
     encoding: encodings[2],
     caller: noCredentials,
     locks,
+    budgetRead: (read) => read,
     waitMillisMax: 3_600_000,
     fork: () => {},
     onItems: () => {}

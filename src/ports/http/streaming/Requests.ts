@@ -90,6 +90,9 @@ const malformed = (fault: string) =>
     })
   )
 
+/** Far above the length of a session ID. A request in flight retains the string. */
+const sessionLengthMax = 256
+
 /** The Schemas have no defaults or transformations, so that Effect can compile them. */
 const requestDecoders = (limits: Limits) => {
   const fields = makeFields(limits)
@@ -97,7 +100,7 @@ const requestDecoders = (limits: Limits) => {
   const decoder = makeDecoder(limits)
   const optional = <Key extends keyof typeof fields>(...keys: ReadonlyArray<Key>) =>
     Struct.map(Struct.pick(fields, keys), Schema.optionalKey)
-  const session = Schema.String
+  const session = Schema.String.check(Schema.isMaxLength(sessionLengthMax))
   const onLock = { session, name, seq, ...optional("seqDone", "owner") }
   const options = optional("waitMs", "mode", "permits", "lockDelayMs", "maxHoldMs", "value", ...newerParamNames)
   return {

@@ -12,6 +12,7 @@ import { InvalidRequest, NotFound } from "../../../api/Problems.ts"
 import { allowed, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../../server/access/Caller.ts"
 import { Authenticate } from "../AuthMiddleware.ts"
+import { buffersOf } from "../SocketBuffers.ts"
 import { messageBytesMax } from "./Requests.ts"
 import { closeCodes, StreamingApi } from "./StreamingApi.ts"
 
@@ -112,13 +113,16 @@ const serve = Effect.fnUntraced(function*(
   const { write } = yield* socket.writer
   yield* Deferred.succeed(isOpen, true)
   const run = Effect.runForkWith(yield* Effect.context())
+  const buffers = buffersOf(net)
   const send = (message: string) => {
     // A write to an open WebSocket is synchronous, so this fiber ends immediately.
     run(write(message))
     if (net.writableLength > unreadBytesMax) net.destroy()
+    buffers?.changed()
   }
+  const read = Effect.tap(pull, Effect.sync(() => buffers?.consumed()))
   const next: typeof pull = Effect.suspend(() =>
-    net.writable && net.writableLength > unreadBytesToPause ? Effect.delay(next, "50 millis") : pull
+    net.writable && net.writableLength > unreadBytesToPause ? Effect.delay(next, "50 millis") : read
   )
   const messages = Stream.fromPull(Effect.succeed(next.pipe(Effect.catch(() => Cause.done()))))
   yield* write(new Socket.CloseEvent(yield* api.serve({ caller, messages, send })))

@@ -83,6 +83,17 @@ describe("The node event", () => {
 })
 
 describe("Requests", () => {
+  it.effect.each([[256, true], [257, false]] as const)(
+    "a traceparent of %d characters is kept: %s",
+    ([length, isKept]) =>
+      Effect.gen(function*() {
+        const { itemsIn, perform, send } = yield* setUp
+        send([{ ...acquires(1)[0], traceparent: "0".repeat(length) }])
+        assert.isEmpty(yield* itemsIn(0))
+        assert.strictEqual("traceparent" in perform.mock.lastCall![0], isKept)
+      })
+  )
+
   it.effect("responses are counted by operation and status, with their durations", () =>
     Effect.gen(function*() {
       const { itemsIn, perform, send, traffic } = yield* setUp

@@ -47,6 +47,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/s
       [{ op: "open" }, "ttlMs"],
       [{ op: "open", ttlMs: 1 }, "ttlMs"],
       [{ op: "get", name: "" }, "name"],
+      [{ op: "renew", session: "s".repeat(257) }, "session"],
+      [{ op: "acquire", session: "s", name: "a", seq: 1, holding: [{ name: "b".repeat(513), token: 1 }] }, "holding"],
       [{ op: "acquire", session: "s", name: "a" }, "seq"],
       [{ op: "acquire", session: "s", name: "a", seq: 1, pollMs: 1_000 }, "pollMs"],
       [{ op: "acquire", session: "s", name: "a", seq: 1, implicitSession: {} }, "implicitSession"],

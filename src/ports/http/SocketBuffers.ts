@@ -1,0 +1,32 @@
+/**
+ * Reports the buffers of the HTTP port's connections, and large request bodies, to the memory budget for clients.
+ */
+import type { Server } from "node:http"
+import type { Socket } from "node:net"
+import { type ClientMemory, ConnectionBuffers, smallBufferBytes } from "../../net/ClientMemory.ts"
+
+/** A body is kept as bytes and as text until its response has been sent. */
+const bodyOverhead = 2
+
+const bySocket = new WeakMap<Socket, ConnectionBuffers>()
+
+/** Undefined if the node has no memory limit. A WebSocket reports its own messages. */
+export const buffersOf = (socket: Socket): ConnectionBuffers | undefined => bySocket.get(socket)
+
+/** Returns a function that starts tracking a connection of the server. */
+export const makeTracker = (server: Server, memory: ClientMemory | null): (socket: Socket) => void => {
+  if (memory === null) return () => {}
+  for (const event of ["request", "checkContinue"] as const) {
+    server.on(event, (request, response) => {
+      const buffers = bySocket.get(request.socket)!
+      response.on("prefinish", () => buffers.changed())
+      request.on("end", () => {
+        const bytes = buffers.consumed()
+        if (bytes <= smallBufferBytes || response.writableEnded || response.destroyed) return
+        memory.retain(bytes * bodyOverhead)
+        response.once("close", () => memory.release(bytes * bodyOverhead))
+      })
+    })
+  }
+  return (socket) => void bySocket.set(socket, new ConnectionBuffers(memory, socket))
+}
