@@ -113,6 +113,15 @@ export class Permissions {
     return [...prefixes.map((prefix) => `${prefix}*`), ...names]
   }
 
+  /** Whether the account may do everything that this permission allows. */
+  implies(permission: string): boolean {
+    if (isClusterPermission(permission)) return this.has(permission)
+    const at = permission.indexOf(":")
+    const [kind, name] = [permission.slice(0, at), permission.slice(at + 1)]
+    if (!isLockPermission(kind)) return false
+    return name.endsWith("*") ? this.allowsAll(kind, name.slice(0, -1)) : this.allows(kind, name)
+  }
+
   has(clusterPermission: ClusterPermission): boolean {
     return this.#clusterPermissions.has(clusterPermission)
   }

@@ -1,9 +1,9 @@
 /**
  * The operations that a restore performs on a Holdfast installation in Kubernetes. Any of them can fail with an unknown
- * outcome. `StatefulSet.ts` and `Volume.ts` implement them with kubectl.
+ * outcome. `StatefulSet.ts` implements them with kubectl.
  */
-import { type Effect, Schema, type Scope } from "effect"
-import type { BackupFacts } from "../../node/backup/Inspect.ts"
+import { Effect, Schema, type Scope } from "effect"
+import type { Backup } from "./Backup.ts"
 
 /** A step of the restore failed, or would be unsafe. */
 export class RestoreStopped
@@ -11,6 +11,8 @@ export class RestoreStopped
 {}
 
 export type Step<A = void, R = never> = Effect.Effect<A, RestoreStopped, R>
+
+export const fail = (message: string): Step<never> => Effect.fail(new RestoreStopped({ message }))
 
 export const TokenCounter = Schema.Struct({ clusterId: Schema.String, lastToken: Schema.Int })
 export type TokenCounter = typeof TokenCounter.Type
@@ -32,14 +34,15 @@ export const Journal = Schema.Struct({
 })
 export type Journal = typeof Journal.Type
 
-/** A verified backup on the operator's machine. */
-export type Backup = Pick<
-  BackupFacts,
-  "clusterId" | "file" | "index" | "lastToken" | "longestTtlMs" | "members" | "sha256" | "term"
->
+export type Restored = NonNullable<Journal["restored"]>
+
+/** The state of one pod's node: the export of its volume, or its snapshot. */
+export interface NodeData extends Backup {
+  readonly ordinal: number
+}
 
 export type Contents =
-  | { readonly _tag: "Exported"; readonly backup: Backup }
+  | { readonly _tag: "Exported"; readonly data: NodeData }
   | { readonly _tag: "Empty" }
   | { readonly _tag: "Unreadable"; readonly reason: string }
 
@@ -51,6 +54,7 @@ export interface StageOptions {
 }
 
 export interface Volume {
+  readonly ordinal: number
   /** The name of the PersistentVolumeClaim. */
   readonly claim: string
   /** Copies the node's data to the operator's machine. */
@@ -65,17 +69,44 @@ export interface Volume {
   readonly requireJoin: Step
 }
 
+export interface Target {
+  /** Null if kubectl has no context, as in a pod. */
+  readonly context: string | null
+  readonly namespace: string
+  readonly name: string
+}
+
+export interface Size {
+  readonly replicas: number
+  readonly ready: number
+}
+
+export interface Claim {
+  readonly name: string
+  readonly uid: string
+  readonly ordinal: number
+  readonly isTerminating: boolean
+}
+
 export interface Installation {
+  readonly target: Target
   readonly readJournal: Step<Journal | null>
   /** Fails if another restore has written the journal since this one last read or wrote it. */
   readonly writeJournal: (journal: Journal) => Step
-  readonly size: Step<{ readonly replicas: number; readonly ready: number }>
-  /** Stops all nodes, and unmounts the volumes of earlier attempts. */
-  readonly stop: Step
+  readonly size: Step<Size>
+  readonly claims: Step<ReadonlyArray<Claim>>
+  /** Returns the state of each running node that responds. */
+  readonly snapshots: (replicas: number) => Step<ReadonlyArray<NodeData>>
+  /** Fails if scaling down would delete claims. */
+  readonly requireRetention: Step
+  readonly scale: (replicas: number) => Step
+  /** The command line with which the operator can scale the StatefulSet. */
+  readonly scaleCommand: (replicas: number) => string
+  /** Unmounts the volumes of earlier attempts, and waits until all nodes have stopped. */
+  readonly awaitStopped: Step
   /** Mounts all volumes until the scope closes, creating any that pods 0 to 2 lack. The first belongs to pod 0. */
   readonly mount: (journal: Journal) => Step<ReadonlyArray<Volume>, Scope.Scope>
-  /** Starts the nodes, and waits until all are ready. */
-  readonly start: (replicas: number) => Step
+  readonly awaitReady: (replicas: number) => Step
   /** Queries the running node of pod 0. */
   readonly tokenCounter: Step<TokenCounter>
 }

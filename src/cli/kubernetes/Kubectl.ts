@@ -1,10 +1,11 @@
 /**
- * Runs kubectl in one namespace, with the operator's own configuration and credentials. Every call has a timeout.
+ * Runs kubectl in one context and namespace, with the operator's own credentials. Every call has a timeout.
  */
 import { Effect, Schema } from "effect"
 import { execFile } from "node:child_process"
 import { duration } from "../output/Format.ts"
-import { RestoreStopped, type Step } from "./Installation.ts"
+import { quoteIfNeeded } from "../output/ShellQuoting.ts"
+import { fail, RestoreStopped, type Step } from "./Installation.ts"
 
 export interface Options {
   readonly namespace: string
@@ -15,33 +16,60 @@ export interface Options {
 /** The name of the node's container in the chart and the plain manifests. */
 export const container = "holdfast"
 
-export class Kubectl {
-  readonly #options: Options
+/** Resolves the current context once, because another terminal can switch it at any time. */
+export const connect = Effect.fnUntraced(function*(options: Options) {
+  if (options.context) return new Kubectl(options)
+  const current = yield* new Kubectl(options).run(["config", "view", "--output=jsonpath={.current-context}"])
+  return new Kubectl({ ...options, context: String(current).trim() || null })
+})
 
-  constructor(options: Options) {
-    this.#options = options
+export class Kubectl {
+  readonly options: Options
+  readonly #precondition: Step<unknown>
+
+  constructor(options: Options, precondition: Step<unknown> = Effect.void) {
+    this.options = options
+    this.#precondition = precondition
+  }
+
+  /** Returns a copy that checks a precondition before every call. */
+  requiring(precondition: Step<unknown>): Kubectl {
+    return new Kubectl(this.options, precondition)
+  }
+
+  /** Returns a copy whose timeout is at most `millis`. */
+  within(millis: number): Kubectl {
+    const timeoutMillis = Math.min(millis, this.options.timeoutMillis)
+    return new Kubectl({ ...this.options, timeoutMillis }, this.#precondition)
+  }
+
+  /** Formats a call for the operator's shell. */
+  commandLine(args: ReadonlyArray<string>): string {
+    return ["kubectl", ...this.#flags, ...args].map(quoteIfNeeded).join(" ")
+  }
+
+  get #flags(): ReadonlyArray<string> {
+    const { context, namespace } = this.options
+    return ["--namespace", namespace, ...context === null ? [] : ["--context", context]]
   }
 
   /** Returns standard output. */
   run(args: ReadonlyArray<string>, input?: string | Uint8Array): Step<Buffer> {
-    const { context, namespace, timeoutMillis } = this.#options
-    const flags = ["--namespace", namespace, ...context === null ? [] : ["--context", context]]
+    const { timeoutMillis } = this.options
     const summary = args.filter((arg) => !arg.startsWith("-")).slice(0, 2).join(" ")
-    const fail = (reason: string) =>
-      Effect.fail(
-        new RestoreStopped({ message: `kubectl ${summary} failed: ${reason}\nTo resume, run the same command again.` })
-      )
-    return Effect.callback<Buffer, RestoreStopped>((resume, signal) => {
+    const failed = (reason: string) => fail(`kubectl ${summary} failed: ${reason}`)
+    const call = Effect.callback<Buffer, RestoreStopped>((resume, signal) => {
       const options = { encoding: "buffer", maxBuffer: Infinity, signal } as const
-      const child = execFile("kubectl", [...flags, ...args], options, (error, stdout, stderr) => {
-        resume(error === null ? Effect.succeed(stdout) : fail(String(stderr).trim() || error.message))
+      const child = execFile("kubectl", [...this.#flags, ...args], options, (error, stdout, stderr) => {
+        resume(error === null ? Effect.succeed(stdout) : failed(String(stderr).trim() || error.message))
       })
       // kubectl may exit before it reads its input. The exit code reports that failure.
       child.stdin?.on("error", () => {}).end(input)
-    }).pipe(
+    })
+    return Effect.andThen(this.#precondition, call).pipe(
       Effect.timeoutOrElse({
         duration: timeoutMillis,
-        orElse: () => fail(`timed out after ${duration(timeoutMillis)}`)
+        orElse: () => failed(`timed out after ${duration(timeoutMillis)}`)
       })
     )
   }
@@ -58,7 +86,7 @@ export class Kubectl {
 
   wait(condition: string, ...objects: ReadonlyArray<string>): Step {
     return Effect.asVoid(
-      this.run(["wait", ...objects, `--for=${condition}`, `--timeout=${this.#options.timeoutMillis}ms`])
+      this.run(["wait", ...objects, `--for=${condition}`, `--timeout=${this.options.timeoutMillis}ms`])
     )
   }
 

@@ -1,11 +1,15 @@
 /**
  * The installation that the Helm chart or the plain manifests create: a StatefulSet and its claims. The journal is the
  * ConfigMap `NAME-restore`. While the nodes are stopped, each volume is mounted by a maintenance pod.
+ *
+ * Every call first checks the StatefulSet's UID, because the StatefulSet can be recreated, and a context can be
+ * redefined to refer to another Kubernetes cluster.
  */
-import { Effect, Schema, Struct } from "effect"
+import { Effect, Exit, type FileSystem, Schema, Struct } from "effect"
 import { warn } from "../output/Print.ts"
-import { type Installation, Journal, replicasMin, RestoreStopped, TokenCounter } from "./Installation.ts"
-import { container, type Kubectl, parse } from "./Kubectl.ts"
+import { fail, type Installation, Journal, replicasMin, RestoreStopped } from "./Installation.ts"
+import { container, type Kubectl } from "./Kubectl.ts"
+import * as RunningNodes from "./RunningNodes.ts"
 import * as Volume from "./Volume.ts"
 
 const Fields = Schema.Record(Schema.String, Schema.Unknown)
@@ -17,9 +21,10 @@ const listOf = <F extends Schema.Struct.Fields>(fields: F) =>
   Schema.Struct({ items: Schema.Array(Schema.Struct(fields)) })
 
 const StatefulSet = Schema.Struct({
-  metadata: Schema.Struct({ name: Schema.String }),
+  metadata: Schema.Struct({ name: Schema.String, uid: Schema.String }),
   spec: Schema.Struct({
     replicas: Schema.Int,
+    persistentVolumeClaimRetentionPolicy: Schema.optionalKey(Fields),
     template: Schema.Struct({
       metadata: open({ labels: Fields }),
       spec: open({ containers: Schema.Array(Fields), volumes: Schema.Array(Fields) })
@@ -31,7 +36,12 @@ const StatefulSet = Schema.Struct({
 type StatefulSet = typeof StatefulSet.Type
 
 const Claims = listOf({
-  metadata: Schema.Struct({ name: Schema.String, deletionTimestamp: Schema.optionalKey(Schema.String) })
+  metadata: Schema.Struct({
+    name: Schema.String,
+    uid: Schema.String,
+    deletionTimestamp: Schema.optionalKey(Schema.String),
+    ownerReferences: Schema.optionalKey(Schema.Array(Schema.Struct({ kind: Schema.String })))
+  })
 })
 
 const Journals = listOf({
@@ -42,35 +52,66 @@ const Journals = listOf({
 /** The label of maintenance pods. Its value is the name of the StatefulSet. */
 const maintenanceLabel = "holdfast-restore"
 
-export const find = Effect.fnUntraced(function*(kubectl: Kubectl, name: string, exportDir: string) {
-  const volumeOf = yield* Volume.makeFactory(kubectl, exportDir)
+export const find = Effect.fnUntraced(function*(unchecked: Kubectl, name: string, exportDir: string) {
   const object = `statefulset/${name}`
-  const read = kubectl.get(StatefulSet, object)
-  const set = yield* read
+  const set = yield* unchecked.get(StatefulSet, object)
   if (nodeContainerOf(set) === undefined) {
-    return yield* new RestoreStopped({ message: `${object} has no container named ${container}. Check --statefulset` })
+    return yield* fail(`${object} has no container named ${container}. Check --statefulset`)
   }
-  const scale = (replicas: number) => kubectl.run(["scale", object, `--replicas=${replicas}`])
+  const read = Effect.filterOrElse(
+    unchecked.get(StatefulSet, object),
+    ({ metadata }) => metadata.uid === set.metadata.uid,
+    () => fail(`${object} is not the one that this command inspected: it was recreated, or the context was redefined.`)
+  )
+  const kubectl = unchecked.requiring(read)
+  const services = yield* Effect.context<FileSystem.FileSystem>()
+  const volumeOf = yield* Volume.makeFactory(kubectl, exportDir)
+  const requireRetention = Effect.flatMap(read, (current) => checkRetention(kubectl, current))
+  const scaleArgs = (replicas: number) => ["scale", object, `--replicas=${replicas}`]
   return {
     ...journalIn(kubectl, `${name}-restore`),
+    target: { context: kubectl.options.context, namespace: kubectl.options.namespace, name },
     size: Effect.map(read, ({ spec, status }) => ({ replicas: spec.replicas, ready: status.readyReplicas ?? 0 })),
-    stop: scale(0).pipe(
-      Effect.andThen(kubectl.run(["delete", "pods", `--selector=${maintenanceLabel}=${name}`])),
-      Effect.andThen(kubectl.wait("delete", "pods", `--selector=app=${name}`))
+    claims: claimsOf(kubectl, name),
+    snapshots: (replicas) => Effect.provideContext(RunningNodes.snapshots(kubectl, name, replicas), services),
+    requireRetention,
+    scale: (replicas) =>
+      Effect.andThen(replicas === 0 ? requireRetention : Effect.void, kubectl.run(scaleArgs(replicas))),
+    scaleCommand: (replicas) => kubectl.commandLine(scaleArgs(replicas)),
+    awaitStopped: Effect.andThen(
+      kubectl.run(["delete", "pods", `--selector=${maintenanceLabel}=${name}`]),
+      kubectl.wait("delete", "pods", `--selector=app=${name}`)
     ),
     mount: (journal) => Effect.map(mount(kubectl, set, journal), (mounts) => mounts.map(volumeOf)),
-    start: (replicas) =>
-      Effect.andThen(scale(replicas), kubectl.wait(`jsonpath={.status.readyReplicas}=${replicas}`, object)),
-    tokenCounter: Effect.flatMap(kubectl.exec(`${name}-0`, tokenCounterScript), parse(TokenCounter))
+    awaitReady: (replicas) => kubectl.wait(`jsonpath={.status.readyReplicas}=${replicas}`, object),
+    tokenCounter: RunningNodes.tokenCounter(kubectl, `${name}-0`)
   } satisfies Installation
 })
 
-/** Reads the counter from a snapshot, because a restored cluster may not grant locks yet. */
-const tokenCounterScript = `key=/etc/holdfast-key/cluster.pem
-if [ -e $key ]; then export HOLDFAST_CLUSTER_KEY_FILE=$key; fi
-trap 'rm -f /tmp/counter-$$' EXIT
-holdfast snapshot save /tmp/counter-$$ >/dev/null
-holdfast snapshot inspect /tmp/counter-$$ --json`
+const claimsOf = (kubectl: Kubectl, setName: string) =>
+  Effect.map(
+    kubectl.get(Claims, "pvc"),
+    ({ items }) =>
+      items.flatMap(({ metadata: { deletionTimestamp, name, ownerReferences = [], uid } }) => {
+        const [, owner, ordinal] = /^data-(.+)-(\d+)$/.exec(name) ?? []
+        if (owner !== setName) return []
+        const isOwnedByPod = ownerReferences.some(({ kind }) => kind === "Pod")
+        return [{ name, uid, ordinal: Number(ordinal), isTerminating: deletionTimestamp !== undefined, isOwnedByPod }]
+      })
+  )
+
+const checkRetention = Effect.fnUntraced(function*(kubectl: Kubectl, { metadata: { name }, spec }: StatefulSet) {
+  if (spec.persistentVolumeClaimRetentionPolicy?.["whenScaled"] === "Delete") {
+    const patch = JSON.stringify({ spec: { persistentVolumeClaimRetentionPolicy: { whenScaled: "Retain" } } })
+    return yield* fail(
+      "Scaling down would delete the claims, because the StatefulSet has `whenScaled: Delete`. To retain them, run:" +
+        `\n  ${kubectl.commandLine(["patch", `statefulset/${name}`, "--patch", patch])}`
+    )
+  }
+  const owned = (yield* claimsOf(kubectl, name)).find(({ isOwnedByPod }) => isOwnedByPod)
+  if (owned === undefined) return
+  return yield* fail(`Scaling down would delete ${owned.name}, because a pod owns it. Remove that owner reference.`)
+})
 
 const journalIn = (kubectl: Kubectl, name: string): Pick<Installation, "readJournal" | "writeJournal"> => {
   let resourceVersion: string | undefined
@@ -98,6 +139,7 @@ const mount = Effect.fnUntraced(function*(kubectl: Kubectl, set: StatefulSet, { 
   const existing = yield* ordinalsWithClaim(kubectl, name)
   const missing = Array.from({ length: replicasMin }, (_, ordinal) => ordinal).filter((at) => !existing.includes(at))
   const mountOf = (ordinal: number): Volume.Mount => ({
+    ordinal,
     nodeId: `${name}-${ordinal}`,
     claim: `data-${name}-${ordinal}`,
     isScaledAway: ordinal >= replicas,
@@ -105,8 +147,7 @@ const mount = Effect.fnUntraced(function*(kubectl: Kubectl, set: StatefulSet, { 
     pod: `${name}-restore-${attempt}-${ordinal}`
   })
   const mounts = [...existing, ...missing].toSorted((a, b) => a - b).map(mountOf)
-  const unmount = kubectl.run(["delete", "pods", ...mounts.map(({ pod }) => pod), "--ignore-not-found"])
-  yield* Effect.addFinalizer(() => unmount.pipe(Effect.catch(({ message }) => warn(message))))
+  yield* Effect.addFinalizer((exit) => unmount(Exit.hasInterrupts(exit) ? kubectl.within(15_000) : kubectl, mounts))
   // Existing volumes may be tied to their machines, so their pods are scheduled first.
   yield* startPods(kubectl, set, existing.map(mountOf))
   for (const ordinal of missing) yield* kubectl.write("create", claimOf(set, mountOf(ordinal)))
@@ -114,13 +155,17 @@ const mount = Effect.fnUntraced(function*(kubectl: Kubectl, set: StatefulSet, { 
   return mounts
 })
 
+const unmount = (kubectl: Kubectl, mounts: ReadonlyArray<Volume.Mount>) => {
+  const args = ["delete", "pods", ...mounts.map(({ pod }) => pod), "--ignore-not-found"]
+  const hint = `The temporary pods may prevent the nodes from starting. To delete them:\n  ${kubectl.commandLine(args)}`
+  return kubectl.run(args).pipe(Effect.catch(({ message }) => warn(`${message}\n${hint}`)))
+}
+
 const ordinalsWithClaim = Effect.fnUntraced(function*(kubectl: Kubectl, name: string) {
   const ordinals: Array<number> = []
-  for (const { metadata } of (yield* kubectl.get(Claims, "pvc")).items) {
-    const [, owner, ordinal] = /^data-(.+)-(\d+)$/.exec(metadata.name) ?? []
-    if (owner !== name) continue
-    if (metadata.deletionTimestamp === undefined) ordinals.push(Number(ordinal))
-    else yield* kubectl.wait("delete", `pvc/${metadata.name}`)
+  for (const claim of yield* claimsOf(kubectl, name)) {
+    if (claim.isTerminating) yield* kubectl.wait("delete", `pvc/${claim.name}`)
+    else ordinals.push(claim.ordinal)
   }
   return ordinals
 })

@@ -5,12 +5,13 @@
  * `--join` if the file `join` exists.
  */
 import { DateTime, Effect, FileSystem, Path, Schema, Stream } from "effect"
-import { inspect } from "../../node/backup/Inspect.ts"
 import { writeAtomically } from "../AtomicFile.ts"
-import { type Backup, type Contents, RestoreStopped, type StageOptions, type Volume } from "./Installation.ts"
+import { type Backup, readBackup } from "./Backup.ts"
+import { type Contents, RestoreStopped, type StageOptions, type Volume } from "./Installation.ts"
 import { type Kubectl, parse } from "./Kubectl.ts"
 
 export interface Mount {
+  readonly ordinal: number
   readonly pod: string
   readonly claim: string
   readonly nodeId: string
@@ -24,12 +25,13 @@ export const makeFactory = Effect.fnUntraced(function*(kubectl: Kubectl, exportD
   const path = yield* Path.Path
   const time = DateTime.formatIso(yield* DateTime.now).replaceAll(/[-:]|\.\d+/g, "")
   return (mount: Mount): Volume => {
-    const { claim, pod } = mount
+    const { claim, ordinal, pod } = mount
     const file = path.join(exportDir, `${claim}-${time}.backup`)
     const change = (script: string) => Effect.asVoid(kubectl.exec(pod, `${prelude}\n${script}\nflush`))
     return {
+      ordinal,
       claim,
-      export: Effect.provideContext(exportData(kubectl, pod, file), services),
+      export: Effect.provideContext(exportData(kubectl, mount, file), services),
       stage: (backup, options) => Effect.provideContext(stage(kubectl, mount, backup, options), services),
       activate: change(activateScript),
       clear: change("delete_data"),
@@ -67,15 +69,15 @@ fi`
 
 const orStop = Effect.mapError(({ message }: { readonly message: string }) => new RestoreStopped({ message }))
 
-const exportData = Effect.fnUntraced(function*(kubectl: Kubectl, pod: string, file: string) {
+const exportData = Effect.fnUntraced(function*(kubectl: Kubectl, { ordinal, pod }: Mount, file: string) {
   const lines = String(yield* kubectl.exec(pod, exportScript)).trim().split("\n")
   const outcome = lines.pop()
   const reason = lines.join("\n")
   // A node that waits to join has created its log, but has no entries.
   if (outcome === "empty" || /The log in \S+ is empty/.test(reason)) return { _tag: "Empty" } satisfies Contents
   if (outcome === "failed") return { _tag: "Unreadable", reason } satisfies Contents
-  const facts = yield* writeAtomically(file, Stream.fromEffect(kubectl.exec(pod, "cat /tmp/export")), inspect)
-  return { _tag: "Exported", backup: { ...facts, file } } satisfies Contents
+  const facts = yield* writeAtomically(file, Stream.fromEffect(kubectl.exec(pod, "cat /tmp/export")), readBackup)
+  return { _tag: "Exported", data: { ...facts, file, ordinal } } satisfies Contents
 }, orStop)
 
 const stageScript = `${prelude}

@@ -20,9 +20,11 @@ export interface BackupFacts {
   readonly longestTtlMs: number
 }
 
-export const inspect = Effect.fnUntraced(function*(file: string) {
-  const backup = yield* Backup.read(file)
-  const { bytes, release, snapshot: { index, membership: { clusterId, members }, term } } = backup
+export const inspect = (file: string) => Effect.flatMap(Backup.read(file), summarize)
+
+/** Modifies the backup's lock table. */
+export const summarize = Effect.fnUntraced(function*(backup: Backup.Backup) {
+  const { bytes, path: file, release, snapshot: { index, membership: { clusterId, members }, term } } = backup
   const { locks, sessions } = backup.table.totals()
   // The table is discarded afterward, so a trial restore on it can supply the remaining figures.
   const facts = yield* Backup.renew(backup, { time: 0, tokensAbove: 0, grantNow: false })

@@ -52,6 +52,9 @@ export const restore = Effect.fnUntraced(function*(backup: Backup, options: Opti
   return { ...facts, clusterId, isClosed: backup.access.requiresAuthentication } satisfies Restored
 })
 
+export const accessAfterRestore = (access: AccessTable, forgetKeys: boolean): AccessTable =>
+  forgetKeys ? new AccessTable(access.requiresAuthentication ? initialWithAuthentication : empty) : access
+
 const noNames: Array<string> = []
 
 const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
@@ -91,9 +94,7 @@ const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, 
   const log = yield* LogStore
   const snapshots = yield* SnapshotStore
   const { snapshot: { index, term }, table } = backup
-  const access = forgetKeys
-    ? new AccessTable(backup.access.requiresAuthentication ? initialWithAuthentication : empty)
-    : backup.access
+  const access = accessAfterRestore(backup.access, forgetKeys)
   const members = [{ nodeId, raft, voter: true, storeId: log.recovered.storeId }]
   const position = { index, term, time: table.time }
   const snapshot = { ...position, configIndex: index, membership: { clusterId, members } }

@@ -4,8 +4,8 @@
  */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
+import type { Backup } from "../../../src/cli/kubernetes/Backup.ts"
 import {
-  type Backup,
   type Contents,
   type Installation,
   type Journal,
@@ -22,6 +22,11 @@ export class FakeInstallation implements Installation {
   disks: Array<Data>
   replicas: number
   stops = 0
+  /** Whether running nodes are ready, and provide snapshots. */
+  isResponsive = true
+  terminating: ReadonlyArray<number> = []
+  awaitStopped: Step = this.#step(() => {})
+  readonly target = { context: "staging", namespace: "locks", name: "holdfast" }
   /** Each operation has two points at which it can fail. */
   pointsUntilFailure = Infinity
   readonly activated: Array<Backup> = []
@@ -36,13 +41,30 @@ export class FakeInstallation implements Installation {
 
   readonly readJournal = this.#step(() => this.#journal)
   readonly writeJournal = (journal: Journal) => this.#step(() => void (this.#journal = journal))
-  readonly size = this.#step(() => ({ replicas: this.replicas, ready: this.replicas }))
+  readonly size = this.#step(() => ({ replicas: this.replicas, ready: this.isResponsive ? this.replicas : 0 }))
   readonly mount = ({ attempt }: Journal) => this.#step(() => this.disks.map((_, at) => this.#volume(at, attempt)))
-  readonly start = (replicas: number) => this.#step(() => void (this.replicas = replicas))
-  readonly stop = this.#step(() => {
-    this.replicas = 0
-    this.stops += 1
-  })
+  readonly claims = this.#step(() =>
+    this.disks.map((_, ordinal) => ({
+      name: `data-${ordinal}`,
+      uid: `uid-${ordinal}`,
+      ordinal,
+      isTerminating: this.terminating.includes(ordinal)
+    }))
+  )
+  readonly snapshots = (replicas: number) =>
+    this.#step(() =>
+      this.disks.slice(0, this.isResponsive ? replicas : 0).flatMap((data, ordinal) =>
+        typeof data === "object" ? [{ ...data, ordinal }] : []
+      )
+    )
+  readonly requireRetention = this.#step(() => {})
+  readonly awaitReady = () => this.#step(() => {})
+  readonly scaleCommand = (replicas: number) => `scale to ${replicas}`
+  readonly scale = (replicas: number) =>
+    this.#step(() => {
+      this.replicas = replicas
+      if (replicas === 0) this.stops += 1
+    })
   readonly tokenCounter = this.#step(() =>
     typeof this.disks[0] === "object" ? this.disks[0] : { clusterId: "bootstrapped", lastToken: 0 }
   )
@@ -54,12 +76,13 @@ export class FakeInstallation implements Installation {
       this.disks[at] = data
     }
     return {
+      ordinal: at,
       claim: `data-${at}`,
       export: this.#step((): Contents => {
         const data = this.disks[at]!
         this.#exported.add(data)
         if (data === "corrupt") return { _tag: "Unreadable", reason: data }
-        return data === "empty" ? { _tag: "Empty" } : { _tag: "Exported", backup: data }
+        return data === "empty" ? { _tag: "Empty" } : { _tag: "Exported", data: { ...data, ordinal: at } }
       }),
       stage: (backup, { longestTtl, tokensAbove }) =>
         this.#step(() => {

@@ -2,32 +2,13 @@
  * The order of the steps of a Kubernetes restore. `npm run check -- kubernetes` runs the command with real nodes.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
-import type { Backup, Installation } from "../../../src/cli/kubernetes/Installation.ts"
-import { type Request, restore } from "../../../src/cli/kubernetes/RestoreProcedure.ts"
+import { Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import type { Backup } from "../../../src/cli/kubernetes/Backup.ts"
+import { fail } from "../../../src/cli/kubernetes/Installation.ts"
+import type { Request } from "../../../src/cli/kubernetes/Plan.ts"
 import { type Data, FakeInstallation, range } from "./FakeInstallation.ts"
-
-const voter = { nodeId: "", raft: "", voter: true }
-
-const old = (facts: Partial<Backup> = {}): Backup => ({
-  clusterId: "old",
-  file: "export",
-  sha256: "",
-  members: [voter],
-  term: 2,
-  index: 50,
-  lastToken: 9,
-  longestTtlMs: 0,
-  ...facts
-})
-
-const defaults = { replace: null, discard: [], tokensAbove: null, longestTtl: 0, grantNow: false, forgetKeys: false }
-
-const run = (installation: Installation, request: Partial<Request> = {}) =>
-  restore(installation, { ...defaults, backup: old({ file: "backup" }), ...request })
-
-const errorOf = (installation: Installation, request: Partial<Request> = {}) =>
-  Effect.map(Effect.flip(run(installation, request)), ({ message }) => message)
+import { errorOf, old, run, stderr, voter } from "./Fixtures.ts"
 
 /** Returns one installation for each point at which a restore can fail before it has completed. */
 const failAtEveryPoint = Effect.fnUntraced(function*(request: Partial<Request> = {}) {
@@ -35,12 +16,17 @@ const failAtEveryPoint = Effect.fnUntraced(function*(request: Partial<Request> =
   while (true) {
     const fake = new FakeInstallation(old(), "empty", old({ term: 3, index: 40, file: "newest" }), old(), old())
     fake.pointsUntilFailure = failed.length
-    assert.strictEqual(yield* errorOf(fake, request), "injected failure")
-    assert.strictEqual(fake.pointsUntilFailure, -1, "a step ran after the failure")
+    const before = [...fake.disks]
+    const message = yield* errorOf(fake, request)
+    assert.match(message, /^injected failure\n/)
+    if (!message.includes("is unfinished")) assert.deepStrictEqual([fake.disks, fake.replicas], [before, 5])
+    else if (fake.disks.at(-1) !== "empty") assert.strictEqual(fake.replicas, 0, "old volumes were started")
     if ((yield* fake.readJournal)?.restored?.isComplete) return failed
     failed.push(fake)
   }
 })
+
+const healthy = () => new FakeInstallation(old(), old(), old())
 
 describe("A Kubernetes restore that fails at any point", () => {
   it.effect.each([["backup", {}], ["newest", { backup: null }]] as const)(
@@ -80,14 +66,21 @@ describe("A Kubernetes restore that fails at any point", () => {
         Object.assign(fake, { disks: disksOf(fake.activated[0]!), replicas: 0 })
         assert.include(yield* errorOf(fake, { discard: ["data-0"] }), reason)
         assert.deepStrictEqual(fake.disks, disksOf(fake.activated[0]!))
-        assert.strictEqual((yield* run(fake, { discard: ["data-0"], replace: "new-1" })).lastToken, 2 * range)
+        assert.strictEqual((yield* run(fake, { discard: ["data-0"], replace: ["new-1"] })).lastToken, 2 * range)
       }))
   }
+
+  it.effect("restarts and keeps the new cluster if its pods are not ready", () =>
+    Effect.gen(function*() {
+      const fake = Object.assign((yield* failAtEveryPoint()).at(-1)!, { isResponsive: false })
+      yield* run(fake)
+      assert.deepStrictEqual([fake.stops, fake.activated.length], [2, 1])
+    }))
 
   it.effect("resumes without a restart if the new cluster is running, but not with another backup", () =>
     Effect.gen(function*() {
       const fake = (yield* failAtEveryPoint()).at(-1)!
-      assert.match(yield* errorOf(fake, { backup: old({ sha256: "other" }) }), /is unfinished.*--replace new-1/)
+      assert.match(yield* errorOf(fake, { backup: old({ sha256: "other" }) }), /is unfinished.*new-1.*--replace/)
       yield* run(fake)
       assert.strictEqual(fake.stops, 1)
     }))
@@ -98,10 +91,10 @@ describe("A Kubernetes restore", () => {
     Effect.gen(function*() {
       const fake = new FakeInstallation(old(), old(), old())
       yield* run(fake)
-      assert.match(yield* errorOf(fake), /already completed.*--replace new-1/)
+      assert.match(yield* errorOf(fake), /already completed.*new-1.*--replace/)
       fake.disks.fill("empty")
-      assert.strictEqual((yield* run(fake, { replace: "new-1" })).lastToken, 2 * range)
-      assert.match(yield* errorOf(fake, { replace: "new-1" }), /--replace new-2/)
+      assert.strictEqual((yield* run(fake, { replace: ["new-1"] })).lastToken, 2 * range)
+      assert.match(yield* errorOf(fake, { replace: ["new-1"] }), /new-2.*--replace/)
       assert.strictEqual(fake.stops, 2)
     }))
 
@@ -113,25 +106,80 @@ describe("A Kubernetes restore", () => {
     }))
 
   const unsafe: ReadonlyArray<readonly [string, Array<Data>, Partial<Request>, RegExp]> = [
-    ["a volume cannot be exported", [old(), "corrupt", "corrupt"], { discard: ["data-1"] }, /--discard data-2/],
-    ["earlier restores are unknown", [old({ clusterId: "reinstalled" }), "empty", "empty"], {}, /--tokens-above/],
+    ["a volume cannot be exported", ["corrupt", "corrupt", "empty"], { discard: ["data-0"] }, /no export of data-1\./],
     ["there is no data to restore", ["empty", "empty", "empty"], { backup: null }, /No volume has readable data/],
     ["the newest volume is ambiguous", [old(), old({ clusterId: "b" }), old()], { backup: null }, /different clusters/]
   ]
   for (const [condition, disks, request, expected] of unsafe) {
-    it.effect(`deletes no data and starts no node if ${condition}`, () =>
+    it.effect(`deletes no data and restores the replica count if ${condition}`, () =>
       Effect.gen(function*() {
         const fake = new FakeInstallation(...disks)
         assert.match(yield* errorOf(fake, request), expected)
-        assert.deepStrictEqual([fake.disks, fake.replicas], [disks, 0])
+        assert.deepStrictEqual([fake.disks, fake.replicas], [disks, 3])
+        assert.isTrue(disks.every((data, at) => data !== "empty" || fake.joining.has(at)))
       }))
   }
 
   it.effect("deletes no data if another tool scales the StatefulSet up", () =>
     Effect.gen(function*() {
-      const fake = Object.assign(new FakeInstallation(old(), old(), old()), { stop: Effect.void })
+      const fake = healthy()
+      fake.awaitStopped = fake.scale(3)
       assert.match(yield* errorOf(fake), /was scaled up/)
       assert.deepStrictEqual(fake.disks, [old(), old(), old()])
+    }))
+
+  it.effect("stops waiting for the pods within two seconds of a scale-up, and reports the state", () =>
+    Effect.gen(function*() {
+      const fake = Object.assign(healthy(), { awaitStopped: Effect.never })
+      const fiber = yield* Effect.forkChild(errorOf(fake))
+      yield* TestClock.adjust("10 seconds")
+      assert.isUndefined(fiber.pollUnsafe())
+      fake.replicas = 5
+      yield* TestClock.adjust("2 seconds")
+      assert.match(yield* Fiber.join(fiber), /was scaled up.*\n.*replaced no data, and the StatefulSet has 5 replicas/)
+    }))
+
+  it.effect.each(
+    [
+      [
+        { awaitStopped: Effect.never },
+        /Interrupted.*replaced no data.*has 0 replicas.*\nTo abandon.*\n {2}scale to 3$/
+      ],
+      [{ awaitReady: () => Effect.never }, /Interrupted.*is unfinished.*has 3 replicas.*run the command again\.$/]
+    ] as const
+  )("reports the state and how to continue when it is interrupted (%#)", ([hang, expected]) =>
+    Effect.gen(function*() {
+      const fiber = yield* Effect.forkChild(run(Object.assign(healthy(), hang)))
+      yield* TestClock.adjust("1 second")
+      yield* Fiber.interrupt(fiber)
+      assert.match(yield* stderr, expected)
+    }))
+
+  const noRestart: ReadonlyArray<readonly [string, (fake: FakeInstallation) => object, RegExp]> = [
+    ["a claim disappears", (fake) => ({ awaitStopped: Effect.sync(() => fake.disks.pop()) }), /deleted.*: data-2/],
+    ["unready nodes may have empty volumes", () => ({ isResponsive: false, mount: () => fail("quota") }), /quota/],
+    [
+      "another restore has taken over",
+      (fake) => ({ writeJournal: () => fake.stops === 0 ? Effect.void : fail("conflict"), mount: () => fail("gone") }),
+      /Could not restart the nodes: conflict/
+    ]
+  ]
+  for (const [condition, faultsOf, expected] of noRestart) {
+    it.effect(`leaves the nodes stopped after a failure if ${condition}`, () =>
+      Effect.gen(function*() {
+        const fake = healthy()
+        assert.match(yield* errorOf(Object.assign(fake, faultsOf(fake))), expected)
+        assert.deepStrictEqual([fake.replicas, fake.activated], [0, []])
+      }))
+  }
+
+  it.effect("leaves the nodes stopped after a refusal if an earlier restore is unfinished", () =>
+    Effect.gen(function*() {
+      const fake = (yield* failAtEveryPoint()).find(({ activated }) => activated.length > 0)!
+      fake.disks[1] = "corrupt"
+      fake.replicas = 5
+      assert.match(yield* errorOf(fake, { replace: ["new-1"] }), /no export of data-1.*\nThe restore is unfinished/)
+      assert.strictEqual(fake.replicas, 0)
     }))
 
   it.effect.each([{ clusterId: "new-1", lastToken: 5 }, { clusterId: "other", lastToken: range }])(

@@ -7,6 +7,7 @@ import { checkKeyProtection } from "./keyProtection.ts"
 import { checkPlainManifests } from "./plainManifests.ts"
 import { checkPlatformValues } from "./platformValues.ts"
 import { checkRendering } from "./rendering.ts"
+import { checkRestoreTarget } from "./restoreTarget.ts"
 import { stepsOn } from "./Step.ts"
 
 describe.runIf(has("etcd", "helm", "kube-apiserver", "kubectl", commitOf(released["0.1.0+5a4fc2e"])))(
@@ -17,5 +18,6 @@ describe.runIf(has("etcd", "helm", "kube-apiserver", "kubectl", commitOf(release
     checkPlatformValues(step)
     checkPlainManifests(step)
     checkKeyProtection(step)
+    checkRestoreTarget(step)
   }
 )

@@ -47,6 +47,12 @@ const awaitReplication = (cluster: Cluster): Promise<void> => {
 const generation = (): Promise<string> =>
   kubectl("get", "statefulset/holdfast", "--namespace=locks", "--output=jsonpath={.metadata.generation}")
 
+const expectRejected = async (cluster: Cluster, expected: RegExp): Promise<void> => {
+  const before = await generation()
+  await assert.rejects(restore(cluster, fromBackup), expected)
+  assert.equal(await generation(), before)
+}
+
 const loseVolumes = async (cluster: Cluster, ...ordinals: ReadonlyArray<number>): Promise<void> => {
   await scale(cluster, 0)
   await kubectl("delete", "pvc", ...ordinals.map((ordinal) => `data-holdfast-${ordinal}`), "--namespace=locks", timeout)
@@ -54,8 +60,18 @@ const loseVolumes = async (cluster: Cluster, ...ordinals: ReadonlyArray<number>)
 
 /** Requires the running holders, and the backup of the CronJob. */
 export const checkRestoreWithHolders = (step: Step<Cluster>): void => {
+  step("a dry run reads the cluster ID from the nodes, and stops no node", async (cluster) => {
+    const before = await generation()
+    const plan = JSON.parse(await shell(cluster, `${fromBackup} --dry-run --json`))
+    assert.partialDeepStrictEqual(plan, { context: "test", replicas: 3, currentClusterIds: [plan.backupClusterId] })
+    assert.equal(await generation(), before)
+  })
+  step("a restore that would bring back a removed account's key lists the key, and stops no node", async (cluster) => {
+    await eventually(() => asOperator(cluster, "DELETE", "/access/accounts/holdfast-backup"))
+    await expectRejected(cluster, /key \w+ of account holdfast-backup \(backup\)/)
+  })
   step("after restoring the CronJob's backup, every holder loses its lock and gets a higher token", async (cluster) => {
-    await restore(cluster, `${fromBackup} --grant-now`)
+    await restore(cluster, `${fromBackup} --grant-now --accept-wider-access`)
     await awaitVoters(cluster, 3)
     assert.deepEqual((await awaitGrants(cluster)).map(({ token }) => Math.floor(token / 2 ** 40)), [1, 1, 1, 1])
   })
@@ -64,11 +80,6 @@ export const checkRestoreWithHolders = (step: Step<Cluster>): void => {
 export const checkRestore = (step: Step<Cluster>): void => {
   let accounts: ReadonlyArray<string>
   let clusterId = ""
-  const expectRejected = async (cluster: Cluster, expected: RegExp) => {
-    const before = await generation()
-    await assert.rejects(restore(cluster, fromBackup), expected)
-    assert.equal(await generation(), before)
-  }
   step("a restore of a corrupt backup stops no node", async (cluster) => {
     await helm("install", { ...basicValues, replicas: 5 }, "--wait", timeout)
     accounts = await accountNames(cluster)
@@ -88,7 +99,7 @@ export const checkRestore = (step: Step<Cluster>): void => {
   })
   step(
     "repeating a completed restore stops no node",
-    (cluster) => expectRejected(cluster, new RegExp(`--replace ${clusterId}`))
+    (cluster) => expectRejected(cluster, new RegExp(`already completed.*${clusterId}`))
   )
   step("a restore from the only intact volume keeps its data, and needs a flag for a corrupt one", async (cluster) => {
     await createAccount(cluster, "survivor")
@@ -99,7 +110,7 @@ export const checkRestore = (step: Step<Cluster>): void => {
     await scale(cluster, 3)
     await eventually(async () => fetch(`http://${await httpAddress(cluster, 1)}/healthz`))
     const command = `${fromVolumes} --grant-now --replace ${clusterId}`
-    await assert.rejects(restore(cluster, command), /add --discard data-holdfast-0/)
+    await assert.rejects(restore(cluster, command), /no export of data-holdfast-0.*\n.*back to 3 replicas/)
     clusterId = await restore(cluster, `${command} --discard data-holdfast-0`)
     await awaitVoters(cluster, 3)
     assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [[...accounts, "survivor"], 2])

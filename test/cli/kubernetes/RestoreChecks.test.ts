@@ -1,0 +1,135 @@
+/** The plan of a Kubernetes restore, and its checks before and after the nodes stop. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { AccessTable } from "../../../src/access/AccessTable.ts"
+import { fail } from "../../../src/cli/kubernetes/Installation.ts"
+import type { Request } from "../../../src/cli/kubernetes/Plan.ts"
+import { makePlan } from "../../../src/cli/kubernetes/RestorePlanner.ts"
+import { type Data, FakeInstallation, range } from "./FakeInstallation.ts"
+import { defaults, errorOf, key, old, run, secured, stderr, voter } from "./Fixtures.ts"
+
+const withKey = old({ access: secured(1, { keys: [key("leaked")] }), members: [voter, voter, voter] })
+const revoked = { ...withKey, index: 60, access: secured(2) }
+const other = old({ clusterId: "other" })
+
+const assertUntouched = Effect.fnUntraced(function*(fake: FakeInstallation) {
+  assert.deepStrictEqual([fake.stops, yield* fake.readJournal], [0, null])
+})
+
+describe("The plan of a Kubernetes restore", () => {
+  it.effect("shows the target, its health, both cluster IDs and the steps, and changes nothing", () =>
+    Effect.gen(function*() {
+      const fake = new FakeInstallation(other, other, other)
+      yield* makePlan(fake, { ...defaults, replace: ["other"], tokensAbove: 9 })
+      assert.match(yield* stderr, /context +staging\nnamespace +locks\n.*\nhealth +healthy, 3 of 3 pods ready/)
+      assert.match(yield* stderr, /current cluster +other .*\nbackup's cluster +old [^]*Export data-0, data-1, data-2/)
+      yield* assertUntouched(fake)
+    }))
+
+  it.effect("is rejected if scaling down would delete claims", () =>
+    Effect.gen(function*() {
+      const fake = Object.assign(new FakeInstallation(old(), old(), old()), { requireRetention: fail("whenScaled") })
+      assert.strictEqual(yield* errorOf(fake), "whenScaled\nNothing was changed.")
+      yield* assertUntouched(fake)
+    }))
+
+  it.effect("needs --discard if the deletion of a running node's claim is pending", () =>
+    Effect.gen(function*() {
+      const fake = new FakeInstallation(old(), old(), "corrupt")
+      fake.terminating = [1, 2]
+      assert.include(yield* errorOf(fake), "pending deletion of data-1.")
+      yield* assertUntouched(fake)
+      yield* makePlan(fake, { ...defaults, discard: ["data-1"] })
+    }))
+})
+
+interface Refusal {
+  readonly condition: string
+  readonly disks: Array<Data>
+  readonly request: Partial<Request>
+  readonly error: RegExp
+  readonly override: Partial<Request>
+}
+
+const refusals: ReadonlyArray<Refusal> = [{
+  condition: "of another cluster's backup",
+  disks: [other, other, other],
+  request: { tokensAbove: 0, replace: ["old"] },
+  error: /belongs to the cluster old, but this StatefulSet has the cluster other/,
+  override: { replace: ["other"] }
+}, {
+  condition: "after unknown earlier restores",
+  disks: [other, other, other],
+  request: { replace: ["other"] },
+  error: /--tokens-above/,
+  override: { tokensAbove: 9 }
+}, {
+  condition: "of a revoked key",
+  disks: [withKey, revoked, revoked],
+  request: { backup: withKey },
+  error: /\n {2}key leaked of account ci \(admin\)\n/,
+  override: { forgetKeys: true }
+}, {
+  condition: "that disables another cluster's authentication",
+  disks: [other, other, other],
+  request: { backup: old({ access: new AccessTable() }), replace: ["other"], tokensAbove: 9, forgetKeys: true },
+  error: /authentication is disabled/,
+  override: { acceptWiderAccess: true }
+}]
+
+describe.each(refusals)("A Kubernetes restore $condition", ({ disks, error, override, request }) => {
+  it.effect("is rejected before any node stops, and suggests no value for a flag", () =>
+    Effect.gen(function*() {
+      const fake = new FakeInstallation(...disks)
+      const message = yield* errorOf(fake, request)
+      assert.match(message, error)
+      assert.notMatch(message, /--replace other|--tokens-above.*\d/)
+      yield* assertUntouched(fake)
+    }))
+
+  it.effect("restores the replica count if only the exports reveal the problem, and succeeds with a flag", () =>
+    Effect.gen(function*() {
+      const fake = Object.assign(new FakeInstallation(...disks), { isResponsive: false, replicas: 2 })
+      assert.match(yield* errorOf(fake, request), error)
+      assert.deepStrictEqual([fake.disks, fake.stops, fake.replicas], [disks, 1, 2])
+      assert.strictEqual((yield* run(fake, { ...request, ...override })).lastToken, range)
+    }))
+})
+
+describe("A Kubernetes restore", () => {
+  it.effect("lists the wider access that the operator accepts", () =>
+    Effect.gen(function*() {
+      yield* run(new FakeInstallation(revoked, revoked, revoked), { backup: withKey, acceptWiderAccess: true })
+      assert.include(yield* stderr, "current cluster denies:\n  key leaked")
+    }))
+
+  const coverage: ReadonlyArray<readonly [string, Array<Data>, boolean]> = [
+    ["lists the backup's keys if there is no export", ["empty", "empty", "empty"], true],
+    ["lists the backup's keys if only a minority has data", [withKey, "empty", "empty"], true],
+    ["lists the backup's keys if the exports predate them", [old(), old(), old()], true],
+    ["lists no key if a quorum has the backup's keys", [withKey, withKey, "empty"], false]
+  ]
+  for (const [title, disks, isListed] of coverage) {
+    it.effect(title, () =>
+      Effect.gen(function*() {
+        yield* run(new FakeInstallation(...disks), { backup: withKey, tokensAbove: 9 })
+        assert.strictEqual((yield* stderr).includes("The restore allows:\n  key leaked"), isListed)
+      }))
+  }
+
+  it.effect.each([{}, { backup: null }])(
+    "needs --tokens-above if only a scaled-away volume has data (%j)",
+    (request) =>
+      Effect.gen(function*() {
+        const fake = Object.assign(new FakeInstallation("empty", "empty", "empty", old()), { replicas: 3 })
+        assert.include(yield* errorOf(fake, request), "--tokens-above")
+        assert.strictEqual((yield* run(fake, { ...request, tokensAbove: range })).lastToken, 2 * range)
+      })
+  )
+
+  it.effect("of the cluster's own backup needs no flag for a scaled-away volume of an earlier cluster", () =>
+    Effect.gen(function*() {
+      const fake = Object.assign(new FakeInstallation(withKey, withKey, withKey, other), { replicas: 3 })
+      assert.strictEqual((yield* run(fake, { backup: withKey })).lastToken, range)
+    }))
+})
