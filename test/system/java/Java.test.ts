@@ -46,7 +46,7 @@ describe.runIf(has(java))("Java", () => {
         reportSkips(skips.filter((skip) => !needsNewerJava(skip)))
         const tests = skips.filter(needsNewerJava).map(({ test }) => test)
         const selection = isShort ? [`-Dtest=${tests.join()}`, "-Dsurefire.failIfNoSpecifiedTests=false"] : []
-        yield* maven(project, `-Djvm=${newerJava}`, ...selection, "surefire:test")
+        assert.match(yield* maven(project, `-Djvm=${newerJava}`, ...selection, "surefire:test"), /Tests run: [1-9]/)
         reportSkips(takeSkips(project))
       }))
 
