@@ -220,6 +220,9 @@ func (c *Client) acquireInSession(
 		return nil, err
 	}
 	grant, err := s.waitForGrant(ctx, waitUntil, deadline)
+	if err == nil && s.isLeaseInDoubt(grant) {
+		err = s.confirmLease(ctx, deadline)
+	}
 	if _, reason := s.status(); reason != "" && ctx.Err() == nil {
 		err = errSessionExpired
 	} else if err == nil {

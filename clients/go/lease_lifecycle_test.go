@@ -215,7 +215,14 @@ func TestReusedSessionIsRenewedWithItsAcquireAfterTwoPercentOfItsTTL(t *testing.
 	}, func(s *simulation, test test) {
 		s.openStreams()
 		wantError(s.T, s.acquire().Release(background), nil)
-		s.intercept("renew", test.renewals)
+		s.setNetwork(func(o *operation, apply func() fields) fields {
+			if o.op == "renew" {
+				return test.renewals(o, apply)
+			}
+			grant := apply()
+			grant["expiresInMs"] = (simulatedTTL - test.idleFor).Milliseconds() // The acquire has overtaken the renewal.
+			return grant
+		})
 		s.runTo(test.idleFor)
 		lock := s.acquire()
 		s.runTo(3 * time.Second)
@@ -253,7 +260,7 @@ func TestIdleSessionIsEndedInsteadOfReusedAfterASuspendOrAFailover(t *testing.T)
 	})
 }
 
-func TestEndOfAnIdleSessionIsRetriedFor30Seconds(t *testing.T) {
+func TestEndOfAnIdleSessionIsAwaitedFor30SecondsAndSentToNoOtherNode(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()
 		wantError(s.T, s.acquire().Release(background), nil)
@@ -261,6 +268,71 @@ func TestEndOfAnIdleSessionIsRetriedFor30Seconds(t *testing.T) {
 		s.runTo(simulatedTTL / 3)
 		<-s.cluster.lifetime.idle
 		wantEqual(s.T, "time", s.now(), simulatedTTL/3+30*time.Second)
+		s.wantSent("end", "4s")
+	})
+}
+
+func TestSessionWhoseStreamHasClosedIsNotReusedAndIsEndedOnlyByItsHolder(t *testing.T) {
+	simulateEach(t, map[string]bool{"idle": true, "held": false}, func(s *simulation, isIdle bool) {
+		s.openStreams()
+		first := s.acquire()
+		if isIdle {
+			wantError(s.T, first.Release(background), nil)
+		}
+		s.cluster.streams.preferred().close(errStreamClosed)
+		s.openStreams()
+		wantError(s.T, first.Release(background), nil)
+		wantEqual(s.T, "reused", s.acquire().session.id == first.session.id, false)
+		s.runTo(simulatedTTL)
+		wantEqual(s.T, "ended", len(s.sent("end")) > 0, !isIdle)
+	})
+}
+
+func TestShortGrantOfAReusedSessionIsReturnedOnlyAfterARenewal(t *testing.T) {
+	type test struct {
+		grant     fields
+		isRenewed bool
+	}
+	simulateEach(t, map[string]test{
+		"within the tolerance":          {fields{"expiresInMs": 11740}, false},
+		"short":                         {fields{"expiresInMs": 11739}, true},
+		"maximum hold":                  {fields{"expiresInMs": 5000, "holdEndsInMs": 5000}, false},
+		"shorter than the maximum hold": {fields{"expiresInMs": 4999, "holdEndsInMs": 5000}, true},
+	}, func(s *simulation, test test) {
+		s.openStreams()
+		wantError(s.T, s.acquire().Release(background), nil)
+		s.runTo(200 * time.Millisecond)
+		test.grant["status"], test.grant["token"] = 200, 7
+		s.intercept("acquire", returning(test.grant))
+		lock := must(s.Acquire(background, "x"))
+		wantEqual(s.T, "renewed", lock.session.sinceRenewal() == 0, test.isRenewed)
+	})
+}
+
+func TestShortGrantIsNotReturnedIfItsRenewalFails(t *testing.T) {
+	type test struct {
+		renewal fields
+		want    error
+	}
+	simulateEach(t, map[string]test{
+		"expired": {problem(404, "session-expired"), nil},
+		"outage":  {problem(503, "no-leader"), ErrUnavailable},
+	}, func(s *simulation, test test) {
+		s.openStreams()
+		first := s.acquire()
+		wantError(s.T, first.Release(background), nil)
+		responses := map[string]fields{"acquire": {"status": 200, "token": 7, "expiresInMs": 1000}, "renew": test.renewal}
+		s.setNetwork(func(o *operation, apply func() fields) fields {
+			if body := responses[o.op]; body != nil && o.Session == first.session.id {
+				return body
+			}
+			return apply()
+		})
+		lock, err := s.TryAcquire(background, "x")
+		wantError(s.T, err, test.want)
+		wantEqual(s.T, "reused", lock != nil && lock.session.id == first.session.id, false)
+		s.runTo(simulatedTTL)
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), 1)
 	})
 }
 

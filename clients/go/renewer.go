@@ -97,6 +97,7 @@ func (r *renewer) renewNoticed(ids map[string]bool) {
 			go s.renew(s.ctx) // After an error, the next regular renewal fetches the notice.
 		}
 	}
+	r.idle.sweepWith(ids)
 }
 
 // close rejects further sessions, and ends the goroutine. The caller must stop the existing sessions.

@@ -44,6 +44,7 @@ type session struct {
 	seq            int64     // The latest sequence number.
 	earlyRenewal   *exchange // See renewWithAcquire.
 	earlyRenewalAt time.Duration
+	grantedOn      *stream // A later stream may have missed a revocation of the session.
 
 	mu         sync.Mutex
 	token      int64
@@ -172,6 +173,7 @@ func (s *session) beat() {
 
 // granted records the token, and starts the maximum hold.
 func (s *session) granted(grant *response) {
+	s.grantedOn = s.streams.preferred()
 	s.mu.Lock()
 	s.token = grant.Token
 	s.mu.Unlock()
@@ -198,6 +200,27 @@ func (s *session) renew(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+// isLeaseInDoubt reports whether the grant of a reused session has less time than the client assumes. The client's clock
+// may have stopped since the previous lock, as in a paused virtual machine.
+func (s *session) isLeaseInDoubt(grant *response) bool {
+	if s.lastToken == 0 || (grant.HoldEndsInMs != nil && *grant.HoldEndsInMs <= *grant.ExpiresInMs) {
+		return false
+	}
+	tolerance := s.claim.ttl / 200 // What the maximum clock drift leaves of the safety margin.
+	return time.Duration(*grant.ExpiresInMs)*time.Millisecond < s.claim.ttl-s.sinceRenewal()-tolerance
+}
+
+// confirmLease waits for a new renewal. Unlike renew, it returns every rejection to the acquire.
+func (s *session) confirmLease(ctx context.Context, deadline time.Duration) error {
+	ctx, cancel := until(ctx, s.ctx.Done())
+	defer cancel()
+	resp, err := s.sendRenewal(ctx, fields{}, deadline)
+	if err == nil {
+		s.extend(resp)
+	}
+	return err
 }
 
 // renewWithAcquire adds a renewal to the message of the acquire, so that a lock in a reused session starts with a full
@@ -369,7 +392,7 @@ func (s *session) end(keep time.Duration) {
 // caller must end the session.
 func (s *session) releaseForReuse(deadline time.Duration) bool {
 	on := s.idle.reusableStream(s.claim.ttl)
-	if on == nil || s.isSingleUse.Load() {
+	if on == nil || on != s.grantedOn || s.isSingleUse.Load() {
 		return false
 	}
 	body := &lockRequest{Name: s.claim.name, Session: s.id, Token: s.token, Seq: s.seq + 1, SeqDone: s.seq}
@@ -381,6 +404,9 @@ func (s *session) releaseForReuse(deadline time.Duration) bool {
 		return false
 	}
 	s.idle.put(s.claim.ttl, idleSession{id: s.id, seq: body.Seq, lastToken: s.token, renewedAt: s.renewedAt, stream: on})
+	if s.isSingleUse.Load() { // A notice has arrived just before the session entered the pool.
+		s.idle.sweepWith(map[string]bool{s.id: true})
+	}
 	return true
 }
 
@@ -418,7 +444,7 @@ func (c *cluster) endSession(ctx context.Context, id string, limit limiter, time
 	return err
 }
 
-// endSurplus ends an idle session, or one that a duplicate or canceled request has opened.
+// endSurplus ends a session that a duplicate or canceled request has opened.
 func (c *cluster) endSurplus(opened *response) {
 	ctx, cancel := c.lifetime.withGrace(context.Background(), surplusGrace)
 	defer cancel()

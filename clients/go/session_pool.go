@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"context"
 	"sync"
 	"time"
 )
@@ -12,11 +13,14 @@ const (
 
 // An idleSession is all that carries over from one lock to the next. Each lock has its own session value, so no renewal
 // or retry of an earlier lock can change the state of a later one.
+//
+// It belongs to one stream, and is left to expire when that stream closes. The client may have missed a revocation of
+// the session, may now use another account, or may run in a cloned machine whose original holds a lock in the session.
 type idleSession struct {
 	id             string
 	seq, lastToken int64
 	renewedAt      time.Duration
-	stream         *stream // A session is reused only on this stream, because another may have a different account.
+	stream         *stream
 }
 
 // A sessionPool keeps the sessions of released locks, which saves one commit of three. It does not renew them, and ends
@@ -73,13 +77,16 @@ func (p *sessionPool) put(ttl time.Duration, s idleSession) {
 }
 
 // sweep ends the sessions that cannot be reused. In a closed client, those are all of them.
-func (p *sessionPool) sweep() {
+func (p *sessionPool) sweep() { p.sweepWith(nil) }
+
+// sweepWith is like sweep, and also ends the sessions with these IDs.
+func (p *sessionPool) sweepWith(ids map[string]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for ttl, idle := range p.byTTL {
 		kept, on, now := idle[:0], p.reusableStream(ttl), p.now()
 		for _, s := range idle {
-			if s.isUsable(on, ttl, now) {
+			if s.isUsable(on, ttl, now) && !ids[s.id] {
 				kept = append(kept, s)
 			} else {
 				p.size--
@@ -98,10 +105,19 @@ func (p *sessionPool) sweep() {
 	}
 }
 
+// discard ends a session in the background. After a failure, the session expires by itself.
 func (p *sessionPool) discard(s idleSession) {
 	p.lifetime.begin()
 	go func() {
 		defer p.lifetime.done()
-		p.endSurplus(&response{Session: s.id})
+		if s.stream == nil { // The session has just been opened.
+			p.endSurplus(&response{Session: s.id})
+			return
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), surplusTimeout)
+		defer cancel()
+		ctx, cancelGrace := p.lifetime.withGrace(ctx, surplusGrace)
+		defer cancelGrace()
+		_, _ = s.stream.await(ctx, s.stream.send("end", fields{"session": s.id}))
 	}()
 }

@@ -110,9 +110,19 @@ func TestCloseEndsIdleSessionsAndConnectionsAndLaterWorkStillReleases(t *testing
 	s := newScript(t).start("a")
 	held, idle := s.acquire("x"), s.acquire("y")
 	wantError(t, idle.Release(background), nil)
-	_ = s.Close(held.Context())
-	wantError(t, held.Release(background), nil)
+	ctx, cancel := context.WithCancel(background)
+	s.once("end", func(*received) { cancel() })
+	wantError(t, s.Close(ctx), context.Canceled)
 	s.await("end", inSessionOf(idle))
+	wantError(t, held.Release(background), nil)
 	s.await("end", inSessionOf(held))
 	s.eventually("all connections are closed", func() bool { return s.sockets.Load() == 0 })
+}
+
+func TestNoticeForAnIdleSessionEndsIt(t *testing.T) {
+	s := newScript(t).start("a")
+	first := s.cycle("x")
+	first.peer.push(fields{"event": "notice", "session": first.Session})
+	s.await("end", func(r *received) bool { return r.Session == first.Session })
+	wantEqual(t, "reused", s.cycle("y").Session == first.Session, false)
 }

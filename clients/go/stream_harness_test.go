@@ -192,7 +192,7 @@ func (s *script) accept(r *received) {
 		return
 	}
 	id := s.lastID.Add(1)
-	r.respond(200, fields{"session": fmt.Sprint(id), "token": id, "expiresInMs": 1, "released": true})
+	r.respond(200, fields{"session": fmt.Sprint(id), "token": id, "expiresInMs": 60000, "released": true})
 }
 
 func (s *script) on(intercept func(r *received) (isHandled bool)) { s.intercept.Store(&intercept) }

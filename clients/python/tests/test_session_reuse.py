@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from holdfast import LossReason
+from holdfast import LossReason, Unavailable
 from holdfast._runtime import now
 from holdfast._types import Json
 
@@ -139,12 +139,13 @@ async def test_idle_sessions_that_are_due_within_50_ms_are_ended_together(net: N
 
 
 @simulated
-async def test_end_of_an_idle_session_is_retried_for_10_seconds(net: Network) -> None:
+async def test_end_of_an_idle_session_is_awaited_for_10_seconds_and_sent_to_no_other_node(net: Network) -> None:
     await net.release(await net.acquire(ttl=3))
-    net.script = lambda request: problem(503, "no-leader") if request["op"] == "end" else None
+    net.delays["a"] = 60
     await asyncio.sleep(2)
     await asyncio.wait_for(net.engine._lifetime.drain(), 20)
     assert now() == pytest.approx(11)
+    assert net.values("end", "node") == ["a"]
 
 
 @simulated
@@ -169,3 +170,59 @@ async def test_notice_during_the_release_ends_the_session_once(net: Network, res
     net.script = notify
     await net.release(session)
     assert net.values("release", "session") == net.values("end", "session") == [session.id]
+
+
+@pytest.mark.parametrize(
+    ("grant", "max_hold", "renewals"),
+    [
+        ({"expiresInMs": 29_351}, None, 0),
+        ({"expiresInMs": 29_349}, None, 1),
+        ({"expiresInMs": 5000, "holdEndsInMs": 5000}, 5, 0),
+        ({"expiresInMs": 4999, "holdEndsInMs": 5000}, 5, 1),
+    ],
+    ids=["within the tolerance", "short", "maximum hold", "shorter than the maximum hold"],
+)
+@simulated
+async def test_short_grant_of_a_reused_session_is_returned_only_after_a_renewal(
+    net: Network, grant: Json, max_hold: float | None, renewals: int
+) -> None:
+    await net.release(await net.acquire())
+    await asyncio.sleep(0.5)
+    net.reject_once("acquire", {"status": 200, "token": 7, **grant})
+    session = await net.acquire(max_hold=max_hold)
+    assert (session.token, len(net.values("renew", "session"))) == (7, renewals)
+    assert session.expires_at == pytest.approx(30.5 if renewals else 30)
+
+
+@pytest.mark.parametrize("has_expired", [True, False])
+@simulated
+async def test_short_grant_is_not_returned_if_its_renewal_fails(net: Network, has_expired: bool) -> None:
+    first = await net.release(await net.acquire())
+    failure = problem(404, "session-expired") if has_expired else problem(503, "no-leader")
+    responses = {"acquire": {"status": 200, "token": 7, "expiresInMs": 1000}, "renew": failure}
+    net.script = lambda request: responses.get(request["op"]) if request.get("session") == first.id else None
+    if has_expired:
+        assert (await net.acquire(wait=0)).id != first.id
+    else:
+        with pytest.raises(Unavailable):
+            await net.acquire(wait=0)
+    await asyncio.sleep(1)
+    assert net.values("end", "session") == [first.id]
+
+
+@pytest.mark.parametrize("is_idle", [True, False], ids=["idle", "held"])
+@simulated
+async def test_session_whose_stream_has_closed_is_not_reused_and_is_ended_only_by_its_holder(
+    net: Network, is_idle: bool
+) -> None:
+    await net.acquire("reopens the stream")
+    first = await net.acquire()
+    if is_idle:
+        await net.release(first)
+    net.peers[0].transport.close()
+    await asyncio.sleep(2)
+    assert net.engine._nodes.stream is not None
+    await net.release(first)
+    assert (await net.acquire()).id != first.id
+    await asyncio.sleep(30)
+    assert net.values("end", "session") == ([] if is_idle else [first.id])

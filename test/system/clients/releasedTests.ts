@@ -28,30 +28,42 @@ const privateTests = new Set([
   "transport_test.go"
 ])
 
+/** The private test files that define values for the other tests of their release. */
+const requiredFiles: Readonly<Record<string, ReadonlyArray<string>>> = { "0.4.0": ["credentials_test.go"] }
+
 /** The Python tests that expect a wrong result, or a limit that a later release has raised. */
 const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   // An identity token may now have more than 4,000 bytes.
   "0.2.0": ["tests/test_config.py::test_malformed_identity_token_is_rejected_without_being_quoted[too long]"],
   // Rejecting a result dropped the minimum hold, so the job ran again on another host.
-  "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"]
+  "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"],
+  // Retrying the end of an idle session on another connection could free the lock of a cloned machine's original.
+  "0.4.0": ["tests/test_session_reuse.py::test_end_of_an_idle_session_is_retried_for_10_seconds"]
 }
 
-/** The Go tests that depend on private code or timing, although their files test public behavior. */
+/** The Go tests that expect a wrong result, or that depend on private code or timing. */
 const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string, test: string]>>> = {
   // The retry of a rejected renewal now follows the private clock, which this test freezes.
   "0.2.0": [["session_test.go", "TestInconclusiveResponseNeitherRenewsNorEndsTheLease"]],
   // This test calls a private function whose signature has changed. The current tests include it.
-  "0.3.0": [["work_test.go", "TestNestedAcquireThatIsRetriedEarlyPollsForTheMinimumThatNodesAccept"]]
+  "0.3.0": [["work_test.go", "TestNestedAcquireThatIsRetriedEarlyPollsForTheMinimumThatNodesAccept"]],
+  "0.4.0": [
+    // These two expect a reused session's grant to be returned without a renewal, although it reports a lease of 1 ms.
+    ["lease_lifecycle_test.go", "TestReusedSessionIsRenewedWithItsAcquireAfterTwoPercentOfItsTTL"],
+    ["session_pool_test.go", "TestLeaseOfAReusedSessionMovesOnlyWithTheResponseToItsRenewal"],
+    // An idle session whose stream has closed now expires, instead of being ended over HTTP.
+    ["session_pool_test.go", "TestCloseEndsIdleSessionsAndConnectionsAndLaterWorkStillReleases"]
+  ]
 }
 
 /** Unpacks the test files of one package of a release, without the private tests, into a temporary directory. */
-const unpackTests = Effect.fnUntraced(function*({ commit }: Released, language: string, pathspec: string) {
+const unpackTests = Effect.fnUntraced(function*({ commit, version }: Released, language: string, pathspec: string) {
   const directory = yield* tempDir
   const archive = join(directory, "tests.tar")
   yield* runIn(root)("git", "archive", "--output", archive, `${commit}:clients/${language}`, pathspec)
   yield* runIn(directory)("tar", "-xf", archive)
   for (const file of globSync("**", { cwd: directory })) {
-    if (privateTests.has(basename(file))) rmSync(join(directory, file))
+    if (privateTests.has(basename(file)) && !requiredFiles[version]?.includes(file)) rmSync(join(directory, file))
   }
   return directory
 })

@@ -115,8 +115,8 @@ class Acquisition:
             if idle is not None and now() - idle.renewed_at > claim.ttl * _REFRESH_AFTER:
                 self._renewer.renew_now(session)
             with suppress(SessionExpired):
-                grant = await unless([session.stopped, *earlier], self._wait_for_grant(session, deadline))
-                if grant is not None and grant.body["expiresInMs"] > 0:  # A retry can return a grant that has ended.
+                wait = self._wait_for_grant(session, deadline, is_reused=idle is not None)
+                if (grant := await unless([session.stopped, *earlier], wait)) is not None:
                     session.granted(grant, claim.at_least, claim.max_hold)
                     self._renewer.scan_by(session.deadline)
                     if not any(held.loss for held in (session, *self._held)):
@@ -133,7 +133,8 @@ class Acquisition:
         session.end()
         return None
 
-    async def _wait_for_grant(self, session: Session, deadline: float) -> Reply:
+    async def _wait_for_grant(self, session: Session, deadline: float, is_reused: bool) -> Reply | None:
+        """Returns None if a retry has returned a grant that has ended."""
         if self._claim.at_least:
             await session.check_can_keep(self._claim.at_least, deadline)
         probe = asyncio.get_running_loop().call_later(_PROBE_AFTER, self._probe, session, now())
@@ -149,6 +150,10 @@ class Acquisition:
                     reply = await self._poll(session, deadline, math.inf, [])
         finally:
             probe.cancel()
+        if reply.body["expiresInMs"] == 0:
+            return None
+        if is_reused:
+            await session.confirm_lease(reply.body, self._claim.max_hold, deadline)
         return reply
 
     async def _poll(self, session: Session, deadline: float, resume_after: float, holding: list[Session]) -> Reply:

@@ -16,11 +16,14 @@ from ._errors import HoldfastError, InvalidRequest, Rejected
 from ._failover import SURPLUS_GRACE, SURPLUS_TIMEOUT, Nodes, Reply
 from ._latch import Latch
 from ._runtime import now, unless, warn
-from ._session_pool import RENEW_AFTER, Lease, SessionPool, end_request
+from ._session_pool import RENEW_AFTER, Lease, SessionPool
+from ._stream import NodeStream
 from ._transport import RENEW, Request
 from ._types import Json, LossReason, Notice, millis
 
 _LOST_AFTER = 0.9
+_LEASE_TOLERANCE = 0.005
+"""The fraction of the TTL that the maximum clock drift leaves of the safety margin."""
 _MIN_TTL = 1.0
 RELEASE_TIMEOUT = 5.0
 """How long a caller waits for a release, and how long a closed client retries one."""
@@ -55,6 +58,8 @@ class Session:
         self.ended: Latch[bool] = Latch()
         self._nodes = nodes
         self._pool = pool
+        self._stream: NodeStream | None = None
+        """The stream at the time of the grant. A later stream may have missed a revocation of the session."""
         self._last_grant = lease.last_grant
         self._clock = asyncio.get_running_loop().time
         self._loss: dict[None, LossReason] = {}  # `setdefault` decides a race between threads without a mutex.
@@ -109,10 +114,21 @@ class Session:
 
     def granted(self, reply: Reply, at_least: float, max_hold: float) -> None:
         self.token = int(reply.body["token"])
+        self._stream = self._nodes.stream
         self.keep_until = self._clock() + at_least
         if max_hold != math.inf:
             lost_at = reply.sent_at + reply.body["holdEndsInMs"] / 1000 - max_hold * (1 - _LOST_AFTER)
             self._limit = min(self._limit, (lost_at, LossReason.MAX_HOLD))
+
+    async def confirm_lease(self, grant: Json, max_hold: float, deadline: float) -> None:
+        """Renews a reused session if its grant reports less time than the client assumes.
+
+        The client's clock may have stopped since the previous lock, as in a paused virtual machine.
+        """
+        is_short = grant["expiresInMs"] / 1000 < self.expires_at - now() - self.ttl * _LEASE_TOLERANCE
+        if is_short and (max_hold == math.inf or grant["expiresInMs"] < grant["holdEndsInMs"]):
+            reply = await self._nodes.call(Request(RENEW, {"session": self.id}), self.ttl, deadline)
+            self.renewed(reply.sent_at, reply.body)
 
     def start_work(self, worker: object, progress: float) -> None:
         """Starts the progress timeout. The caller cannot report progress while it waits for another lock."""
@@ -165,7 +181,7 @@ class Session:
 
     @property
     def _can_reuse(self) -> bool:
-        return self.is_reusable and self._pool.accepts(self.ttl)
+        return self.is_reusable and self._stream is not None and self._pool.accepts(self.ttl, self._stream)
 
     async def _release(self, deadline: float) -> bool:
         """Releases the lock, and returns the session to the pool. Returns False if the session must still be ended."""
@@ -183,7 +199,8 @@ class Session:
             return False
         if not self._can_reuse:
             return reply.request is not release
-        self._pool.put(Lease(self.id, self.ttl, self._renewed_at, self.seq + 1, (self.name, self.token)))
+        assert self._stream is not None
+        self._pool.put(Lease(self.id, self.ttl, self._renewed_at, self.seq + 1, (self.name, self.token)), self._stream)
         return True
 
     def _warn_unreleased(self, cause: object) -> None:
@@ -205,6 +222,10 @@ class Session:
 
     def _renewal(self, ttl: float, **fields: object) -> Request:
         return Request(RENEW, {"session": self.id, "ttlMs": millis(ttl), **fields})
+
+
+def end_request(session: str) -> Request:
+    return Request("/v1/sessions/end", {"session": session}, expect=None)
 
 
 def end_surplus(nodes: Nodes, opened: Json) -> None:

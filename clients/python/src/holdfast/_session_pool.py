@@ -2,16 +2,19 @@
 
 A session enters the pool only after a confirmed, ordinary release. It is not renewed there, and is ended when its
 renewal would be due.
+
+An idle session belongs to one stream, and is left to expire when that stream closes. The client may have missed a
+revocation of the session, or may run in a cloned machine whose original now holds a lock in the session.
 """
 
 import asyncio
 from contextlib import suppress
 from typing import NamedTuple
 
-from ._errors import HoldfastError
 from ._failover import REQUEST_TIMEOUT, SURPLUS_GRACE, Nodes
-from ._runtime import now
-from ._transport import Request
+from ._runtime import now, unless
+from ._stream import NodeStream
+from ._transport import NoResponse
 
 RENEW_AFTER = 1 / 3
 _MAX_TTL = 60.0
@@ -37,34 +40,35 @@ class Lease(NamedTuple):
 class SessionPool:
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
-        self._idle: dict[str, Lease] = {}
+        self._idle: dict[str, tuple[Lease, NodeStream]] = {}
         self._timer: asyncio.TimerHandle | None = None
 
-    def accepts(self, ttl: float) -> bool:
-        stream = self._nodes.stream
-        is_allowed = stream is not None and not stream.has_session_limit and not self._nodes.lifetime.closed.value
-        return is_allowed and ttl <= _MAX_TTL and len(self._idle) < _MAX_SESSIONS
+    def accepts(self, ttl: float, stream: NodeStream) -> bool:
+        is_allowed = not (stream.has_session_limit or self._nodes.lifetime.closed.value)
+        return is_allowed and stream is self._nodes.stream and ttl <= _MAX_TTL and len(self._idle) < _MAX_SESSIONS
 
-    def put(self, lease: Lease) -> None:
-        self._idle[lease.session] = lease
+    def put(self, lease: Lease, stream: NodeStream) -> None:
+        self._idle[lease.session] = lease, stream
         self._sweep_by(lease.renew_at)
 
     def take(self, ttl: float) -> Lease | None:
         """Returns the most recently used session, so that the surplus after a burst is ended."""
-        if self._nodes.stream is not None:
-            for lease in reversed(self._idle.values()):
-                if lease.ttl == ttl and now() < lease.renew_at:
-                    return self._idle.pop(lease.session)
+        current = self._nodes.stream
+        for lease, stream in reversed(self._idle.values()):
+            if stream is current and lease.ttl == ttl and now() < lease.renew_at:
+                del self._idle[lease.session]
+                return lease
         return None
 
     def discard(self, session: str) -> None:
         """Ends the session if it is idle."""
 
         async def end() -> None:
-            with suppress(HoldfastError):  # The session holds no lock, and expires by itself.
-                await self._nodes.call(end_request(session), deadline=now() + REQUEST_TIMEOUT)
+            with suppress(NoResponse):  # The session expires by itself.
+                await unless((), stream.request("end", {"session": session}), now() + REQUEST_TIMEOUT)
 
-        if self._idle.pop(session, None) is not None:
+        if session in self._idle:
+            _, stream = self._idle.pop(session)
             self._nodes.lifetime.spawn(end, SURPLUS_GRACE)
 
     def clear(self) -> None:
@@ -82,11 +86,7 @@ class SessionPool:
 
     def _sweep(self) -> None:
         self._timer = None
-        for lease in [lease for lease in self._idle.values() if lease.renew_at <= now() + _MIN_SWEEP_INTERVAL]:
+        for lease in [lease for lease, _ in self._idle.values() if lease.renew_at <= now() + _MIN_SWEEP_INTERVAL]:
             self.discard(lease.session)
         if self._idle:
-            self._sweep_by(min(lease.renew_at for lease in self._idle.values()))
-
-
-def end_request(session: str) -> Request:
-    return Request("/v1/sessions/end", {"session": session}, expect=None)
+            self._sweep_by(min(lease.renew_at for lease, _ in self._idle.values()))
