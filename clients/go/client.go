@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	requestTimeout = 10 * time.Second // How long to retry a request that does not wait for a lock.
-	waitGrace      = 2 * time.Second  // How long to wait for the response after the wait limit has passed.
+	requestTimeout = 10 * time.Second       // How long to retry a request that does not wait for a lock.
+	waitGrace      = 2 * time.Second        // How long to wait for the response after the wait limit has passed.
+	cancelGrace    = 500 * time.Millisecond // How long a canceled acquire waits until it has left the queue.
 )
 
 // A Client is a client of one cluster. Create one per process, and share it.
@@ -67,7 +68,8 @@ func New(config Config) (*Client, error) {
 // Acquire waits for the lock in FIFO order. The caller must release it.
 //
 // The context limits only the wait: once Acquire has returned, canceling it has no effect on the lock. If it ends
-// first, the request leaves the queue and the error matches the context's error.
+// first, the error matches the context's error, and Acquire waits up to half a second for the request to leave the
+// queue.
 //
 // Locks are not reentrant. If ctx comes from the [Work] of another lock, and this wait closes a cycle of waits that
 // includes that lock, Acquire fails with [ErrDeadlock], even if another wait in the cycle has a limit.
@@ -230,6 +232,12 @@ func (c *Client) acquireInSession(
 	}
 	if err != nil {
 		s.end(0)
+		if ctx.Err() != nil || isClosed(c.closed) {
+			// The program may exit next, and a waiter that is still queued could then get the lock.
+			grace, cancel := context.WithTimeout(context.Background(), cancelGrace)
+			defer cancel()
+			_ = s.awaitEnd(grace)
+		}
 		return nil, err
 	}
 	s.granted(grant)

@@ -25,6 +25,32 @@ func TestUnansweredAcquireFailsTwoSecondsAfterItsWaitOrAfterTenWithoutAWait(t *t
 	})
 }
 
+func TestCanceledWaitReturnsWhenItHasLeftTheQueueOrAfterHalfASecond(t *testing.T) {
+	type test struct {
+		latency, wantDelay time.Duration
+		want               error
+	}
+	simulateEach(t, map[string]test{
+		"confirmed":     {400 * time.Millisecond, 400 * time.Millisecond, context.Canceled},
+		"unconfirmed":   {3 * time.Second, 500 * time.Millisecond, context.Canceled},
+		"closed client": {400 * time.Millisecond, 400 * time.Millisecond, ErrClosed},
+	}, func(s *simulation, test test) {
+		s.openStreams()
+		s.busyUntil = time.Hour
+		s.intercept("end", delaying(test.latency))
+		ctx, cancel := context.WithCancel(background)
+		defer cancel()
+		if test.want == ErrClosed {
+			time.AfterFunc(time.Second, func() { _ = s.Close(background) })
+		} else {
+			time.AfterFunc(time.Second, cancel)
+		}
+		_, err := s.Acquire(ctx, "x")
+		wantError(s.T, err, test.want)
+		wantEqual(s.T, "delay", s.now()-time.Second, test.wantDelay)
+	})
+}
+
 func TestWaitThatSpansSeveralPollsEndsAtItsLimit(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.busyUntil = time.Hour

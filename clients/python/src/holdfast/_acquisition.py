@@ -26,7 +26,7 @@ from ._errors import (
 )
 from ._failover import REQUEST_TIMEOUT, Nodes, Reply
 from ._renewer import Renewer
-from ._runtime import now, unless
+from ._runtime import CANCEL_GRACE, now, unless
 from ._session import RELEASE_TIMEOUT, Session, end_surplus
 from ._session_pool import Lease, SessionPool
 from ._transport import MIN_POLL, Request, poll_fields
@@ -34,8 +34,6 @@ from ._types import millis
 
 _WAIT_GRACE = 2.0
 """How long to wait for the response after the `wait` limit has passed."""
-_CANCEL_GRACE = 0.5
-"""How long a cancelled request waits for the release of the locks that it has already acquired."""
 _MAX_POLL = 30.0
 _REFRESH_AFTER = 0.02
 """The fraction of its TTL after which a reused session is renewed together with the acquire."""
@@ -63,6 +61,8 @@ class Acquisition:
         self._claim = claim
         self._caller = caller
         self._held: list[Session] = []
+        self._latest: Session | None = None
+        """The session that may be in a lock's queue."""
         self._wait_until = now() + claim.wait
 
     async def run(self) -> list[Session]:
@@ -75,7 +75,9 @@ class Acquisition:
                 session.end()
             # The program may exit after the error. During an outage, waiting would only overrun the deadline.
             if type(error) not in (Unavailable, GeneratorExit):
-                deadline = now() + (RELEASE_TIMEOUT if isinstance(error, Exception) else _CANCEL_GRACE)
+                deadline = now() + (RELEASE_TIMEOUT if isinstance(error, Exception) else CANCEL_GRACE)
+                if self._latest is not None and not isinstance(error, Rejected):
+                    await self._latest.ended.wait_async(CANCEL_GRACE)
                 for session in self._held:
                     await session.ended.wait_async(deadline - now())
             raise
@@ -108,7 +110,7 @@ class Acquisition:
         claim, earlier = self._claim, [held.stopped for held in self._held]
         if (lease := idle or await unless(earlier, self._open(deadline))) is None:
             return None
-        session = Session(self._nodes, self._pool, name, lease)
+        session = self._latest = Session(self._nodes, self._pool, name, lease)
         session.is_abandoned = self._caller.is_gone
         self._renewer.add(session)
         try:

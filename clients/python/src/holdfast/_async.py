@@ -8,7 +8,7 @@ from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from itertools import filterfalse
 from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
-from ._base import BaseClient, release_all, several
+from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
 from ._engine import Stream
 from ._errors import LockHeld, LockLost
@@ -16,7 +16,7 @@ from ._host import lease_clock
 from ._latch import post
 from ._lock import BaseLock
 from ._override import OverrideCalls, is_genuine, uses_override
-from ._runtime import Job, is_loop_available
+from ._runtime import CANCEL_GRACE, Job, is_loop_available
 from ._session import RELEASE_TIMEOUT, Session
 from ._types import Duration, Holder, LockEvent, LockOptions, LossReason, seconds
 
@@ -234,7 +234,7 @@ class AsyncClient(BaseClient):
 
     async def _acquire(self, names: list[str], options: LockOptions, is_gone: Callable[[], bool]) -> list[AsyncLock]:
         wrap = functools.partial(AsyncLock, loop=asyncio.get_running_loop())
-        return await _run(self._acquisition(names, options, asyncio.current_task(), is_gone, wrap), release_all)
+        return await _run(self._acquisition(names, options, asyncio.current_task(), is_gone, wrap), discard_all)
 
     async def _acquire_for(
         self, method: str, names: list[str], options: LockOptions, is_gone: Callable[[], bool]
@@ -305,15 +305,20 @@ async def _wait_for_release(locks: Sequence[BaseLock]) -> None:
             await lock._session.ended.wait_async(deadline - lease_clock())
 
 
-async def _run(work: Callable[[], Coroutine[Any, Any, T]], discard: Callable[[T], object] | None = None) -> T:
+async def _run(
+    work: Callable[[], Coroutine[Any, Any, T]], discard: Callable[[T], Awaitable[object]] | None = None
+) -> T:
     """Runs `work` on the I/O loop. If the caller is cancelled, `discard` receives a late result."""
     job = Job(work)
     try:
         job.start()
         await job.done.wait_async()
         return job.result()
-    except BaseException:
-        job.cancel(discard)
+    except BaseException as error:
+        if not job.has_failed:
+            finished = job.cancel(discard)
+            if discard is not None and isinstance(error, asyncio.CancelledError):  # The program may exit next.
+                await finished.wait_async(CANCEL_GRACE)
         raise
 
 

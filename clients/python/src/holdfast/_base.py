@@ -122,6 +122,13 @@ def release_all(locks: Iterable[BaseLock]) -> None:
         lock._release_now()
 
 
+async def discard_all(locks: Sequence[BaseLock]) -> None:
+    """Releases locks that were granted while their acquire was being cancelled."""
+    release_all(locks)
+    for lock in locks:
+        await lock._session.ended.wait_async()
+
+
 def several(names: Iterable[str]) -> list[str]:
     if isinstance(names, str):
         raise TypeError("names must be a list of lock names, not a string")

@@ -26,6 +26,9 @@ T = TypeVar("T")
 
 log = logging.getLogger("holdfast")
 
+CANCEL_GRACE = 0.5
+"""How long a cancelled acquire waits until it has left the queue, and has released the locks that it has acquired."""
+
 _MAX_QUEUED_WARNINGS = 1000
 _RESTART_DELAY = 0.1
 _MIN_POLL_INTERVAL = 0.001
@@ -156,6 +159,7 @@ class Job(Generic[T]):
         self.done: Latch[asyncio.Task[T]] = Latch()
         self._work = work
         self._task: asyncio.Task[T] | None = None
+        self._is_cancelled = False
 
     def start(self, schedule: Callable[[Callable[[], None]], None] = operator.call) -> None:
         """When the coroutine has finished, `schedule` receives the function that sets `done`."""
@@ -166,25 +170,39 @@ class Job(Generic[T]):
 
         call_soon(start)
 
-    def cancel(self, discard: Callable[[T], object] | None = None) -> None:
-        """Cancels the coroutine. If it returns a result anyway, the loop passes the result to `discard`."""
+    @property
+    def has_failed(self) -> bool:
+        return (task := self.done.value) is not None and not _has_result(task)
 
-        def finished(task: asyncio.Task[T]) -> None:
-            if not task.cancelled() and task.exception() is None and discard is not None:
-                discard(task.result())
+    def cancel(self, discard: Callable[[T], Awaitable[object]] | None = None) -> Latch[bool]:
+        """Cancels the coroutine, and passes a late result to `discard`. The latch is set when both have finished."""
+        finished: Latch[bool] = Latch()
+
+        async def clean_up(task: asyncio.Task[T]) -> None:
+            await asyncio.wait([task])
+            if _has_result(task) and discard is not None:
+                await discard(task.result())
+            finished.set(True)
 
         def cancel() -> None:
-            if self._task is not None:
-                self._task.cancel()
-                self._task.add_done_callback(finished)
+            if self._task is None:
+                finished.set(True)
+            else:  # A second cancellation would interrupt the coroutine's cleanup.
+                self._is_cancelled = self._is_cancelled or self._task.cancel()
+                spawn(clean_up(self._task))
 
         call_soon(cancel)
+        return finished
 
     def result(self) -> T:
         assert self.done.value is not None
         if self.done.value.cancelled():
             raise Cancelled("the wait was cancelled")
         return self.done.value.result()
+
+
+def _has_result(task: asyncio.Task[T]) -> bool:
+    return not task.cancelled() and task.exception() is None
 
 
 # The functions below run on the I/O loop.

@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager, ExitStack
 from itertools import filterfalse
 from typing import Generic, ParamSpec, Self, TypeVar, Unpack
 
-from ._base import BaseClient, release_all, several
+from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
 from ._engine import Stream
 from ._errors import LockHeld, LockLost
@@ -181,7 +181,7 @@ class Client(BaseClient):
         self, names: list[str], cancel: threading.Event | None, options: LockOptions, is_gone: Callable[[], bool]
     ) -> list[Lock]:
         work = self._acquisition(names, options, threading.current_thread(), is_gone, Lock)
-        return run_blocking(work, cancel, release_all)
+        return run_blocking(work, cancel, discard_all)
 
     def _acquire_for(
         self,

@@ -9,11 +9,11 @@ import math
 import os
 import threading
 from collections import deque
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from functools import cache, partial
 from typing import Any, TypeVar
 
-from ._runtime import Job, call_soon, can_wait
+from ._runtime import CANCEL_GRACE, Job, call_soon, can_wait
 
 T = TypeVar("T")
 
@@ -24,7 +24,7 @@ _MAX_WAKING, _WAKE_INTERVAL = 32, 0.001
 def run_blocking(
     work: Callable[[], Coroutine[Any, Any, T]],
     cancel: threading.Event | None = None,
-    discard: Callable[[T], object] | None = None,
+    discard: Callable[[T], Awaitable[object]] | None = None,
 ) -> T:
     """Runs `work` on the I/O loop and waits. If the caller is interrupted, `discard` receives a late result."""
     if not can_wait():
@@ -36,14 +36,17 @@ def run_blocking(
         while job.done.value is None:
             if cancel is not None and cancel.is_set():
                 job.cancel()
-                cancel = None  # A second cancellation would interrupt the cleanup.
+                cancel = None
             elif type(cancel) is threading.Event:  # Any other `is_set` could block the I/O loop.
                 call_soon(partial(threads.watch, job, cancel))
                 cancel = None
             job.done.wait(math.inf if cancel is None else _CANCEL_CHECK_INTERVAL)
         return job.result()
     except BaseException:  # For example, KeyboardInterrupt.
-        job.cancel(discard)
+        if not job.has_failed:
+            finished = job.cancel(discard)
+            if discard is not None and can_wait():  # The program may exit next.
+                finished.wait(CANCEL_GRACE)
         raise
     finally:
         threads.blocked.discard(caller)
