@@ -95,11 +95,18 @@ func (c Config) readKey() (text, origin string, err error) {
 	case key != "":
 		return key, "HOLDFAST_KEY", nil
 	case file != "":
-		data, err := os.ReadFile(file)
-		// Windows tools write byte order marks and UTF-16. Keys and identity tokens are ASCII.
-		return strings.NewReplacer("\xef\xbb\xbf", "", "\xff\xfe", "", "\x00", "").Replace(string(data)), file, err
+		text, err = readASCII(file)
+		return text, file, err
 	}
 	return "", "", nil
+}
+
+// readASCII reads a key, an identity token or PEM, and normalizes the line endings. These formats are ASCII, so removing
+// byte order marks and zero bytes also decodes UTF-16.
+func readASCII(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	text := strings.NewReplacer("\xef\xbb\xbf", "", "\xfe", "", "\xff", "", "\x00", "").Replace(string(data))
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), err
 }
 
 func (c Config) caPath() string {
@@ -114,14 +121,14 @@ func (c Config) readCA() (string, error) {
 	if path == "" || path == systemCA {
 		return path, nil
 	}
-	data, err := os.ReadFile(path)
+	text, err := readASCII(path)
 	if err != nil {
 		return "", fmt.Errorf("holdfast: reading the CA file: %w", err)
 	}
-	if !x509.NewCertPool().AppendCertsFromPEM(data) {
+	if !x509.NewCertPool().AppendCertsFromPEM([]byte(text)) {
 		return "", fmt.Errorf("holdfast: %s contains no PEM certificate", path)
 	}
-	return string(data), nil
+	return text, nil
 }
 
 // pinOfKey parses an access key: "hfk_" and, in base64url, a secret (16 bytes), a pin (16) and a checksum (4).

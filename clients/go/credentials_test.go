@@ -127,15 +127,27 @@ func TestIdentityTokenIsSentOnlyToAVerifiedServer(t *testing.T) {
 	}
 }
 
-func TestKeyFileIsDecodedInEachEncoding(t *testing.T) {
+func TestKeyAndCAFilesAreDecodedInEachEncoding(t *testing.T) {
 	clearEnvironment(t)
-	path := filepath.Join(t.TempDir(), "key")
-	t.Setenv("HOLDFAST_KEY_FILE", path)
-	utf16 := "\xff\xfe" + strings.Join(strings.Split(otherKey+"\r\n", ""), "\x00") + "\x00"
-	for _, content := range []string{otherKey + "\n", "\xef\xbb\xbf" + otherKey + "\r\n", utf16} {
-		wantError(t, os.WriteFile(path, []byte(content), 0o600), nil)
-		if loaded, err := (Config{}).loadCredentials(); loaded.key != otherKey || err != nil {
-			t.Errorf("%q: got %q, %v", content, loaded.key, err)
+	keyFile, caFile := filepath.Join(t.TempDir(), "key"), filepath.Join(t.TempDir(), "ca.pem")
+	t.Setenv("HOLDFAST_KEY_FILE", keyFile)
+	der := newCertificate(t, x509.Certificate{}, nil).Certificate[0]
+	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	for _, encoding := range []struct{ mark, before, after string }{
+		{}, {mark: "\xef\xbb\xbf"}, {mark: "\xff\xfe", after: "\x00"}, {mark: "\xfe\xff", before: "\x00"}, {after: "\x00"},
+	} {
+		for _, newline := range []string{"\n", "\r\n", "\r"} {
+			for path, text := range map[string]string{keyFile: otherKey + "\n", caFile: ca} {
+				content := encoding.mark
+				for _, character := range strings.ReplaceAll(text, "\n", newline) {
+					content += encoding.before + string(character) + encoding.after
+				}
+				wantError(t, os.WriteFile(path, []byte(content), 0o600), nil)
+			}
+			loaded, err := Config{CAFile: caFile}.loadCredentials()
+			if loaded.key != otherKey || loaded.ca != ca || err != nil {
+				t.Errorf("%q with %q: got %+v, %v", encoding, newline, loaded, err)
+			}
 		}
 	}
 }

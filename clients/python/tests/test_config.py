@@ -24,9 +24,16 @@ KEY = make_key(PIN)
 TOKEN = "eyJhbGciOiJFUzI1NiJ9.e30.c2ln-_"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_key_file_is_decoded_in_each_encoding(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str) -> None:
-    (tmp_path / "key").write_text(f"{KEY}\r\n", encoding)
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("mark", ["", "\ufeff"])
+@pytest.mark.parametrize("newline", ["\n", "\r\n", "\r"])
+def test_key_and_ca_files_are_decoded_in_each_encoding(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str, mark: str, newline: str
+) -> None:
+    bundle = f"{mark}{certificates.AUTHORITY}# Zürich\n{mark}{certificates.CLUSTER}"
+    (tmp_path / "ca.pem").write_text(bundle, encoding, newline=newline)
+    assert load_credentials(TOKEN, tmp_path / "ca.pem").trust.pins == (certificates.CLUSTER_PIN,)
+    (tmp_path / "key").write_text(f"{mark}{KEY}\n", encoding, newline=newline)
     monkeypatch.setenv("HOLDFAST_KEY_FILE", str(tmp_path / "key"))
     credentials = load_credentials(None, None)
     assert (credentials.key, credentials.trust.pins, credentials.is_token) == (KEY, (PIN.hex(),), False)

@@ -6,7 +6,6 @@ has no pin, so the pin is computed from the cluster's certificate in the CA file
 """
 
 import base64
-import codecs
 import functools
 import hashlib
 import os
@@ -135,8 +134,9 @@ def _read(path: StrPath) -> str:
         data = Path(path).read_bytes()
     except OSError as error:
         raise ConfigError(f"cannot read {path}: {error.strerror}") from error
-    # Redirection in Windows PowerShell writes UTF-16.
-    return data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
+    # Keys, identity tokens and PEM are ASCII, so removing byte order marks and zero bytes also decodes UTF-16.
+    text = re.sub(rb"\xef\xbb\xbf|[\xfe\xff\0]", b"", data).decode(errors="replace")
+    return re.sub(r"\r\n?", "\n", text)
 
 
 def _pin_of_key(key: str, origin: str) -> str | None:
