@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 )
@@ -22,6 +23,8 @@ type Client struct {
 	config  Config
 	cluster *cluster
 	renewer *renewer
+
+	hasIgnoredWait atomic.Bool
 
 	closeOnce sync.Once
 	closed    chan struct{}
@@ -96,6 +99,11 @@ func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 	if lacksUnit(claim.atLeast) || lacksUnit(claim.lockDelay) {
 		c.config.Logf("holdfast: lock %q: WithAtLeast or WithLockDelay is below 1 ms; is a unit missing?", claim.name)
 	}
+	if 0 < claim.maxHold && claim.maxHold < claim.atLeast {
+		c.config.Logf("holdfast: lock %q: the minimum hold (%v) exceeds the maximum hold (%v); "+
+			"the lock will be freed after the maximum hold, and another client can then repeat the work",
+			claim.name, claim.atLeast, claim.maxHold)
+	}
 	if !claim.hasHolding {
 		claim.holding, _ = ctx.Value(enclosingLocks{}).(lockSet)
 	}
@@ -122,6 +130,9 @@ func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 
 // TryAcquire acquires the lock if it is available now, and fails with [ErrLockHeld] otherwise.
 func (c *Client) TryAcquire(ctx context.Context, name string, options ...Option) (*Lock, error) {
+	if wait := c.newClaim(name, options).wait; 0 < wait && wait < forever && !c.hasIgnoredWait.Swap(true) {
+		c.config.Logf("holdfast: TryAcquire ignores WithWait, and tries the lock once; to wait, call Acquire")
+	}
 	return c.Acquire(ctx, name, append(options[:len(options):len(options)], WithWait(0))...)
 }
 

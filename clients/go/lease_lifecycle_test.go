@@ -124,6 +124,25 @@ func TestDurationBelowAMillisecondIsRoundedUpWithAWarning(t *testing.T) {
 	})
 }
 
+func TestMinimumHoldAboveTheMaximumHoldLogsAWarning(t *testing.T) {
+	maxHolds := map[string]time.Duration{"none": 0, "equal": time.Hour, "shorter": time.Minute}
+	simulateEach(t, maxHolds, func(s *simulation, maxHold time.Duration) {
+		s.acquire(WithAtLeast(time.Hour), WithMaxHold(maxHold))
+		wantEqual(s.T, "warned", s.logged("exceeds the maximum hold") == 1, maxHold == time.Minute)
+	})
+}
+
+func TestTryAcquireWithAWaitWarnsOnce(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		must(s.TryAcquire(background, "a"))
+		must(s.TryAcquire(background, "b", WithWait(0)))
+		wantEqual(s.T, "warnings without a wait", s.logged("ignores WithWait"), 0)
+		must(s.TryAcquire(background, "c", WithWait(time.Second)))
+		must(s.TryAcquire(background, "d", WithWait(time.Second)))
+		wantEqual(s.T, "warnings", s.logged("ignores WithWait"), 1)
+	})
+}
+
 func TestMinimumHoldThatTheClusterRejectsFailsBeforeTheAcquire(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.intercept("renew", returning(problem(400, "invalid-request")))

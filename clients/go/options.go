@@ -53,7 +53,8 @@ func WithValue(value string) Option { return func(c *claim) { c.value = value } 
 func WithLockDelay(delay time.Duration) Option { return func(c *claim) { c.lockDelay = delay } }
 
 // WithAtLeast keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner.
-// With it, a job that is scheduled on several hosts runs only once.
+// With it, a job that is scheduled on several hosts runs only once. A shorter [WithMaxHold] takes precedence, which
+// logs a warning.
 func WithAtLeast(d time.Duration) Option { return func(c *claim) { c.atLeast = earliest(d, forever) } }
 
 // WithMaxHold limits how long the lock can be held, regardless of renewals. The lock is lost after 90% of the limit,

@@ -57,12 +57,15 @@ class AsyncLock(BaseLock):
             alarm.cancel()
         self.check()
 
-    async def release(self) -> None:
-        """Releases the lock now, regardless of `at_least`. It is safe to call this again, or after a loss.
+    async def release(self, *, keep: bool | None = None) -> None:
+        """Releases the lock. It is safe to call this again, or after a loss.
+
+        With `keep=True`, the cluster keeps the lock for the rest of `at_least`, as at the end of a block. Otherwise the
+        lock is freed now. Outside a block, cutting `at_least` short logs a warning unless `keep` is False.
 
         It waits for the cluster for up to 5 seconds, and then keeps trying in the background.
         """
-        self._release_now()
+        self._release_explicitly(keep)
         await _wait_for_release([self])
 
     def _dispatcher(self) -> Callable[[Callable[[], object]], object]:
@@ -164,9 +167,8 @@ class AsyncClient(BaseClient):
 
     async def try_acquire(self, name: str, **options: Unpack[LockOptions]) -> AsyncLock | None:
         """Acquires the lock if it is available now, and returns None otherwise."""
-        options["wait"] = 0
         try:
-            return await self.acquire(name, **options)
+            return await self.acquire(name, **self._without_wait(options))
         except LockHeld:
             return None
 

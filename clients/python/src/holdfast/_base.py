@@ -31,6 +31,8 @@ L = TypeVar("L", bound=BaseLock)
 
 
 class BaseClient:
+    _has_ignored_wait = False
+
     def __init__(
         self,
         nodes: Sequence[str] | None = None,
@@ -106,6 +108,12 @@ class BaseClient:
             return [wrap(session, cluster) for session in await engine.acquire(claim, Caller(worker, holding, is_gone))]
 
         return acquire
+
+    def _without_wait(self, options: LockOptions) -> LockOptions:
+        if options.get("wait") and not self._has_ignored_wait:
+            self._has_ignored_wait = True
+            log.warning("try_acquire() ignores `wait`, and tries the lock once; to wait, call acquire()")
+        return {**options, "wait": 0}
 
     def _close(self, worker: object, timeout: Duration | None) -> Job[None] | None:
         """Starts to close the client. Returns None if the interpreter is exiting, which has ended the I/O loop."""

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Self
 
 from ._errors import InvalidRequest
+from ._runtime import log
 from ._types import Duration, Json, LockOptions, millis, seconds
 
 _MIN_TTL = 0.001
@@ -43,7 +44,7 @@ class Claim:
             **({} if max_hold is None else {"maxHoldMs": millis(_positive("max_hold", max_hold))}),
             **{key: value for key, value in options.items() if key in ("permits", "take", "value")},
         }
-        return cls(
+        claim = cls(
             names=in_lock_order(names),
             ttl=ttl,
             wait=math.inf if wait is None else seconds("wait", wait),
@@ -52,6 +53,15 @@ class Claim:
             max_hold=math.inf if max_hold is None else seconds("max_hold", max_hold),
             fields=fields,
         )
+        if claim.at_least > claim.max_hold:
+            log.warning(
+                "lock %s: the minimum hold (at_least=%g) exceeds the maximum hold (max_hold=%g); "
+                "the lock will be freed after the maximum hold, and another client can then repeat the work",
+                ", ".join(map(repr, claim.names)),
+                claim.at_least,
+                claim.max_hold,
+            )
+        return claim
 
 
 def in_lock_order(names: Iterable[str]) -> list[str]:

@@ -5,7 +5,8 @@ from collections.abc import Callable
 from functools import partial
 
 from ._errors import LockLost
-from ._runtime import call_soon, log
+from ._host import lease_clock
+from ._runtime import call_soon, can_wait, log, warn
 from ._session import Session
 from ._types import LossReason, Notice
 
@@ -95,6 +96,22 @@ class BaseLock:
     def _release_now(self) -> None:
         self._session.keeps = False
         self._release()
+
+    def _release_explicitly(self, keep: bool | None) -> None:
+        session, is_held = self._session, self.held
+        cuts_hold_short = is_held and not session.keeps and self.notice is None and lease_clock() < session.keep_until
+        if is_held:
+            session.keeps = bool(keep)
+        self._release()
+        if cuts_hold_short and keep is None:
+            message = (
+                "release() frees lock %r before the end of its minimum hold (at_least), so another client can repeat "
+                "the work; pass keep=True to keep the hold, or keep=False to free the lock without this warning"
+            )
+            if can_wait():
+                log.warning(message, self.name)
+            else:  # A log handler may block.
+                call_soon(partial(warn, message, self.name))
 
     def _is_own_loss(self, error: BaseException | None) -> bool:
         return isinstance(error, LockLost) and (error.name, error.token) == (self.name, self.token)

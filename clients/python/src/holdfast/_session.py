@@ -46,7 +46,7 @@ class Session:
         self.keep_until = -math.inf
         """The time at which the minimum hold (`at_least`) ends."""
         self.keeps = False
-        """Whether the minimum hold applies: a block has begun, and has not released the lock explicitly."""
+        """Whether the minimum hold applies: a block has begun, or `release` was called with `keep=True`."""
         self.worker: object = None
         """The thread or task that works under the lock."""
         self.is_abandoned: Callable[[], bool] = lambda: False

@@ -48,12 +48,15 @@ class Lock(BaseLock):
                 break
         self.check()
 
-    def release(self) -> None:
-        """Releases the lock now, regardless of `at_least`. It is safe to call this again, or after a loss.
+    def release(self, *, keep: bool | None = None) -> None:
+        """Releases the lock. It is safe to call this again, or after a loss.
+
+        With `keep=True`, the cluster keeps the lock for the rest of `at_least`, as at the end of a block. Otherwise the
+        lock is freed now. Outside a block, cutting `at_least` short logs a warning unless `keep` is False.
 
         It waits for the cluster for up to 5 seconds, and then keeps trying in the background.
         """
-        self._release_now()
+        self._release_explicitly(keep)
         _wait_for_release([self])
 
     def _dispatcher(self) -> Callable[[Callable[[], object]], object]:
@@ -102,9 +105,8 @@ class Client(BaseClient):
 
     def try_acquire(self, name: str, **options: Unpack[LockOptions]) -> Lock | None:
         """Acquires the lock if it is available now, and returns None otherwise."""
-        options["wait"] = 0
         try:
-            return self.acquire(name, **options)
+            return self.acquire(name, **self._without_wait(options))
         except LockHeld:
             return None
 

@@ -47,7 +47,10 @@ class LockOptions(TypedDict, total=False):
     lock_delay: Duration
     """How long the lock stays unavailable after its lease has expired."""
     at_least: Duration
-    """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner."""
+    """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner.
+
+    Without a block, call `release(keep=True)`. `max_hold` takes precedence.
+    """
     max_hold: Duration | None
     """Lose the lock after this long, even if it is renewed. Default: no limit."""
     progress: Duration | None
