@@ -191,6 +191,20 @@ func TestReleaseReturnsAfterFiveSecondsAndIsRetriedForAnHourAfterTheLease(t *tes
 	})
 }
 
+func TestResigningLeaderIsRenewedWhileItsWorkReportsProgress(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		ctx, resign := context.WithCancel(background)
+		wantError(s.T, s.Lead(ctx, "x", func(_ context.Context, lock *Lock) error {
+			for resign(); s.now() < 3*simulatedTTL; lock.Beat() {
+				time.Sleep(time.Second)
+			}
+			s.wantGranted(true, lock)
+			return nil
+		}, WithProgress(2*time.Second)), nil)
+		s.wantSent("end", "36s")
+	})
+}
+
 func TestCloseWaitsForUnfinishedWorkUntilItsSessionExpires(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		lock := s.acquire()

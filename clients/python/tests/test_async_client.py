@@ -1,13 +1,14 @@
 """The asyncio API: a lost lock cancels its task, and a cancelled task releases its lock."""
 
 import asyncio
+import gc
 
 import pytest
 
 from holdfast import AsyncLock, Deadlock, LockLost, current_lock
 from holdfast.testing import FakeCluster
 
-from support import TIMEOUT
+from support import TIMEOUT, eventually
 
 
 def test_loss_cancels_the_block_and_the_lock_is_released_after_its_cleanup(cluster: FakeCluster) -> None:
@@ -129,3 +130,42 @@ def test_observe_watch_and_check_report_a_new_leader(cluster: FakeCluster) -> No
             assert await client.check("leader", lock.token)
 
     asyncio.run(main())
+
+
+def test_grant_that_arrives_after_a_shielded_timeout_stays_held_with_a_warning(
+    cluster: FakeCluster, warnings: list[str]
+) -> None:
+    async def main() -> None:
+        async with client.lock("orphan"):
+            waiter = asyncio.create_task(client.acquire("orphan"))
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(asyncio.shield(waiter), 0.01)
+        await asyncio.wait([waiter])
+        await (await client.acquire("released")).release()
+
+    def has_warned() -> bool:
+        gc.collect()
+        return any("'orphan' stays held" in message for message in warnings)
+
+    client = cluster.async_client()
+    asyncio.run(main())
+    eventually(has_warned)
+    assert len(cluster.holders("orphan")) == 1
+    assert not any("'released'" in message for message in warnings)
+
+
+def test_cancelled_leader_holds_its_lock_and_reports_progress_until_its_work_ends(cluster: FakeCluster) -> None:
+    async def work(lock: AsyncLock) -> tuple[bool, bool]:
+        with pytest.raises(asyncio.CancelledError):
+            await asyncio.sleep(TIMEOUT, leaders[0].cancel())
+        earlier_beat = lock._session._beat_at
+        lock.beat()
+        return lock.held, lock._session._beat_at > earlier_beat
+
+    async def main() -> None:
+        leaders.append(asyncio.create_task(cluster.async_client().lead("a", work, progress=TIMEOUT)))
+        assert await leaders[0] == (True, True)
+
+    leaders: list[asyncio.Task[tuple[bool, bool]]] = []
+    asyncio.run(main())
+    assert cluster.holders("a") == []

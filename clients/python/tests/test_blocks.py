@@ -111,6 +111,16 @@ def test_lock_that_is_entered_by_hand_or_acquired_is_renewed_without_a_reference
     assert [session.is_abandoned() for session in client._engine._renewer.sessions] == [False, False]
 
 
+def test_lock_stays_held_if_the_program_drops_an_exit_method_that_it_has_looked_up(cluster: FakeCluster) -> None:
+    scope = cluster.client().lock("a")
+    exit_method = scope.__exit__
+    lock = scope.__enter__()
+    del exit_method
+    assert not lock._session.needs_end
+    scope.__exit__(None, None, None)
+    assert tokens(cluster, "a") == []
+
+
 def test_interrupt_at_any_call_or_return_leaves_no_holder_or_waiter(
     cluster: FakeCluster, request: pytest.FixtureRequest
 ) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import inspect
+import weakref
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from itertools import filterfalse
@@ -16,7 +17,7 @@ from ._host import lease_clock
 from ._latch import post
 from ._lock import BaseLock
 from ._override import OverrideCalls, is_genuine, uses_override
-from ._runtime import CANCEL_GRACE, Job, is_loop_available
+from ._runtime import CANCEL_GRACE, Job, call_soon, is_loop_available, warn
 from ._session import RELEASE_TIMEOUT, Session
 from ._types import Duration, Holder, LockEvent, LockOptions, LossReason, seconds
 
@@ -36,6 +37,12 @@ class AsyncLock(BaseLock):
     def __init__(self, session: Session, cluster: object, loop: asyncio.AbstractEventLoop) -> None:
         super().__init__(session, cluster)
         self._acquired_on = loop
+
+    def __del__(self) -> None:
+        """A timeout around a shielded acquire drops the grant, but so does a program that holds a lock for life."""
+        if self.held and not self._session.keeps:
+            message = "lock %r stays held until the client is closed, because its handle was garbage collected"
+            call_soon(functools.partial(warn, message, self.name))
 
     async def __aenter__(self) -> Self:
         await _AsyncBlock([self]).enter()
@@ -118,7 +125,7 @@ class _AsyncBlock(Block):
         self._task, self._earlier_cancellations, self._has_cancelled = task, task.cancelling(), False
         self._alarms = [_Alarm(lock, functools.partial(self._cancel, lock)) for lock in self.locks if lock.held]
         try:
-            self.begin(task)
+            self.begin(_worker())
         except LockLost as error:
             await self.exit(error)
             raise
@@ -231,12 +238,12 @@ class AsyncClient(BaseClient):
         A lock is released only when its work ends, and is otherwise left to expire. This method waits for either, up to
         `timeout`. It does not wait for the locks of the calling task, so the work can call it.
         """
-        if job := self._close(asyncio.current_task(), timeout):
+        if job := self._close(_worker(), timeout):
             await job.done.wait_async()
 
     async def _acquire(self, names: list[str], options: LockOptions, is_gone: Callable[[], bool]) -> list[AsyncLock]:
         wrap = functools.partial(AsyncLock, loop=asyncio.get_running_loop())
-        return await _run(self._acquisition(names, options, asyncio.current_task(), is_gone, wrap), discard_all)
+        return await _run(self._acquisition(names, options, _worker(), is_gone, wrap), discard_all)
 
     async def _acquire_for(
         self, method: str, names: list[str], options: LockOptions, is_gone: Callable[[], bool]
@@ -294,6 +301,11 @@ class _Scope(Scope[_AsyncBlock], Generic[T]):
                 await block.exit(error)
             else:
                 await block.substitutes.__aexit__(_type, error, _traceback)
+
+
+def _worker() -> object:
+    """Identifies the calling task without retaining its result, which may be the only reference to a lock."""
+    return (task := asyncio.current_task()) and weakref.ref(task)
 
 
 async def _wait_for_release(locks: Sequence[BaseLock]) -> None:

@@ -7,7 +7,9 @@ A block can end in another thread, task or context than the one in which it bega
 import asyncio
 import concurrent.futures
 import contextlib
+import dis
 import inspect
+import sys
 import threading
 import weakref
 from collections.abc import Callable, Sequence
@@ -21,6 +23,9 @@ from ._runtime import call_soon, log
 from ._types import LossReason
 
 T = TypeVar("T")
+
+_WITH_OPCODES = {dis.opmap.get(name) for name in ("BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL", "SETUP_WITH")}
+"""The instructions with which the supported interpreters look up the exit method of a `with` statement."""
 
 _blocks: ContextVar[tuple["Block", ...]] = ContextVar("holdfast.blocks", default=())
 _next_statement: ContextVar["Statement | None"] = ContextVar("holdfast.next_statement", default=None)
@@ -100,10 +105,12 @@ class Statement:
         self.block: Any = None
         self.exit: Callable[[], partial[Any] | None] | None = None
         """A weak reference to the exit method, which Python holds for exactly as long as the statement runs."""
+        self.is_explicit = True
+        """Whether the program calls the methods itself. It may then drop the exit method, and keep using the lock."""
 
     def has_ended(self) -> bool:
         """True even if an interrupt, which can arrive before the first line of `__exit__`, prevented the release."""
-        return self.exit is not None and self.exit() is None
+        return not self.is_explicit and self.exit is not None and self.exit() is None
 
 
 class exit_per_statement:
@@ -118,6 +125,8 @@ class exit_per_statement:
         statement = Statement()
         method = partial(self._method, scope, statement=statement)
         statement.exit = weakref.ref(method)
+        caller = sys._getframe(1)
+        statement.is_explicit = caller.f_code.co_code[caller.f_lasti] not in _WITH_OPCODES
         _next_statement.set(statement)
         return method
 
@@ -131,7 +140,7 @@ class Scope(Generic[B]):
         self._unmatched_exits: list[None] = []
 
     def _entering(self) -> Statement:
-        """Returns the statement that is being entered. Its `exit` is None if there is no `with` statement."""
+        """Returns the statement that is being entered."""
         statement = _next_statement.get()
         _next_statement.set(None)
         method = statement and statement.exit and statement.exit()
@@ -139,13 +148,14 @@ class Scope(Generic[B]):
 
     def _entered(self, statement: Statement, block: B) -> None:
         statement.block = block
-        if statement.exit is None:
+        if statement.is_explicit:
             self._anonymous[block] = None
 
     def _exiting(self, statement: Statement | None) -> B | None:
         """Returns the block that ends, or None if it cannot be identified."""
         if statement is not None and statement.block is not None:
             block: B = statement.block
+            self._anonymous.pop(block, None)
             return block
         blocks = list(self._anonymous)
         candidates = blocks if len(blocks) == 1 else [block for block in blocks if block.owner is _task_or_thread()]
