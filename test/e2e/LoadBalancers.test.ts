@@ -9,6 +9,7 @@ import { freePorts } from "../support/FreePorts.ts"
 import { request } from "../support/Http.ts"
 import { has } from "../support/Prerequisite.ts"
 import { find, serve } from "../support/Process.ts"
+import { relayTo } from "../support/Relay.ts"
 import { tempDir } from "../support/TempDir.ts"
 
 const guide = readFileSync(new URL("../../docs/operate/deploy.md", import.meta.url), "utf8")
@@ -46,5 +47,16 @@ describe.runIf(has("haproxy", "nginx"))("The load balancers of the deployment gu
         assert.isAbove(new Set(streams.map(({ first }) => first["nodeId"])).size, 1, program)
         assert.include(yield* streams[0]!.call({ op: "open", ttlMs: 5_000 }), { status: 201 }, program)
       }
+    }))
+
+  it.live("nginx forwards the first request after an interruption of all its connections to the nodes", () =>
+    Effect.gen(function*() {
+      const { nodes } = yield* Cluster.start()
+      const relays = yield* Effect.forEach(nodes, ({ httpPort }) => relayTo(httpPort))
+      const health = request("GET", `http://${yield* start("nginx", relays.map(({ port }) => port))}/healthz`)
+      for (const relay of relays) relay.cut()
+      assert.strictEqual((yield* health).status, 502)
+      for (const relay of relays) relay.heal()
+      assert.strictEqual((yield* health).status, 200)
     }))
 })
