@@ -73,11 +73,11 @@ start() {
   exec holdfast start --node-id "$HOSTNAME" --peers "$peers" $join
 }
 
-# Pods that are replaced in quick succession cannot link until a DNS cache drops their old addresses. Both are ready,
-# because they reach this node, but without this node they have no quorum.
+# Waits while the link between two other nodes has a diagnosis. Both can be ready because they reach this node, but
+# without this node they may have no quorum.
 await_links() {
-  while holdfast status --json --nodes 127.0.0.1:7081 2>/dev/null | grep -o '[^"]*: no link to [^"]*' |
-    grep -qvw -- "$HOSTNAME"; do
+  while holdfast status --json --nodes 127.0.0.1:7081 2>/dev/null | tr -d ' \n' | tr '{}' '\n\n' |
+    grep -F '"cause":"link"' | grep -F '"peer":' | grep -qvF "\"$HOSTNAME\""; do
     sleep 1 || return 0
   done
 }

@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: c6451e5519ed7367c916c1763fa0033dd5d935dd1b2f007a32602f66935ab3eb
+        checksum/script: ef19e45374ee0b84932519ba36300e57bdb9e84e5a1df2d143436737ba398b5e
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40

@@ -164,13 +164,14 @@ describe("deploy/kubernetes", () => {
   })
 
   it.each([
-    ["waits", "holdfast-2: no link to holdfast-1"],
-    ["waits", "holdfast-2: no link to the leader, holdfast-1"],
-    ["does not wait", "holdfast-2: no link to the leader, holdfast-0"],
-    ["does not wait", "holdfast-0: no link to holdfast-1"],
-    ["does not wait", "holdfast-2: disk syncs take 2.0 s"]
-  ])("the preStop hook of holdfast-0 %s during the diagnosis %s", (expected, message) => {
-    const ownStatus = JSON.stringify({ nodes: [{ nodeId: "holdfast-0", diagnoses: [{ message }] }] })
+    ["waits", { nodeId: "holdfast-2", cause: "link", peer: "holdfast-1" }],
+    ["does not wait", { nodeId: "holdfast-2", cause: "link", peer: "holdfast-0" }],
+    ["does not wait", { nodeId: "holdfast-0", cause: "link", peer: "holdfast-1" }],
+    ["does not wait", { nodeId: "holdfast-2", cause: "link" }],
+    ["does not wait", { nodeId: "holdfast-2", cause: "disk" }]
+  ])("the preStop hook of holdfast-0 %s during the diagnosis %j", (expected, fields) => {
+    const diagnoses = [{ nodeId: "holdfast-0", cause: "cpu", message: "" }, { ...fields, message: "any wording" }]
+    const ownStatus = JSON.stringify({ nodes: [{ nodeId: "holdfast-0", diagnoses }] }, null, 2)
     assert.strictEqual(
       run("holdfast-0", "await_links", { ownStatus }).said === "" ? "does not wait" : "waits",
       expected
