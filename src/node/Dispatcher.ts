@@ -12,6 +12,7 @@ import type { PeerMessage, PeerMessageOf } from "../transport/PeerMessage.ts"
 import type { TransportEvent } from "../transport/Transport.ts"
 import type { NodeEvent } from "./Inbox.ts"
 import { SnapshotRefused } from "./NodeErrors.ts"
+import { shareAddresses } from "./peers/AddressSharing.ts"
 import type { ReceivedRejection } from "./peers/ShutdownOnRejection.ts"
 import type { Replica } from "./ReplicaAssembly.ts"
 import type { Pending } from "./requests/PendingRequests.ts"
@@ -91,6 +92,7 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
       replica.peers.connected(event)
       replica.memberVersions.connected(peer, event.hello, event.version)
       replica.healthExchange.connected(peer)
+      shareAddresses(replica)
       batch.isRetryDue = true
       batch.events.push(Event.PeerConnected({ peer, storeId, hasEntries, joins: joins ? raft : null, listed }))
       break
@@ -99,6 +101,7 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
       replica.peers.disconnected(peer)
       replica.administration.disconnected(peer)
       replica.healthExchange.disconnected(peer)
+      shareAddresses(replica)
       batch.events.push(Event.PeerDisconnected({ peer }))
       batch.snapshotWork.push(replica.snapshotFetcher.cancel(peer))
       break
@@ -135,6 +138,16 @@ const dispatchMessage = (replica: Replica, batch: Batch, from: NodeId, message: 
       break
     case "Health":
       replica.healthExchange.receive(from, message)
+      break
+    case "Probe":
+    case "ProbeResponse":
+      replica.probes.receive(from, message)
+      break
+    case "CampaignReport":
+      batch.events.push(Event.CampaignReported({ peer: message.peer }))
+      break
+    case "Addresses":
+      replica.outbox.links.setSharedAddresses(from, message.reached)
       break
     case "Marks":
       for (const { storeId, ...mark } of message.marks) replica.staleStores.record(storeId, mark)
@@ -191,5 +204,6 @@ const dispatchRaftMessage = (replica: Replica, batch: Batch, from: NodeId, messa
   // A snapshot arrives as an offer. The core sees `InstallSnapshot` only from the fetcher, once all bytes are here.
   if (message._tag === "InstallSnapshot") return
   if (message._tag === "AppendEntries") replica.freshness.announced(message.term, message.leaderCommit)
+  else if (message._tag === "RequestVote" && message.preVote) replica.healthExchange.reportCampaign(from)
   batch.events.push({ _tag: "Received", from, message })
 }

@@ -4,9 +4,10 @@
  * Each AppendEntries announces the leader's commit index. The *age* of the state is the time since the latest
  * announcement that this node has applied. The age grows with any fault: a disk, a partition, a pause, a snapshot
  * transfer or a divergence. It does not grow if all nodes are slow, because the commit index then slows down too.
+ * Announcements may arrive late, so the age is at least that of the latest complete probe (`LeaderProbes.ts`).
  *
- * - The state is *current* while the node has a leader and the age is below half a second. Otherwise, a decision needs
- *   the leader's confirmation.
+ * - The state is *current* while the node has a leader, has applied an announcement of the last half second, and has no
+ *   probe that is incomplete after half a second. Otherwise, a decision needs the leader's confirmation.
  * - The state is *stale* once the fault has outlasted an ordinary election or lag. Requests that wait for the state to
  *   change then end, so that their clients retry on another node.
  */
@@ -16,11 +17,13 @@ import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import type { Environment } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
+import type { ClusterHealth } from "./health/ClusterHealth.ts"
+import type { LeaderProbes } from "./LeaderProbes.ts"
 
 /** Why a state is stale: no leader reaches the node, committed entries remain unapplied, or the state is wrong. */
 export type Staleness = "leaderless" | "behind" | "diverged"
 
-export type FreshnessView = Pick<Freshness, "currentSince" | "staleness" | "untilStale">
+export type FreshnessView = Pick<Freshness, "currentSince" | "followingSince" | "staleness" | "untilStale">
 
 export const currentAgeMillisMax = 500
 
@@ -30,7 +33,11 @@ export const lagMillisMax = 1_000
 /** How long an election may take, unless `leaderWaitMillis` is longer. */
 const electionMillis = 2_000
 
+/** The interval between checks, each of which sends a probe. */
 const checkMillis = 250
+
+/** Two seconds of probes. They are counted, so that an election or a pause of this process adds nothing. */
+const lateProbesMax = 8
 
 /** An announcement is merged into the previous one within this time, or beyond this number. */
 const resolutionMillis = 50
@@ -39,11 +46,14 @@ const announcementsMax = 1_024
 interface Dependencies {
   readonly env: Pick<Environment, "config" | "now">
   readonly events: Pick<EventLog, "resume" | "suspend">
+  readonly health: Pick<ClusterHealth, "isTooSlow">
+  readonly probes: Pick<LeaderProbes, "applied" | "asOfMillis" | "incompleteCount" | "send">
   readonly state: () => RaftState
 }
 
 export class Freshness {
   readonly #deps: Dependencies
+  readonly #startedAtMillis: number
   /** The announcements that this node has not applied, oldest first. */
   readonly #unapplied: Array<{ index: number; readonly atMillis: number; readonly contactMillis: number }> = []
   /** The highest commit index of any term. A new leader may start with a lower one. */
@@ -55,7 +65,7 @@ export class Freshness {
   #hasCaughtUp = false
   /** When the latest applied announcement arrived. */
   #asOfMillis: number
-  #currentSince = Infinity
+  #followingSince = Infinity
   /** Counted in checks, so that a pause of this process is not taken for a missing leader. */
   #silentMillis = 0
   #isDiverged = false
@@ -64,19 +74,28 @@ export class Freshness {
 
   constructor(deps: Dependencies) {
     this.#deps = deps
-    this.#asOfMillis = deps.env.now()
+    this.#asOfMillis = this.#startedAtMillis = deps.env.now()
   }
 
-  /** The monotonic time since which the state has been current without interruption; null if it is not current. */
-  get currentSince(): number | null {
+  /** The monotonic time since which heartbeats have been applied without interruption, however late they arrived. */
+  get followingSince(): number | null {
     const { env, state } = this.#deps
     const isRecent = this.#hasCaughtUp && env.now() - this.#asOfMillis < currentAgeMillisMax
-    return isRecent && !this.#isDiverged && leaderOf(state()) !== null ? this.#currentSince : null
+    return isRecent && !this.#isDiverged && leaderOf(state()) !== null ? this.#followingSince : null
+  }
+
+  /** Equals `followingSince` while the state is current; otherwise null. */
+  get currentSince(): number | null {
+    const { env, probes } = this.#deps
+    const isProbeLate = env.now() - (probes.asOfMillis ?? -Infinity) >= checkMillis + currentAgeMillisMax
+    return isProbeLate ? null : this.followingSince
   }
 
   /** The age of the state, counted at most from the start of the process; 0 only while the state is current. */
   get ageMillis(): number {
-    return this.currentSince === null ? Math.max(1, Math.floor(this.#deps.env.now() - this.#asOfMillis)) : 0
+    const { env, probes } = this.#deps
+    const asOfMillis = Math.min(this.#asOfMillis, probes.asOfMillis ?? this.#startedAtMillis)
+    return this.currentSince === null ? Math.max(1, Math.floor(env.now() - asOfMillis)) : 0
   }
 
   /** Whether this node has caught up with the leader of its term, apart from an ordinary lag. */
@@ -96,6 +115,7 @@ export class Freshness {
   readonly monitor: Effect.Effect<never> = Effect.forever(Effect.map(CoalescedTimers.pause(checkMillis), () => {
     this.#update()
     this.#silentMillis += checkMillis
+    this.#deps.probes.send()
   }))
 
   /** Records the commit index of the leader of `term`. */
@@ -119,10 +139,11 @@ export class Freshness {
     if (isLeading(state)) this.announced(state.term, state.commitIndex)
     while (!this.#isDiverged && this.#unapplied.length > 0 && this.#unapplied[0]!.index <= index) {
       const now = this.#deps.env.now()
-      if (!this.#hasCaughtUp || now - this.#asOfMillis >= currentAgeMillisMax) this.#currentSince = now
+      if (!this.#hasCaughtUp || now - this.#asOfMillis >= currentAgeMillisMax) this.#followingSince = now
       this.#asOfMillis = this.#unapplied.shift()!.atMillis
       this.#hasCaughtUp = true
     }
+    this.#deps.probes.applied(index, this.#asOfMillis)
     if (this.#staleness !== null) this.#update()
   }
 
@@ -141,7 +162,10 @@ export class Freshness {
     if (isLeading(this.#deps.state())) return null
     const { electionMillisMax, leaderWaitMillis } = this.#deps.env.config.timings
     if (this.#silentMillis >= electionMillisMax + Math.max(electionMillis, leaderWaitMillis)) return "leaderless"
-    return this.#isBehind() ? "behind" : null
+    // An overloaded leader delays the probes of all followers, and moving their clients would add to its load.
+    const { health, probes } = this.#deps
+    const isDelayed = probes.incompleteCount > lateProbesMax && health.isTooSlow
+    return this.#isBehind() || isDelayed ? "behind" : null
   }
 
   #update(): void {

@@ -18,6 +18,7 @@ import { HealthExchange } from "./health/HealthExchange.ts"
 import { Housekeeping } from "./Housekeeping.ts"
 import type { Inbox } from "./Inbox.ts"
 import { Corruptions, type StartupCorruption } from "./integrity/Corruptions.ts"
+import { LeaderProbes } from "./LeaderProbes.ts"
 import { LeaderTracker } from "./LeaderTracker.ts"
 import type { LockStore } from "./LockStore.ts"
 import { LogWriter } from "./LogWriter.ts"
@@ -72,6 +73,7 @@ export interface Replica extends ReplicaOptions {
   readonly writes: WriteQueue
   readonly logWriter: LogWriter
   readonly applier: Applier
+  readonly probes: LeaderProbes
   readonly freshness: Freshness
 
   readonly requests: Requests
@@ -111,7 +113,8 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const snapshotter = new Snapshotter({ applier, corruptions, env, inbox, lockStore, snapshotStore, state, writes })
   const snapshotSender = new SnapshotSender({ applier, env, inbox, outbox, snapshotStore, snapshotter, state })
   const snapshotFetcher = new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore })
-  const freshness = new Freshness({ env, events: applier.events, state })
+  const probes = new LeaderProbes({ env, outbox, peers, state })
+  const freshness = new Freshness({ env, events: applier.events, health, probes, state })
   const common = { env, freshness, inbox, lockStore, outbox, peers, state }
   const repair = new Repair({ ...common, applier, snapshotFetcher, snapshotStore })
   const electionTimer = new ElectionTimer(env, initial.arming, health)
@@ -120,26 +123,25 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const replica: Replica = {
     ...options,
     ...maintained,
+    ...forWriter,
     state: initial,
     startedAtMillis: env.now(),
     admission,
     memberVersions,
     healthExchange,
     health,
-    corruptions,
-    electionTimer,
     leaderTracker,
     proposer,
     writes,
     logWriter: new LogWriter({ ...forWriter, state, writes }),
     applier,
+    probes,
     freshness,
     requests,
     router: new Router({ ...common, leaderTracker, memberVersions, memoryQuota, requests }),
     waiterBatcher: new WaiterBatcher({ env, lockStore, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,
-    snapshotFetcher,
     comparison: new Comparison({ ...common, applier, repair }),
     repair,
     housekeeping: new Housekeeping({ env, ...maintained })

@@ -207,7 +207,8 @@ export const resign = (state: Leading): Step =>
  * an operator, so the leader resigns in any case, and requests fail instead of waiting.
  *
  * A disk that is only slow does no harm while the responsive followers form a quorum. Otherwise an election helps only
- * if the healthy followers form one, because it would wait for the same disk.
+ * if the healthy followers form one, because it would wait for the same disk. A silent follower may be frozen, so it
+ * counts only if another follower has reported its campaign since its last response.
  */
 export const diskStalled = (state: RaftState, condition: DiskCondition): Step => {
   if (!isLeading(state)) return nothing(state)
@@ -217,11 +218,21 @@ export const diskStalled = (state: RaftState, condition: DiskCondition): Step =>
     majorityOf(state, (id) => progress.has(id) && counts(progress.get(id)!, id) ? 1 : 0) === 1
   const mayBeFaster = ({ active, matchIndex }: Progress.Progress): boolean =>
     !active || matchIndex >= Math.max(persisted + 1, lastChecked ?? 0)
+  const isHealthy = ({ active, campaignChecks }: Progress.Progress, id: NodeId): boolean =>
+    (active || campaignChecks > 0) && !state.impairments.has(id)
   const shouldResign = condition === "hung"
     ? formQuorum(mayBeFaster)
     : !formQuorum(({ active }) => active) &&
-      formQuorum((follower, id) => mayBeFaster(follower) && !state.impairments.has(id))
+      formQuorum((follower, id) => mayBeFaster(follower) && isHealthy(follower, id))
   return shouldResign ? resign(state) : nothing(state)
+}
+
+/** Records that another follower has received a pre-vote request from `peer`. */
+export const campaignReported = (state: RaftState, peer: NodeId): Step => {
+  const follower = isLeading(state) ? state.role.progress.get(peer) : undefined
+  if (!isLeading(state) || !follower) return nothing(state)
+  const progress = new Map(state.role.progress).set(peer, Progress.campaigning(follower))
+  return nothing({ ...state, role: { ...state.role, progress } })
 }
 
 /** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */
@@ -230,7 +241,7 @@ export const checkQuorum = (state: RaftState): Step => {
   const { role } = state
   const hasQuorum = majorityOf(state, (id) => id === state.self || role.progress.get(id)?.active ? 1 : 0) === 1
   if (!hasQuorum) return stepDown(state)
-  const progress = new Map([...role.progress].map(([id, follower]) => [id, { ...follower, active: false }]))
+  const progress = new Map([...role.progress].map(([id, follower]) => [id, Progress.checked(follower)]))
   const checked = LeadershipTransfer.checked({
     ...state,
     role: { ...role, progress, lastChecked: state.log.lastIndex }

@@ -34,6 +34,8 @@ export interface Progress {
   readonly round: number
   /** Whether the follower has responded since the last quorum check. */
   readonly active: boolean
+  /** For how many more quorum checks a report that the follower is campaigning stays valid. A response ends it. */
+  readonly campaignChecks: number
 }
 
 export const initial = (lastIndex: LogIndex, storeId: StoreId | null): Progress => ({
@@ -46,7 +48,8 @@ export const initial = (lastIndex: LogIndex, storeId: StoreId | null): Progress 
   inflightBytes: 0,
   snapshot: null,
   round: 0,
-  active: false
+  active: false,
+  campaignChecks: 0
 })
 
 /** Switches to Probe mode at `nextIndex`, but never at or below the index that is known to match. */
@@ -121,5 +124,16 @@ export const isCurrentRejection = (self: Progress, prevLogIndex: LogIndex): bool
 export const responded = (self: Progress, round: number): Progress => ({
   ...self,
   active: true,
+  campaignChecks: 0,
   round: Math.max(self.round, round)
+})
+
+/** With the default timeouts, a campaigning node repeats its request within two quorum checks. */
+export const campaigning = (self: Progress): Progress => ({ ...self, campaignChecks: 3 })
+
+/** Starts the period until the next quorum check. */
+export const checked = (self: Progress): Progress => ({
+  ...self,
+  active: false,
+  campaignChecks: Math.max(0, self.campaignChecks - 1)
 })

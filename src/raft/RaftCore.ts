@@ -47,6 +47,8 @@ export const step = (state: RaftState, event: Event): Step => {
       return event.term === state.term ? Leadership.persisted(state, event.index) : nothing(state)
     case "DiskStalled":
       return event.term === state.term ? Leadership.diskStalled(state, event.condition) : nothing(state)
+    case "CampaignReported":
+      return Leadership.campaignReported(state, event.peer)
     case "SnapshotTaken":
       return Leadership.snapshotTaken(state, event.snapshot)
     case "SnapshotFailed":

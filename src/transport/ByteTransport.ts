@@ -25,7 +25,7 @@ export type OpenWire = Effect.Effect<Wire, ConnectionEnded, Scope.Scope>
 
 /** One end of a connection. All bytes arrive in order, or the connection ends. */
 export interface Wire {
-  /** The remote address, for log messages. */
+  /** The remote address, as `ip:port`. An accepted in-memory connection has the node ID instead. */
   readonly remote: string
   /** Waits for bytes. Ends after the last byte if the remote side closes the connection. */
   readonly pull: BytePull<ConnectionEnded>

@@ -11,13 +11,18 @@ import { Connection } from "./Connection.ts"
 import { Frame, smallBodyBytesMax } from "./Frame.ts"
 import { asDialer, type HandshakeResult, type LinkOptions, unexpectedFrame, withHandshakeTimeout } from "./Handshake.ts"
 import type { Peer, PeerAddress } from "./Peer.ts"
+import type { Address } from "./Transport.ts"
 
 const backoffMillisMin = 20
 const backoffMillisMax = 500
 
+/** Returns the addresses at which other peers reach this peer. */
+type SharedAddresses = () => ReadonlyArray<Address>
+
 export const keepDialing = Effect.fnUntraced(function*(
   medium: Medium,
   peer: Peer,
+  shared: SharedAddresses,
   options: LinkOptions
 ): Effect.fn.Return<never> {
   const clock = yield* Clock.Clock
@@ -26,7 +31,7 @@ export const keepDialing = Effect.fnUntraced(function*(
     // The backoff counts from the start of a failed attempt, so the next dial follows a timeout immediately.
     let backoffFrom = monotonicMillis(clock)
     peer.hasDialedIn.closeUnsafe()
-    if (yield* connectToAny(medium, peer, options)) {
+    if (yield* connectToAny(medium, peer, shared, options)) {
       // An inbound connection from the link that just ended does not show that the peer is reachable now.
       peer.hasDialedIn.closeUnsafe()
       backoffMillis = backoffMillisMin
@@ -39,29 +44,42 @@ export const keepDialing = Effect.fnUntraced(function*(
 })
 
 /** Tries each of the peer's addresses. Returns true once an established connection ends, or false if all dials fail. */
-const connectToAny = Effect.fnUntraced(function*(medium: Medium, peer: Peer, options: LinkOptions) {
-  for (const target of peer.addresses.candidates) if (yield* connect(medium, peer, target, options)) return true
-  const observed = observedAddressOf(peer)
-  return observed !== null && (yield* connect(medium, peer, observed, options))
-})
+const connectToAny = Effect.fnUntraced(
+  function*(medium: Medium, peer: Peer, shared: SharedAddresses, options: LinkOptions) {
+    const tried = new Set<string>()
+    while (true) {
+      // A dial can take a second, during which further addresses may become known.
+      const observed = [...sourceAddressOf(peer), ...shared()].map(asObserved)
+      const target = [...peer.addresses.candidates, ...observed].find(({ address }) =>
+        !tried.has(formatAddress(address))
+      )
+      if (target === undefined) return false
+      if (yield* connect(medium, peer, target, options)) return true
+      tried.add(formatAddress(target.address))
+    }
+  }
+)
+
+const asObserved = (address: Address): PeerAddress => ({ address, source: "observed" })
 
 /**
  * The source IP address of the peer's inbound connection, with its announced port. DNS caches keep the old address of a
- * peer that has moved. Null unless the peer has been admitted and announces a host name.
+ * peer that has moved. Empty unless the peer has been admitted and announces a host name.
  */
-const observedAddressOf = (peer: Peer): PeerAddress | null => {
+const sourceAddressOf = (peer: Peer): ReadonlyArray<Address> => {
   const inbound = peer.remoteProcess("inbound")
-  if (inbound === null) return null
+  if (inbound === null) return []
   const announced = Option.getOrNull(parseAddress(inbound.hello.raft))
   const remote = Option.getOrNull(parseAddress(inbound.connection.remote))
-  if (announced === null || remote === null || isIP(announced.host) !== 0) return null
-  return { address: { host: remote.host, port: announced.port }, source: "observed" }
+  if (announced === null || remote === null || isIP(announced.host) !== 0) return []
+  return [{ host: remote.host, port: announced.port }]
 }
 
 const connect = Effect.fnUntraced(
   function*(medium: Medium, peer: Peer, target: PeerAddress, options: LinkOptions) {
     const connection = yield* Connection.open(withConnectTimeout(yield* medium.dial(peer.id, target.address), options))
-    const handshake = yield* withHandshakeTimeout(asDialer(connection, options, peer.id), options)
+    const isObserved = target.source === "observed"
+    const handshake = yield* withHandshakeTimeout(asDialer(connection, options, peer.id, isObserved), options)
     peer.addresses.markReached(target)
     yield* Effect.forkScoped(Effect.delay(warnUnlessLinked(peer, options), options.timeouts.handshakeMillis))
     yield* Effect.forkScoped(connection.keepAlive(options.timeouts.idleMillis))
@@ -72,7 +90,7 @@ const connect = Effect.fnUntraced(
   (effect, _, peer, target) =>
     Effect.catchTags(effect, {
       ConnectionEnded: (ended) => Effect.as(logUnreachable(peer, target, ended), false),
-      // Behind NAT, an unrelated node may listen at the observed address. Its rejections must not stop this node.
+      // An unrelated node may listen at an observed address. Its rejections must not stop this node.
       HandshakeRejected: (rejected) =>
         Effect.as(
           target.source === "observed" ? Effect.void : peer.reportRejection(rejected, annotationsOf(target)),
@@ -128,5 +146,5 @@ const annotationsOf = ({ address, source }: PeerAddress) => ({
 const sources: Record<PeerAddress["source"], string> = {
   announced: "announced by that node: its own entry in `peers`, or else its `host` and `raftPort`",
   configured: "this node's `peers`, or else the member list",
-  observed: "the source address of that node's connection to this node"
+  observed: "the source address of that node's connection to this node, or the address at which a peer reaches it"
 }

@@ -44,8 +44,16 @@ export class HandshakeRejected extends Data.TaggedError("HandshakeRejected")<{
 
 type Handshake = Effect.fn.Return<HandshakeResult, ConnectionEnded | HandshakeRejected>
 
-/** Runs the dialer's side of the handshake. The caller completes the handshake by sending `Ready`. */
-export const asDialer = Effect.fnUntraced(function*(connection: Connection, local: LocalNode, peer: NodeId): Handshake {
+/**
+ * Runs the dialer's side of the handshake. The caller completes the handshake by sending `Ready`. No rejection is sent
+ * to an address that was only observed, because it could stop an unrelated node that has the same name.
+ */
+export const asDialer = Effect.fnUntraced(function*(
+  connection: Connection,
+  local: LocalNode,
+  peer: NodeId,
+  isObserved: boolean = false
+): Handshake {
   const offer = yield* offerOf(local)
   connection.write(encodePreamble(offer.versions))
   const theirs = yield* connection.readPreamble()
@@ -58,8 +66,8 @@ export const asDialer = Effect.fnUntraced(function*(connection: Connection, loca
   connection.send(Frame.Hello({ hello: yield* local.hello }))
   const hello = yield* readHello(connection, peer)
   const refusal = hello.nodeId === peer ? yield* local.admit(hello) : wrongNode(peer, hello)
-  if (refusal !== null) return yield* reject(connection, peer, refusal)
-  return { hello, version }
+  if (refusal === null) return { hello, version }
+  return yield* isObserved ? new HandshakeRejected({ by: "us", peer, refusal }) : reject(connection, peer, refusal)
 })
 
 /** Runs the acceptor's side of the handshake, and returns when the dialer has sent `Ready`. */

@@ -4,6 +4,7 @@
  * one direction therefore stalls the connection until one side times out.
  */
 import { Cause, Clock, Context, Duration, Effect, Latch, Layer } from "effect"
+import { formatAddress } from "../config/PeerList.ts"
 import type { BytePull } from "../net/Framing.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { ConnectionEnded, type Medium, type OpenWire, type Wire } from "./ByteTransport.ts"
@@ -130,7 +131,7 @@ const dial = Effect.fnUntraced(function*(state: State, self: NodeId, peer: NodeI
   const connection: MemoryConnection = { dialer: self, acceptor: peer, toAcceptor, toDialer, openEnds: 2 }
   state.connections.add(connection)
   listener.accept(openWire(state, connection, self, toAcceptor, toDialer))
-  return yield* openWire(state, connection, peer, toDialer, toAcceptor)
+  return yield* openWire(state, connection, formatAddress(at), toDialer, toAcceptor)
 })
 
 const listensAt = ({ address }: Listener, { host, port }: Address): boolean =>
@@ -139,7 +140,7 @@ const listensAt = ({ address }: Listener, { host, port }: Address): boolean =>
 const openWire = (
   state: State,
   connection: MemoryConnection,
-  remote: NodeId,
+  remote: string,
   incoming: Pipe,
   outgoing: Pipe
 ): OpenWire => {

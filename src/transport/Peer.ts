@@ -239,7 +239,7 @@ type StoredSource = "announced" | "configured"
 class PeerAddresses {
   readonly #known: Partial<Record<StoredSource, Address>> = {}
   #preferred: StoredSource = "announced"
-  #lastReached = ""
+  #lastReached: PeerAddress | null = null
 
   /** The addresses to dial, in order. */
   get candidates(): ReadonlyArray<PeerAddress> {
@@ -250,7 +250,10 @@ class PeerAddresses {
 
   /** The `host:port` at which the peer last completed a handshake. */
   get lastReached(): string {
-    return this.#lastReached
+    if (this.#lastReached === null) return ""
+    const { address, source } = this.#lastReached
+    // An observed address only replaces a DNS lookup, so the peer is still listed under its announced name.
+    return formatAddress(source === "observed" ? this.#known.announced ?? address : address)
   }
 
   configure(address: Address): void {
@@ -265,10 +268,9 @@ class PeerAddresses {
     this.#preferred = "announced"
   }
 
-  /** An observed address only replaces a DNS lookup, so the peer is still listed under its announced name. */
   markReached({ address, source }: PeerAddress): void {
     this.#preferred = source === "observed" ? "announced" : source
-    this.#lastReached = formatAddress(source === "observed" ? this.#known.announced ?? address : address)
+    this.#lastReached = { address, source }
   }
 }
 

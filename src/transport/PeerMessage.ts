@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { LogIndex, Term } from "../raft/Entry.ts"
-import { StoreId } from "../raft/Membership.ts"
+import { NodeId, StoreId } from "../raft/Membership.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import { Snapshot } from "../raft/SnapshotMetadata.ts"
 import { PeerVersion } from "../storage/PeerVersion.ts"
@@ -66,7 +66,15 @@ export const PeerMessage = Schema.TaggedUnion({
   /** A diverged node requests a snapshot that covers at least the entry at `index`. Since protocol version 6. */
   RepairWanted: { index: LogIndex },
   /** The response, after which the snapshot is transferred as after a `SnapshotOffer`. Since protocol version 6. */
-  RepairOffer: { snapshot: Snapshot, bytes: Schema.Natural, checksum: Schema.String }
+  RepairOffer: { snapshot: Snapshot, bytes: Schema.Natural, checksum: Schema.String },
+  /** A follower requests the commit index, at `sentAt` on its monotonic clock. Since protocol version 7. */
+  Probe: { sentAt: Schema.Int },
+  /** The leader's response, with the `sentAt` of the probe. Since protocol version 7. */
+  ProbeResponse: { sentAt: Schema.Int, term: Term, commitIndex: LogIndex },
+  /** A follower reports to its leader that `peer` has requested a pre-vote. Since protocol version 7. */
+  CampaignReport: { peer: NodeId },
+  /** The `ip:port` at which the sender reaches each of its linked peers. Since protocol version 7. */
+  Addresses: { reached: Schema.Array(Schema.Struct({ peer: NodeId, address: Schema.String })) }
 })
 export type PeerMessage = typeof PeerMessage.Type
 

@@ -12,7 +12,7 @@ import type { Medium } from "./ByteTransport.ts"
 import { keepDialing } from "./Dialer.ts"
 import type { LinkOptions } from "./Handshake.ts"
 import { isLinkEncrypted, Peer } from "./Peer.ts"
-import type { Address, Hello, Refusal } from "./Transport.ts"
+import type { Address, Hello, ReachedAddresses, Refusal } from "./Transport.ts"
 
 /** The maximum number of connected nodes waiting to join. Nodes join one at a time, and each costs a dialer fiber. */
 const unlistedMax = 16
@@ -20,6 +20,8 @@ const unlistedMax = 16
 interface Entry {
   readonly peer: Peer
   isListed: boolean
+  /** Where this peer last reached the others. Outlives the link, because the peer may be the next to restart. */
+  shared: ReachedAddresses
   /** The fiber that dials the peer; null once the peer is removed. */
   dialer: Fiber.Fiber<unknown> | null
 }
@@ -98,6 +100,24 @@ export class Peers {
     }
   }
 
+  reachedAddresses(): ReachedAddresses {
+    return [...this.#entries.values()].flatMap(({ peer: { id, link } }) =>
+      link === null ? [] : { peer: id, address: link.outbound.remote }
+    )
+  }
+
+  setSharedAddresses(from: NodeId, reached: ReachedAddresses): void {
+    const entry = this.#entries.get(from)
+    if (entry !== undefined) entry.shared = reached
+  }
+
+  /** At most one address from each other peer. */
+  #sharedAddressesOf(id: NodeId): ReadonlyArray<Address> {
+    return [...this.#entries.values()]
+      .flatMap(({ shared }) => shared.find(({ peer }) => peer === id) ?? [])
+      .flatMap(({ address }) => Option.toArray(parseAddress(address)))
+  }
+
   #entryOf(id: NodeId): Entry {
     const known = this.#entries.get(id)
     if (known !== undefined) return known
@@ -105,7 +125,7 @@ export class Peers {
       if (this.#entries.get(id) === entry) this.#entries.delete(id)
     }
     const peer = new Peer(id, { deliver: this.#options.deliver, fork: this.#fork, onRemoved })
-    const entry: Entry = { peer, isListed: false, dialer: null }
+    const entry: Entry = { peer, isListed: false, shared: [], dialer: null }
     this.#entries.set(id, entry)
     return entry
   }
@@ -113,7 +133,8 @@ export class Peers {
   #startDialer(entry: Entry): void {
     if (entry.dialer !== null) return
     entry.peer.reinstate()
-    entry.dialer = this.#fork(keepDialing(this.#medium, entry.peer, this.#options))
+    const shared = () => this.#sharedAddressesOf(entry.peer.id)
+    entry.dialer = this.#fork(keepDialing(this.#medium, entry.peer, shared, this.#options))
   }
 }
 

@@ -82,8 +82,10 @@ const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cas
 export const messageTag = (message: PeerMessage): Exclude<PeerMessage["_tag"], "Raft"> | RaftMessage["_tag"] =>
   message._tag === "Raft" ? message.message._tag : message._tag
 
+const tagsSince7 = new Set(["Probe", "ProbeResponse", "CampaignReport", "Addresses"])
+const tagsBefore7 = new Set([...messageTags].filter((tag) => !tagsSince7.has(tag)))
 const tagsSince6 = new Set(["Health", "MemberVersions", "CompareAt", "StateHash", "RepairWanted", "RepairOffer"])
-const tagsBefore6 = new Set([...messageTags].filter((tag) => !tagsSince6.has(tag)))
+const tagsBefore6 = new Set([...tagsBefore7].filter((tag) => !tagsSince6.has(tag)))
 
 const makeVersion = (bodies: BodyLayouts, tags: ReadonlySet<string> = tagsBefore6): Version => ({
   ...frameCodec(bodies),
@@ -98,7 +100,8 @@ const definitions: ReadonlyArray<readonly [since: number, Version]> = [
   [2, makeVersion(version2)],
   [3, makeVersion(version3)],
   [4, makeVersion(version4)],
-  [6, makeVersion(version4, messageTags)]
+  [6, makeVersion(version4, tagsBefore7)],
+  [7, makeVersion(version4, messageTags)]
 ]
 
 export const ourVersions: Versions = { oldest: 2, newest: currentRelease.peerProtocol }
@@ -111,6 +114,11 @@ export const oldestWithHealth = 6
 
 /** The first version that has the messages for comparing and repairing replicas. */
 export const oldestWithComparison = 6
+
+/** The first versions that have the `Probe`, `CampaignReport` and `Addresses` messages. */
+export const oldestWithProbes = 7
+export const oldestWithCampaignReports = 7
+export const oldestWithAddresses = 7
 
 /** Returns the codec for a protocol version. Throws if the version is outside `ourVersions`. */
 export const versionOf = (number: number): Version => {

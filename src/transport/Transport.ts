@@ -8,7 +8,7 @@ import { withWireName } from "../data/WireName.ts"
 import { LogIndex } from "../raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../raft/Membership.ts"
 import { PeerMark } from "../storage/StoreHighWaterMark.ts"
-import type { PeerMessage } from "./PeerMessage.ts"
+import type { PeerMessage, PeerMessageOf } from "./PeerMessage.ts"
 import type { Timeouts } from "./Timeouts.ts"
 
 /** What each side of a connection reports about itself in the handshake. The field names are part of the protocol. */
@@ -117,6 +117,8 @@ export interface OpenOptions {
   readonly deliver: (event: TransportEvent) => Effect.Effect<void>
 }
 
+export type ReachedAddresses = PeerMessageOf<"Addresses">["reached"]
+
 /** An open transport. */
 export interface Links {
   /** Sends messages without waiting. They are dropped if the peer is not connected or its backlog is full. */
@@ -133,6 +135,10 @@ export interface Links {
    * `Disconnected` event. An address change alone does not close a peer's connections.
    */
   readonly setPeers: (peers: ReadonlyMap<NodeId, Address>) => Effect.Effect<void>
+  /** The remote address of the outbound connection to each linked peer. */
+  readonly reachedAddresses: () => ReachedAddresses
+  /** Replaces the addresses that a peer has shared. They are dialed if no other address works, and add no peers. */
+  readonly setSharedAddresses: (from: NodeId, reached: ReachedAddresses) => void
   /** Whether any written bytes are still buffered until the next iteration of the event loop. */
   readonly hasUnflushedWrites?: () => boolean
 }

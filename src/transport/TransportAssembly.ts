@@ -34,6 +34,8 @@ export const openLinks = Effect.fnUntraced(function*(
     send: (to, messages) => sendSupported(peers.get(to), messages, writeWhenDrained),
     write: (to, messages) => broadcast(peers, to, messages),
     setPeers: (listed) => Effect.sync(() => peers.setListed(listed)),
+    reachedAddresses: () => peers.reachedAddresses(),
+    setSharedAddresses: (from, reached) => peers.setSharedAddresses(from, reached),
     hasUnflushedWrites: medium.hasUnflushedWrites ?? (() => false)
   }
 })

@@ -172,7 +172,7 @@ const nodeLayer = (
       serverDefaults,
       disk.layer,
       PeerVersionStore.layerMemory(disk.versions),
-      TransportMemory.layer({ versions }),
+      TransportMemory.layer({ versions, ...settings.hasFixedAddresses && { listen: peers.get(id)! } }),
       Layer.succeed(NodeConfig, configOf(id, peers, settings)),
       Layer.succeed(Tracing, settings.tracing?.(id) ?? null),
       Layer.succeed(MemoryNetwork, network)
@@ -183,6 +183,8 @@ const nodeLayer = (
 /** Test options. A node that `joins` knows the existing nodes and is not one of them. */
 export interface Settings {
   readonly joins?: boolean
+  /** Whether a node is reachable only at its own entry in `peers`, instead of at every address. */
+  readonly hasFixedAddresses?: true
   readonly leaderPlacement?: "auto" | "off"
   readonly compareIntervalMillis?: number
   readonly scrubIntervalMillis?: number
@@ -258,6 +260,11 @@ export const makeCluster = Effect.fnUntraced(function*(
     start: Effect.fnUntraced(function*(id: NodeId, versions = ourVersions, listed: ReadonlyArray<NodeId> = ids) {
       const layer = nodeLayer(id, knownOf(listed), network, disks.get(id)!, versions, settings)
       running.set(id, yield* start(layer, () => settings.lagMillis?.(id) ?? 0))
+    }),
+    /** Starts a node at a new address, which the settings of the other nodes lack. */
+    startAt: Effect.fnUntraced(function*(id: NodeId, port: number) {
+      const known = knownOf(ids).set(id, { host: "127.0.0.1", port })
+      running.set(id, yield* start(nodeLayer(id, known, network, disks.get(id)!, ourVersions, settings)))
     }),
     /**
      * Starts a new or wiped node on an empty disk, to join the cluster. It knows all other nodes, or only the given

@@ -31,6 +31,28 @@ const setUp = Effect.fnUntraced(function*(settings: Settings = {}) {
   }
 })
 
+describe.each([0, 250, 500, 750])("a leader whose syncs have taken 1.8 s for %d ms", (millis) => {
+  const slowLeader = Effect.tap(setUp(), ({ cluster, leader }) => {
+    cluster.disk(leader).syncTakes(1_800)
+    return seconds(millis / 1_000)
+  })
+
+  clusterTest("the leader keeps its term if a follower freezes", function*() {
+    const { cluster, followers: [frozen], leader, statusOf } = yield* slowLeader
+    const { term } = yield* statusOf(leader)
+    yield* cluster.network.isolate(frozen, { silent: true })
+    yield* seconds(8)
+    assert.deepInclude(yield* statusOf(leader), { role: "Leader", term })
+  })
+
+  clusterTest("the leader is replaced within 2 s if only its own link to a follower fails", function*() {
+    const { cluster, followers, leader } = yield* slowLeader
+    yield* cluster.network.partition(leader, followers[0], { silent: true })
+    yield* seconds(2)
+    assert.include(followers, yield* cluster.leader)
+  })
+})
+
 describe("leader placement", () => {
   clusterTest(
     "a leader with syncs of 200 ms yields once, and every node names its disk until it recovers",

@@ -2,7 +2,7 @@
  * Tests what clients see through a node that has stopped applying entries, while the fault lasts.
  */
 import { assert, describe } from "@effect/vitest"
-import { Effect, Fiber, Layer, Stream } from "effect"
+import { Duration, Effect, Fiber, Layer, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import { allowed, failWhenDenied } from "../../src/server/access/AuthorizationGuard.ts"
@@ -180,7 +180,61 @@ describe("a node that is behind a reachable leader", () => {
   })
 })
 
+describe("a follower whose links slow down gradually", () => {
+  const withDelay = Effect.fnUntraced(function*(oneWayMillis: number) {
+    const { cluster, faulty: leader, id, revoke } = yield* setUp
+    const slow = cluster.others(id)[1]!
+    const { node } = cluster.at(slow)
+    const { guard, locks } = yield* portsOf(cluster.at(slow))
+    yield* advance(100)
+    const renew = yield* renewalAt(locks, worker)
+    const wait = as(worker)(locks.acquire("job", { ...wanted, ...session, waitMs: 60_000 }))
+    const waiter = yield* Effect.forkChild(tagOf(wait))
+    for (let millis = 25; millis <= oneWayMillis; millis += 25) {
+      for (const other of cluster.others(slow)) yield* cluster.network.delay(slow, other, millis)
+      yield* advance(100)
+    }
+    yield* advance(8_000)
+    return { guard, leader, locks, node, renew, revoke, waiter }
+  })
+
+  clusterTest("with round trips of 400 ms, no request needs a confirmation", function*() {
+    const { guard } = yield* withDelay(200)
+    for (let check = 0; check < 40; check++) {
+      assert.isTrue(guard.isConfirmed(worker))
+      yield* advance(25)
+    }
+  })
+
+  clusterTest("with round trips of 1 s, waits continue, and a renewal takes only one round trip", function*() {
+    const { guard, locks, renew, waiter } = yield* withDelay(500)
+    assert.isFalse(guard.isConfirmed(worker))
+    assert.strictEqual(yield* during(as(worker)(tagOf(locks.acquire("free", wanted)))), "done")
+    const [elapsed, result] = yield* Effect.timed(Effect.andThen(during(guard.catchUpFor(worker)), renew()))
+    assert.deepStrictEqual([result, waiter.pollUnsafe()], ["done", undefined])
+    assert.isBelow(Duration.toMillis(elapsed), 1_100)
+  })
+
+  clusterTest("with round trips of 4 s, a revoked key has no effect, waits end, and renewals work", function*() {
+    const { leader, locks, node, renew, revoke, waiter } = yield* withDelay(2_000)
+    yield* revoke
+    assert.strictEqual(yield* during(as(former)(tagOf(locks.acquire("free", wanted)))), "Unauthenticated")
+    assert.isEmpty((yield* during(leader.locks.get("free", "linearizable"))).holders)
+    assert.isAtLeast((yield* node.status).ageMillis, 4_000)
+    assert.deepStrictEqual([yield* during(Fiber.join(waiter), 10), yield* renew()], ["OutcomeUnknown", "done"])
+  })
+})
+
 describe("a node without a fault of its own", () => {
+  clusterTest("a follower stays current if the leader's release has no probes", function*() {
+    const cluster = yield* makeCluster(3, () => ({ oldest: 2, newest: 6 }))
+    const upgraded = cluster.others(yield* cluster.elect)[0]!
+    yield* cluster.crash(upgraded)
+    yield* cluster.start(upgraded)
+    yield* advance(5_000)
+    assert.deepInclude(yield* cluster.at(upgraded).node.status, { role: "Follower", ageMillis: 0 })
+  })
+
   clusterTest("an election, followed by slow storage under all nodes, ends no wait and rejects no key", function*() {
     const { cluster, healthy, id } = yield* setUp
     const { locks } = yield* portsOf(healthy)

@@ -7,26 +7,35 @@ import { TestClock } from "effect/testing"
 import type { Environment } from "../../src/node/Environment.ts"
 import { EventLog } from "../../src/node/EventLog.ts"
 import { Freshness } from "../../src/node/Freshness.ts"
+import { LeaderProbes } from "../../src/node/LeaderProbes.ts"
+import { Outbox } from "../../src/node/peers/Outbox.ts"
 import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { followerOf, type RaftState } from "../../src/raft/RaftState.ts"
 import { monotonicMillis } from "../../src/time/Timer.ts"
+import { stub } from "../support/Stub.ts"
 
-const follower = Effect.gen(function*() {
+const leader = NodeId.make("leader")
+
+const followerOfVersion = Effect.fnUntraced(function*(version: number) {
   const clock = yield* Clock.Clock
   const config = { timings: { electionMillisMax: 500, leaderWaitMillis: 2_000 } } as Environment["config"]
-  const state = { term: Term.make(3), role: followerOf(NodeId.make("leader")) }
+  const state = { term: Term.make(3), role: followerOf(leader) }
   let pausedMillis = 0
-  const env = { config, now: () => monotonicMillis(clock) + pausedMillis }
-  const events = new EventLog(1, 0)
-  const freshness = new Freshness({ env, events, state: () => state as RaftState })
+  const deps = { env: { config, now: () => monotonicMillis(clock) + pausedMillis }, state: () => state as RaftState }
+  const [events, health] = [new EventLog(1, 0), { isTooSlow: false }]
+  const probes = new LeaderProbes({ ...deps, outbox: new Outbox(), peers: { get: () => stub({ version }) } })
+  const freshness = new Freshness({ ...deps, events, health, probes })
   yield* Effect.forkChild(freshness.monitor, { startImmediately: true })
   const heartbeat = (committed: number, applied: number, term: number = state.term) => {
     freshness.announced(Term.make(term), LogIndex.make(committed))
     freshness.applied(LogIndex.make(applied))
   }
-  return { events, freshness, heartbeat, state, pause: (millis: number) => pausedMillis += millis }
+  return { events, freshness, health, heartbeat, probes, state, pause: (millis: number) => pausedMillis += millis }
 })
+
+/** The leader's release has no probes, so only heartbeats count. */
+const follower = followerOfVersion(6)
 
 describe("Freshness", () => {
   it.effect("a new follower is neither current nor caught up until it has applied an announced index", () =>
@@ -133,4 +142,69 @@ describe("Freshness", () => {
       heartbeat(10, 10)
       assert.strictEqual(freshness.currentSince, 60_250)
     }))
+})
+
+describe("Freshness with probes", () => {
+  /** A follower that has applied index 10, receives regular heartbeats, and probes at every multiple of 250 ms. */
+  const probing = Effect.map(followerOfVersion(7), (node) => {
+    const heartbeat = () => node.heartbeat(10, 10)
+    heartbeat()
+    const pass = (millis: number) => Effect.replicateEffect(Effect.map(TestClock.adjust(50), heartbeat), millis / 50)
+    const respond = (sentAt: number, commitIndex = 10, term = 3) => {
+      const position = { commitIndex: LogIndex.make(commitIndex), term: Term.make(term) }
+      node.probes.receive(leader, { _tag: "ProbeResponse", sentAt, ...position })
+      heartbeat()
+    }
+    return { ...node, pass, respond }
+  })
+
+  it.effect("a follower is current until a probe is half a second late, and counts the age from the sending", () =>
+    Effect.gen(function*() {
+      const { freshness, pass, pause, respond } = yield* probing
+      yield* pass(700)
+      assert.isNull(freshness.currentSince)
+      respond(0)
+      pause(49)
+      assert.deepStrictEqual([freshness.currentSince, freshness.ageMillis], [0, 0])
+      pause(1)
+      assert.deepStrictEqual([freshness.currentSince, freshness.ageMillis, freshness.followingSince], [null, 750, 0])
+      respond(500)
+      assert.strictEqual(freshness.currentSince, 0)
+    }))
+
+  it.effect("a response that overtakes the log counts only once its commit index is applied", () =>
+    Effect.gen(function*() {
+      const { freshness, heartbeat, respond } = yield* probing
+      respond(0, 11)
+      assert.isNull(freshness.currentSince)
+      heartbeat(11, 11)
+      assert.isNotNull(freshness.currentSince)
+    }))
+
+  it.effect("a response is ignored if it has an earlier term, or its probe was never sent or has been dropped", () =>
+    Effect.gen(function*() {
+      const { pass, probes, respond } = yield* probing
+      yield* pass(256 * 250)
+      respond(250, 10, 2)
+      respond(999_000)
+      respond(0)
+      assert.isNull(probes.asOfMillis)
+      respond(250)
+      assert.strictEqual(probes.asOfMillis, 250)
+    }))
+
+  it.effect.each([[true, "behind"], [false, null]] as const)(
+    "two seconds of late probes make the state stale only if other nodes are faster: %j",
+    ([isTooSlow, staleness]) =>
+      Effect.gen(function*() {
+        const { freshness, health, pass, respond } = yield* probing
+        health.isTooSlow = isTooSlow
+        yield* pass(2_200)
+        assert.isNull(freshness.staleness)
+        yield* pass(50)
+        assert.strictEqual(freshness.staleness, staleness)
+        respond(2_250)
+        assert.isNull(freshness.staleness)
+      })
+  )
 })

@@ -9,6 +9,7 @@ import { noTls } from "../../src/config/TlsSettings.ts"
 import { defaultLimits } from "../../src/lock/Limits.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
 import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
+import { Outbox } from "../../src/node/peers/Outbox.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import type { HardState } from "../../src/raft/Action.ts"
 import { type Entry, LogIndex, Term } from "../../src/raft/Entry.ts"
@@ -154,7 +155,7 @@ const transport = (state: State) => {
     open: (options) =>
       Effect.sync(() => {
         state.options = options
-        return { offer, send, write, setPeers: () => Effect.void }
+        return { ...new Outbox().links, offer, send, write }
       })
   })
 }

@@ -215,14 +215,16 @@ describe("An election with slow disks", () => {
 })
 
 describe("A leader with a stalled disk", () => {
-  /** Whether the leader remains after its write of entry 3 has taken `millis`. An absent follower does not respond. */
+  const campaign = Event.CampaignReported({ peer: NodeId.make("n3") })
+
+  /** Whether the leader remains after its write of entry 3 has taken `millis`. An absent n3 is campaigning. */
   const remains = (millis: number, matches: Readonly<Record<string, number>>, impairments: Impairments = new Map()) => {
     const leading = leader({ log: [1] })
     const node = new Harness(play(leading, synced(leading)).state)
     const responses = Object.entries(matches).map(([id, match]) => from(id, appended({ term: 2, match })))
     node.step(Event.HealthChanged({ impairments }), proposed(1), proposed(2), ...responses, quorumChecked(2))
     node.nowMillis = millis
-    node.step(...responses, quorumChecked(2))
+    node.step(campaign, ...responses, quorumChecked(2))
     return isLeading(node.state)
   }
 
@@ -234,6 +236,22 @@ describe("A leader with a stalled disk", () => {
   it("a leader resigns after 1 s if commits wait for its disk because it cannot reach a follower", () => {
     assert.isTrue(remains(999, { n2: 4 }))
     assert.isFalse(remains(1_000, { n2: 4 }))
+  })
+
+  const round = [from("n2", appended({ term: 2, match: 4 })), quorumChecked(2)]
+
+  it.each([
+    ["remains", "was not reported", round],
+    ["resigns", "was reported two checks ago", [campaign, ...round, ...round]],
+    ["remains", "was reported three checks ago", [campaign, ...round, ...round, ...round]],
+    ["remains", "preceded its last response", [campaign, from("n3", appended({ term: 2, match: 4 })), ...round]]
+  ])("a slow leader %s if a silent follower's campaign %s", (expected, _, events) => {
+    const leading = leader({ log: [1] })
+    const node = new Harness(play(leading, synced(leading)).state)
+    node.step(proposed(1), proposed(2), ...events)
+    node.nowMillis = 1_000
+    node.step(...round)
+    assert.strictEqual(isLeading(node.state) ? "remains" : "resigns", expected)
   })
 
   it.each([["n3", "down"], ["n3", "sick"], ["n2", "diverged"]] as const)(

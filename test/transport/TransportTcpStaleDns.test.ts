@@ -1,5 +1,5 @@
 /**
- * A node dials the source address of a peer's connection if the peer's host name is unreachable.
+ * If a peer's host name is unreachable, a node dials the source address of its connection, and shared addresses.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Latch, Logger, Queue } from "effect"
@@ -45,4 +45,40 @@ describe("A peer with a stale DNS record", () => {
       yield* hasRetried.await
       assert.strictEqual(yield* Queue.size(node.events), 0)
     }))
+})
+
+describe("A shared address", () => {
+  /** Two nodes that cannot resolve each other's names. `share` supplies the address, as if a third node had. */
+  const setUp = Effect.gen(function*() {
+    const [[node], [other, port], third] = [yield* open("n1", notFound), yield* open("n2", notFound), NodeId.make("n3")]
+    yield* node.setPeers(new Map([other.id, third].map((id) => [id, { host: `${id}.test`, port }])))
+    yield* other.setPeers(new Map([[node.id, { host: "n1.test", port }]]))
+    const reached = [{ peer: other.id, address: `${host}:${port}` }]
+    return { node, other, port, reached, share: () => node.setSharedAddresses(third, reached) }
+  })
+
+  it.live("links two nodes under their announced names, and is shared in turn", () =>
+    Effect.gen(function*() {
+      const { node, port, reached, share } = yield* setUp
+      share()
+      assert.include(yield* Queue.take(node.events), { _tag: "Connected", address: `n2.test:${port}` })
+      assert.deepStrictEqual(node.reachedAddresses(), reached)
+    }))
+
+  it.live.each(["dialer", "acceptor"])(
+    "reports no rejection to either node if the %s rejects the handshake",
+    (side) =>
+      Effect.gen(function*() {
+        const { node, other, share } = yield* setUp
+        const [rejecting, hasRetried] = [side === "dialer" ? node : other, yield* Latch.make()]
+        let dials = 0
+        rejecting.admit = () => {
+          if (++dials === 3) hasRetried.openUnsafe()
+          return { reason: "disk-replaced", message: "another disk" }
+        }
+        share()
+        yield* hasRetried.await
+        assert.deepStrictEqual([yield* Queue.size(node.events), yield* Queue.size(other.events)], [0, 0])
+      })
+  )
 })

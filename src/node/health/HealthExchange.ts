@@ -7,7 +7,7 @@ import type { NodeId } from "../../raft/Membership.ts"
 import { leaderOf, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import type { HealthReport, PastTransfer } from "../../transport/HealthReport.ts"
 import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
-import { oldestWithHealth } from "../../transport/ProtocolVersions.ts"
+import { oldestWithCampaignReports, oldestWithHealth } from "../../transport/ProtocolVersions.ts"
 import type { Environment } from "../Environment.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
@@ -77,6 +77,14 @@ export class HealthExchange {
     if (known === undefined) return
     known.roundTrips.disconnected(this.#deps.env.now())
     known.clockOffsetMillis = null
+  }
+
+  /** Reports a peer's pre-vote request to the leader, which cannot distinguish a lost link from a frozen peer. */
+  reportCampaign(peer: NodeId): void {
+    const { outbox, peers, state } = this.#deps
+    const leader = leaderOf(state())
+    if (leader === null || (peers.get(leader).version ?? 0) < oldestWithCampaignReports) return
+    outbox.links.write([leader], [{ _tag: "CampaignReport", peer }])
   }
 
   /** The estimated round trip to a peer; null until it is measured. */

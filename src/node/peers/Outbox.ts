@@ -47,5 +47,7 @@ const closedLinks: Links = {
   offer: () => Effect.void,
   send: () => Effect.void,
   write: () => [],
-  setPeers: () => Effect.void
+  setPeers: () => Effect.void,
+  reachedAddresses: () => [],
+  setSharedAddresses: () => {}
 }

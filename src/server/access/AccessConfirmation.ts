@@ -1,9 +1,11 @@
 /**
- * Keeps a node from authorizing requests with an access table that is more than half a second old.
+ * Keeps a node from authorizing requests with an access table that is out of date.
  *
  * While the node's state is current, its table needs no confirmation. Otherwise, requests wait for a query to the
  * leader, and never for a local apply. One prompt response is also required after each interruption, because the
  * heartbeats that make the state seem current again may have been buffered during a pause.
+ *
+ * A late probe alone delays no renewal. A second round trip over a slow link could cost a holder its lock.
  */
 import { Clock, Effect, FiberSet } from "effect"
 import { NoLeader, Overloaded, type Unreadable } from "../../api/Problems.ts"
@@ -17,7 +19,12 @@ export type Confirmation = "confirmed" | "outdated" | Unreadable
 
 export interface AccessConfirmation {
   readonly isConfirmed: () => boolean
-  /** Queries the leader. Callbacks run in the order of the calls, so that the operations of a client keep theirs. */
+  /** Whether the table is confirmed, apart from any delay on the link from the leader. */
+  readonly isFollowing: () => boolean
+  /**
+   * Queries the leader. Callbacks run in the order of the calls, so that the operations of a client keep theirs. Only a
+   * request that `keepsLease` may overtake others.
+   */
   readonly confirm: (callback: (result: Confirmation) => void, keepsLease?: boolean) => void
 }
 
@@ -41,11 +48,15 @@ export const makeAccessConfirmation = Effect.gen(function*() {
   let waiting = 0
   /** When the latest query that confirmed the table promptly was sent. */
   let confirmedAt = -Infinity
+  /** Like `confirmedAt`, but a slow or failed query does not reset it. */
+  let promptAt = -Infinity
+  const isFollowing = () => promptAt >= (freshness.followingSince ?? Infinity)
 
   const finish = (round: Round, result: Confirmation): void => {
     if (!rounds.includes(round)) return
     const isPrompt = result === "confirmed" && now() - round.sentAtMillis < currentAgeMillisMax
     confirmedAt = isPrompt ? round.sentAtMillis : -Infinity
+    if (isPrompt) promptAt = confirmedAt
     // A result applies to all earlier rounds. A prompt confirmation is recent enough for the later rounds too.
     const finished = rounds.splice(0, isPrompt ? rounds.length : rounds.indexOf(round) + 1)
     for (const { callbacks } of finished) {
@@ -61,7 +72,9 @@ export const makeAccessConfirmation = Effect.gen(function*() {
     isConfirmed: () =>
       waiting === 0 &&
       (confirmedAt >= (freshness.currentSince ?? Infinity) || now() - confirmedAt < currentAgeMillisMax),
+    isFollowing,
     confirm: (callback, keepsLease = false) => {
+      if (keepsLease && isFollowing()) return callback("confirmed")
       if (waiting >= (keepsLease ? 2 * waitingMax : waitingMax)) return callback(new Overloaded({}))
       waiting += 1
       const last = rounds.at(-1)

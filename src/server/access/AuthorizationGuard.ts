@@ -40,7 +40,7 @@ export class Guard extends Context.Service<Guard, {
   readonly isConfirmed: (caller: Caller) => boolean
   /**
    * Confirms the access table with the leader, and calls back with null or a retryable error. A request that
-   * `keepsLease` also proceeds if the leader's release cannot confirm the table.
+   * `keepsLease` also proceeds if only a probe is late, or if the leader's release cannot confirm the table.
    */
   readonly confirm: (caller: Caller, keepsLease: boolean, callback: (error: Unreadable | null) => void) => void
   /** Like `confirm`, for reads and administration. */
@@ -108,7 +108,7 @@ const make = Effect.gen(function*() {
     else if (_tag === "Account" && caller.key !== null) recordUse(caller.key)
     return denialFor(principal, access(), operation, name, caller)
   }
-  const { refresh, ...confirmation } = yield* makeConfirmation(resolve)
+  const { refresh, refreshUnlessFollowing, ...confirmation } = yield* makeConfirmation(resolve)
   return Guard.of({
     ...confirmation,
     authorize: (caller, operation, name) => {
@@ -131,13 +131,14 @@ const make = Effect.gen(function*() {
     audit: (caller, entry) => void run(logAuditEntry(callerFields(access(), caller), entry)),
     lastUseOf: (key) => lastUses.get(key) ?? null,
     strangers: () => unauthenticated,
-    catchUpFor: (caller) => isExempt(caller) ? Effect.void : Effect.andThen(refresh, () => syncFor(caller))
+    catchUpFor: (caller) =>
+      isExempt(caller) ? Effect.void : Effect.andThen(refreshUnlessFollowing, () => syncFor(caller))
   })
 })
 
 const makeConfirmation = Effect.fnUntraced(function*(resolve: (caller: Caller) => Principal) {
   const { status } = yield* RaftNode
-  const { confirm, isConfirmed } = yield* makeAccessConfirmation
+  const { confirm, isConfirmed, isFollowing } = yield* makeAccessConfirmation
   const permissionsText = (caller: Caller): string | null => {
     const principal = resolve(caller)
     if (principal._tag === "Guest") return principal._tag
@@ -170,7 +171,9 @@ const makeConfirmation = Effect.fnUntraced(function*(resolve: (caller: Caller) =
       return operation === "free" ? confirmed : withDiagnosis({ status }, confirmed)
     },
     /** Updates the access table if the leader responds promptly. Local reads need no more than that. */
-    refresh: Effect.suspend(() => isConfirmed() ? Effect.void : attempt)
+    refresh: Effect.suspend(() => isConfirmed() ? Effect.void : attempt),
+    /** Precedes every HTTP request, including renewals, which must not wait for a slow link twice. */
+    refreshUnlessFollowing: Effect.suspend(() => isConfirmed() || isFollowing() ? Effect.void : attempt)
   }
 })
 

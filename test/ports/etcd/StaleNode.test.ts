@@ -21,7 +21,12 @@ const key = Buffer.from("job")
 const setUp = Effect.gen(function*() {
   const [port = 0] = yield* freePorts(1)
   const stale = yield* Deferred.make<Staleness>()
-  const freshness = { currentSince: null, staleness: null as Staleness | null, untilStale: Deferred.await(stale) }
+  const freshness = {
+    currentSince: null,
+    followingSince: null,
+    staleness: null as Staleness | null,
+    untilStale: Deferred.await(stale)
+  }
   const node = { ...yield* LocalNode, freshness }
   yield* Effect.provideService(Layer.build(EtcdPort.layer({ host: "127.0.0.1", port })), LocalNode, node)
   const become = (staleness: Staleness) => Deferred.succeed(stale, freshness.staleness = staleness)

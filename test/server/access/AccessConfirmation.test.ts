@@ -11,7 +11,7 @@ import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 /** The leader responds to successive queries after the given times. */
 const setUp = Effect.fnUntraced(function*(currentSince: number | null, ...delays: Array<number>) {
   const node = yield* Effect.provide(RaftNode, MemoryNode.layer)
-  const freshness = { ...node.freshness, currentSince }
+  const freshness = { ...node.freshness, currentSince, followingSince: currentSince }
   const syncAccess = Effect.suspend(() => Effect.delay(node.syncAccess, delays.shift() ?? assert.fail("extra query")))
   const { confirm, isConfirmed } = yield* Effect.provideService(makeAccessConfirmation, RaftNode, {
     ...node,
