@@ -45,12 +45,16 @@ export const isTooSlow = (survey: Survey, id: NodeId): boolean => {
 
 /**
  * Whether clients should leave this node. That helps only if the other voters can commit in time without this node. If
- * all nodes share slow storage, they all stay ready.
+ * all nodes share slow storage or an overload, they all stay ready.
  */
 export const shouldReportUnready = (survey: Survey): boolean => {
   const { reports, self, voters } = survey
   if (!isTooSlow(survey, self)) return false
-  const serving = voters.filter((id) => (reports.get(id)?.leader ?? null) !== null && !isTooSlow(survey, id))
+  const serving = voters.filter((id) => {
+    const { lagMillis = 0, leader = null } = reports.get(id) ?? {}
+    // A voter that is halfway to the limit would exceed it with this node's clients.
+    return leader !== null && !isTooSlow(survey, id) && lagMillis < severeLimits(survey).lagMillis / 2
+  })
   return serving.length >= quorumOf(survey)
 }
 
