@@ -51,6 +51,7 @@ import * as KeyHolders from "./peers/MembersRequiringClusterKey.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import * as ReplicaAssembly from "./ReplicaAssembly.ts"
 import type { Outcome } from "./requests/PendingRequests.ts"
+import { UnpacedMax } from "./requests/RenewalBatcher.ts"
 import * as Submitter from "./requests/Submitter.ts"
 import * as Role from "./Role.ts"
 import { newClusterIdOf } from "./SecureBootstrap.ts"
@@ -289,8 +290,8 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
     snapshotStore: yield* SnapshotStore,
     versionStore: yield* PeerVersionStore
   }
-  const [memoryLimit, startupCorruption] = [yield* MemoryLimit, yield* StartupCorruption]
-  return ReplicaAssembly.make({ env, inbox, ...stores, memoryLimit, startupCorruption }, state, snapshot)
+  const [memoryLimit, startupCorruption, unpacedMax] = [yield* MemoryLimit, yield* StartupCorruption, yield* UnpacedMax]
+  return ReplicaAssembly.make({ env, inbox, ...stores, memoryLimit, startupCorruption, unpacedMax }, state, snapshot)
 })
 
 const openTransport = Effect.fnUntraced(

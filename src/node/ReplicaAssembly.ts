@@ -32,6 +32,8 @@ import { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
 import { Proposer } from "./Proposer.ts"
 import { Requests } from "./requests/PendingRequests.ts"
 import { Reads } from "./requests/Reads.ts"
+import { RenewalPace } from "./requests/RenewalBatcher.ts"
+import { RenewalMerger } from "./requests/RenewalMerger.ts"
 import { Router } from "./requests/Router.ts"
 import { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
 import { SnapshotSender } from "./snapshots/SnapshotSender.ts"
@@ -50,6 +52,8 @@ export interface ReplicaOptions {
   /** The memory limit for lock state in this process, in bytes; 0 means unlimited. */
   readonly memoryLimit: number
   readonly startupCorruption?: StartupCorruption | null
+  /** The number of entries with only renewals that a leader appends before it paces them. */
+  readonly unpacedMax?: number
 }
 
 export interface Replica extends ReplicaOptions {
@@ -78,6 +82,7 @@ export interface Replica extends ReplicaOptions {
 
   readonly requests: Requests
   readonly router: Router
+  readonly renewalMerger: RenewalMerger
   readonly waiterBatcher: WaiterBatcher
   readonly reads: Reads
   readonly memoryQuota: MemoryQuota
@@ -139,6 +144,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     freshness,
     requests,
     router: new Router({ ...common, leaderTracker, memberVersions, memoryQuota, requests }),
+    renewalMerger: new RenewalMerger(requests, new RenewalPace(env.now, options.unpacedMax)),
     waiterBatcher: new WaiterBatcher({ env, lockStore, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,

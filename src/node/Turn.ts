@@ -53,7 +53,7 @@ export function* turn(replica: Replica, before: RaftState, input: TurnInput): Ta
 
 /** Routes new requests and retries. Returns those that this node must execute as leader. */
 const route = (
-  { applier, router, waiterBatcher }: Replica,
+  { applier, renewalMerger, router, waiterBatcher }: Replica,
   before: RaftState,
   state: RaftState,
   input: TurnInput
@@ -61,7 +61,7 @@ const route = (
   // Older requests go first. The retries can include the new requests, so the set keeps each from being sent twice.
   const retries = router.retries(before, state, input.isRetryDue, applier.term)
   const arrived = retries.length === 0 ? input.submitted : [...new Set([...retries, ...input.submitted])]
-  const requests = waiterBatcher.next(state, arrived)
+  const requests = waiterBatcher.next(state, renewalMerger.next(state, arrived, input.isTickDue))
   return requests.length === 0 ? requests : router.route(state, requests)
 }
 

@@ -38,7 +38,7 @@ export function* runTurn(
   observe: typeof TaskObserver.Service,
   events: ReadonlyArray<NodeEvent>
 ): Effect.fn.Return<void, TurnError> {
-  const { env: { metrics, now }, housekeeping, staleStores, state: before } = replica
+  const { env: { metrics, now }, housekeeping, proposer, renewalMerger, staleStores, state: before } = replica
   const startedAt = now()
   const batch = dispatch(replica, events)
   if (batch.rejections.length > 0 || staleStores.hasNewMarks) {
@@ -57,7 +57,7 @@ export function* runTurn(
   }
 
   const after = next.value
-  if (isLeading(after)) leader?.tickTimer.set(replica.proposer.nextTickAt(after))
+  if (isLeading(after)) leader?.tickTimer.set(renewalMerger.advanceTick(after, proposer.nextTickAt(after)))
   if (housekeeping.isDue(after, startedAt)) yield* housekeeping.run(after, leader?.replicators ?? null)
   if (!replica.outbox.isEmpty) yield* replica.outbox.flush()
   metrics.turned(before, after)

@@ -21,21 +21,41 @@ export const paceMillis = 25
 export const unpacedMax = 10
 export const UnpacedMax = Context.Reference<number>("node/requests/UnpacedMax", { defaultValue: () => unpacedMax })
 
+/** A token bucket that gains one token per interval. */
+export class RenewalPace {
+  readonly #now: () => number
+  readonly #tokensMax: number
+  #emptyAtMillis = -Infinity
+
+  constructor(now: () => number, tokensMax = unpacedMax) {
+    this.#now = now
+    this.#tokensMax = tokensMax
+  }
+
+  /** When the bucket has a token. This is at most one interval away. */
+  get nextAtMillis(): number {
+    return this.#emptyAtMillis + paceMillis
+  }
+
+  hasToken(): boolean {
+    return this.nextAtMillis <= this.#now()
+  }
+
+  /** Takes a token, or the fraction of a token that the bucket has. */
+  take(): void {
+    const now = this.#now()
+    this.#emptyAtMillis = Math.min(now, Math.max(this.nextAtMillis, now - (this.#tokensMax - 1) * paceMillis))
+  }
+}
+
 /** Passes each request to `submit` exactly once, in the order offered. */
 export const make = Effect.fnUntraced(function*(
   submit: (pending: Pending) => void
 ): Effect.fn.Return<RenewalBatcher, never, Scope.Scope> {
   const clock = yield* Clock.Clock
-  const tokensMax = yield* UnpacedMax
+  const pace = new RenewalPace(() => Timer.monotonicMillis(clock), yield* UnpacedMax)
   let waiting: Array<Pending> = []
-  let tokens = tokensMax
-  let refilledAt = Timer.monotonicMillis(clock)
 
-  const refill = (): void => {
-    const previous = refilledAt
-    refilledAt = Timer.monotonicMillis(clock)
-    tokens = Math.min(tokensMax, tokens + (refilledAt - previous) / paceMillis)
-  }
   const flush = (): void => {
     if (waiting.length === 0) return
     const batch = waiting
@@ -43,8 +63,7 @@ export const make = Effect.fnUntraced(function*(
     for (const pending of batch) submit(pending)
   }
   const timer = yield* Timer.make(Effect.sync(() => {
-    refill()
-    tokens -= 1
+    pace.take()
     flush()
   }))
 
@@ -54,16 +73,15 @@ export const make = Effect.fnUntraced(function*(
       flush()
       return submit(pending)
     }
-    refill()
-    if (waiting.length === 0 && tokens >= 1) {
-      tokens -= 1
+    if (waiting.length === 0 && pace.hasToken()) {
+      pace.take()
       return submit(pending)
     }
-    if (waiting.length === 0) timer.set(refilledAt + (1 - tokens) * paceMillis)
+    if (waiting.length === 0) timer.set(pace.nextAtMillis)
     waiting.push(pending)
   }
   return { offer }
 })
 
-const isRenewal = ({ operation }: Pending): boolean =>
+export const isRenewal = ({ operation }: Pending): boolean =>
   "command" in operation && operation.command._tag === "RenewSession"

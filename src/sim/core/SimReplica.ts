@@ -50,7 +50,9 @@ export const makeReplica = (
     logStore: { recovered: { boots: 1, peers: new Map() } } as never,
     snapshotStore: undefined as never,
     versionStore: { recovered: [], save: unsupported },
-    memoryLimit: 0
+    memoryLimit: 0,
+    // Simulated clients treat a deferred request as rejected. The simulation of whole nodes covers paced renewals.
+    unpacedMax: Infinity
   }
   return ReplicaAssembly.make(options, state, snapshot)
 }

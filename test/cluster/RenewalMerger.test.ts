@@ -1,0 +1,65 @@
+/** Renewals that arrive at all three nodes faster than the leader appends entries for them. */
+import { assert, describe } from "@effect/vitest"
+import { Array, Clock, Effect, Fiber } from "effect"
+import type { LockCommand } from "../../src/lock/LockCommand.ts"
+import type { Request } from "../../src/node/RaftNode.ts"
+import { paceMillis } from "../../src/node/requests/RenewalBatcher.ts"
+import type { NodeId } from "../../src/raft/Membership.ts"
+import { end, open, renew } from "../lock/support/commands.ts"
+import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
+
+/** A cluster that has been under load for long enough to empty its token buckets. */
+const underLoad = Effect.gen(function*() {
+  const cluster = yield* makeCluster(3)
+  const leaderId = yield* cluster.elect
+  const submit = Effect.fnUntraced(function*(id: NodeId, command: LockCommand) {
+    const [{ node }, since] = [cluster.at(id), yield* Clock.currentTimeMillis]
+    const { _tag } = yield* node.submit({ ...command, request: yield* node.nextRequest } as Request)
+    return { _tag, millis: (yield* Clock.currentTimeMillis) - since }
+  })
+  /** Submits one renewal every 3 ms, at each node in turn. */
+  const load = (millis: number) =>
+    Effect.forEach(
+      Array.range(1, millis / 3),
+      (at) => Effect.tap(Effect.forkScoped(submit(cluster.ids[at % 3]!, renew("s"))), pass(3))
+    )
+  yield* during(submit(leaderId, open("s", 60_000)))
+  yield* load(300)
+  const lastIndex = Effect.map(cluster.at(leaderId).node.status, ({ lastLogIndex }) => lastLogIndex)
+  return { cluster, lastIndex, leaderId, load, submit }
+})
+
+const outcomesOf = (results: ReadonlyArray<{ readonly _tag: string }>) => Array.dedupe(results.map(({ _tag }) => _tag))
+
+describe("Renewals under load", () => {
+  clusterTest("the renewals of three nodes take one entry per interval, and wait at most two intervals", function*() {
+    const { lastIndex, load } = yield* underLoad
+    const before = yield* lastIndex
+    const renewals = yield* load(24 * paceMillis)
+    assert.closeTo((yield* lastIndex) - before, 24, 1)
+    yield* pass(100)
+    const results = yield* Fiber.joinAll(renewals)
+    assert.deepStrictEqual(outcomesOf(results), ["SessionRenewed"])
+    assert.isAtMost(Math.max(...results.map(({ millis }) => millis)), 2 * paceMillis + 10)
+  })
+
+  clusterTest("another command is not delayed, and does not overtake the renewals of its node", function*() {
+    const { cluster, leaderId, load, submit } = yield* underLoad
+    for (const id of [...cluster.others(leaderId), leaderId]) {
+      yield* during(submit(id, open(id, 60_000)))
+      const renewals = yield* Effect.replicateEffect(Effect.tap(Effect.forkScoped(submit(id, renew(id))), load(9)), 10)
+      const ended = yield* Effect.forkScoped(submit(id, end(id)))
+      yield* pass(10)
+      assert.isDefined(ended.pollUnsafe())
+      assert.deepStrictEqual(outcomesOf(yield* during(Fiber.joinAll(renewals))), ["SessionRenewed"])
+    }
+  })
+
+  clusterTest("deferred renewals succeed with the next leader after a leadership transfer", function*() {
+    const { cluster, leaderId, load } = yield* underLoad
+    yield* Effect.forkScoped(Effect.delay(cluster.at(leaderId).node.handOver, 70))
+    const results = yield* during(Fiber.joinAll(yield* load(150)), 200)
+    assert.deepStrictEqual(outcomesOf(results), ["SessionRenewed"])
+    assert.notStrictEqual(yield* cluster.elect, leaderId)
+  })
+})
