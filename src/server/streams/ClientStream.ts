@@ -5,13 +5,14 @@
  * Operations in flight continue after the stream ends. A waiter keeps its position in the lock's queue, so a retry in
  * the same session resumes the wait.
  */
-import { Effect, Iterable, Semaphore, Struct } from "effect"
+import { Effect, type Fiber, Iterable, Struct } from "effect"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
 import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
 import type { Operation, Problem, Release } from "../../api/rpc/StreamProtocol.ts"
 import type { SessionOpened } from "../../api/SessionEndpoints.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
+import { FifoSemaphore } from "../../net/FifoSemaphore.ts"
 import { type Caller, CurrentCaller } from "../access/Caller.ts"
 import type { BudgetRead } from "../locks/BudgetedLocks.ts"
 import type { Cancel } from "../locks/Cancellation.ts"
@@ -26,8 +27,8 @@ import { StreamSessions } from "./StreamSessions.ts"
 export const waitingMax = 131_072
 const inFlightMax = 2 * waitingMax
 
-/** A lock can have thousands of holders, and the node answers concurrent reads without yielding. */
-const concurrentReadsMax = 32
+/** The node answers concurrent reads without yielding. `ReadLimiter` further limits the large ones. */
+export const concurrentReadsMax = 256
 
 /** An operation within the node's limits, or the reason why a request is not one. */
 export type StreamOperation =
@@ -84,7 +85,8 @@ export class ClientStream<Item> {
   readonly #sessions: StreamSessions
   /** For each operation in flight, the handle that cancels it. */
   readonly #inFlight = new ShortLivedMap<number, Cancel>()
-  readonly #reads = Semaphore.makeUnsafe(concurrentReadsMax)
+  readonly #reads = new FifoSemaphore(concurrentReadsMax)
+  readonly #startedReads = new ShortLivedMap<number, Fiber.Fiber<unknown, unknown>>()
   #isClosed = false
 
   constructor(options: ClientStreamOptions<Item>) {
@@ -136,9 +138,10 @@ export class ClientStream<Item> {
     if (notice !== null) this.send(notice)
   }
 
-  /** Discards all further responses, and skips the reads that have not started. */
+  /** Discards all further responses, and abandons the reads of locks. */
   close(): void {
     this.#isClosed = true
+    for (const fiber of this.#startedReads.values()) fiber.interruptUnsafe()
   }
 
   /** Cancels the oldest operations in flight, or all of them. */
@@ -161,17 +164,22 @@ export class ClientStream<Item> {
     const { budgetRead, caller, fork, locks, observer } = this.#options
     const startedAt = observer?.now()
     const settle = (result: StreamResult) => {
+      this.#startedReads.delete(operation.id)
       this.#inFlight.delete(operation.id)
       this.#respond(operation, result, startedAt)
     }
-    // The fiber finishes quickly, so it is not interrupted when the client disconnects.
+    // Only a read of a lock can take long, and `close` interrupts it.
     this.#inFlight.set(operation.id, () => {})
     const run = Effect.suspend(() => execute(locks, operation)).pipe(
       Effect.provideService(CurrentCaller, caller),
       Effect.match({ onFailure: settle, onSuccess: settle })
     )
     if (operation._tag !== "Look") return fork(run)
-    const queued = this.#reads.withPermits(1)(Effect.suspend(() => this.#isClosed ? Effect.void : run))
+    const queued = this.#reads.withPermit(Effect.withFiber((fiber) => {
+      if (this.#isClosed) return Effect.void
+      this.#startedReads.set(operation.id, fiber)
+      return run
+    }))
     return fork(budgetRead(queued).pipe(Effect.catch((error) => Effect.sync(() => settle(error)))))
   }
 

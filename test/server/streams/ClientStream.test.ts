@@ -2,11 +2,12 @@
  * The limits on operations in flight. Each operation beyond a limit is rejected, and the stream stays open.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { encodings } from "../../../src/ports/rpc/Outcomes.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
 import type { Locks } from "../../../src/server/locks/Locks.ts"
-import { ClientStream } from "../../../src/server/streams/ClientStream.ts"
+import { ClientStream, concurrentReadsMax } from "../../../src/server/streams/ClientStream.ts"
 
 const session = "s".repeat(22)
 
@@ -24,7 +25,12 @@ const release = (id: number): Operation => ({ _tag: "Release", id, seq: id, lock
 /** A stream whose operations never complete. */
 const makeStream = () => {
   const started: Array<number> = []
+  const reads = { started: 0, interrupted: 0 }
   const locks = {
+    get: () => {
+      reads.started += 1
+      return Effect.onInterrupt(Effect.never, () => Effect.sync(() => reads.interrupted += 1))
+    },
     sessionOf: () => ({ session: "" }),
     perform: ({ id }: Operation) => {
       started.push(id)
@@ -37,11 +43,13 @@ const makeStream = () => {
     locks,
     budgetRead: (read) => read,
     waitMillisMax: 3_600_000,
-    fork: () => {},
+    fork: Effect.runFork,
     onItems: () => {}
   })
   return {
     started,
+    reads,
+    stream,
     operate: (operations: ReadonlyArray<Operation>): ReadonlyArray<Outcome> => {
       for (const operation of operations) stream.start(operation, session)
       return stream.takeItems()
@@ -51,6 +59,15 @@ const makeStream = () => {
 
 const tagsOf = (outcomes: ReadonlyArray<Outcome>) =>
   outcomes.map((outcome) => outcome._tag === "Failed" ? [outcome.id, outcome.problem._tag] : [outcome._tag])
+
+it.effect("a stream that closes interrupts its started reads, and never starts its queued reads", () =>
+  Effect.gen(function*() {
+    const { operate, reads, stream } = makeStream()
+    operate(Array.from({ length: 3 * concurrentReadsMax }, (_, id) => ({ _tag: "Look", id, lock: "a" })))
+    stream.close()
+    yield* Effect.replicateEffect(Effect.yieldNow, 5)
+    assert.deepStrictEqual(reads, { started: concurrentReadsMax, interrupted: concurrentReadsMax })
+  }))
 
 describe("A stream at its limit of operations in flight", () => {
   it("a full stream rejects more waiting acquires, but accepts operations that can end a wait", () => {
