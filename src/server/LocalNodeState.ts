@@ -30,6 +30,8 @@ export class LocalNode extends Context.Service<
     readonly sessionAccount: (caller: Caller) => { readonly account: string } | undefined
     /** The maximum number of sessions of the caller's account; null if it has no limit. */
     readonly sessionLimit: (caller: Caller) => number | null
+    /** The number of changes to accounts and permissions. */
+    readonly accessChanges: () => number
     /** Succeeds after a linearizable round trip to the leader. */
     readonly confirmLeader: Effect.Effect<void, Unreadable>
   }
@@ -51,5 +53,6 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   sessionAccount: (caller) => sessionAccountOf(node, caller),
   sessionLimit: (caller) =>
     node.access().account(accountOf(node.access(), caller) ?? anonymous)?.limits?.sessions ?? null,
+  accessChanges: () => node.access().changes,
   confirmLeader: Effect.asVoid(orUnreadable(node.syncAccess))
 })

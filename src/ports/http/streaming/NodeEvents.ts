@@ -27,8 +27,15 @@ export const make = Effect.fnUntraced(function*(limits: Readonly<Record<string, 
     leaderId,
     ready: (node.freshness.staleness ?? stalled ?? tooSlow) === null
   }))
-  const poll = Effect.map(readState, (state) => {
+  let published = ""
+  const publishChanges = (state: NodeState) => {
+    const version = `${state.leaderId} ${state.ready} ${node.accessChanges()}`
+    if (version === published) return
+    published = version
     for (const update of subscribers) update(state)
+  }
+  const poll = Effect.map(readState, (state) => {
+    publishChanges(state)
     if (subscribers.size === 0) hasSubscribers.closeUnsafe()
   })
   yield* Effect.forkScoped(
@@ -43,9 +50,13 @@ export const make = Effect.fnUntraced(function*(limits: Readonly<Record<string, 
       sent = { ...state, sessions }
       send(JSON.stringify({ event: "node", ...state, limits: { ...limits, sessions } }))
     }
-    update(yield* readState)
     yield* Effect.acquireRelease(
-      Effect.sync(() => subscribers.add(update)),
+      Effect.map(readState, (state) => {
+        // All subscribers must have the published state, or a change back to it would not be sent.
+        publishChanges(state)
+        update(state)
+        subscribers.add(update)
+      }),
       () => Effect.sync(() => subscribers.delete(update))
     )
     yield* hasSubscribers.open

@@ -30,7 +30,15 @@ const connect = Effect.fnUntraced(function*(api: StreamingApi["Service"]) {
 
 const setUp = Effect.gen(function*() {
   const [{ denied, guard, watches }, traffic, cancel] = [makeGuard(), makeTraffic(), vi.fn()]
-  const state = { nodeId: "n1", leaderId: "n1", stalled: null, tooSlow: null, staleness: null, sessions: null }
+  const state = {
+    nodeId: "n1",
+    leaderId: "n1",
+    stalled: null,
+    tooSlow: null,
+    staleness: null,
+    sessions: null,
+    changes: 0
+  }
   const node = { ...state, currentSince: 0 as number | null, verifyMillis: 0, tokenAccount: "" }
   const [readStatus, perform] = [
     vi.fn(() => node),
@@ -42,7 +50,7 @@ const setUp = Effect.gen(function*() {
   const context = yield* Layer.build(Layer.provide(StreamingApi.layer, [
     Layer.succeed(Guard, stub({ ...guard, catchUpFor: () => Effect.sleep(node.verifyMillis) })),
     Layer.succeed(Locks, stub({ onSettled: subscribe, onNotice: subscribe, sessionOf: () => ({}), perform })),
-    Layer.succeed(LocalNode, stub(local)),
+    Layer.succeed(LocalNode, stub({ ...local, accessChanges: () => node.changes })),
     Layer.succeed(Limits, defaults),
     Layer.succeed(Traffic, traffic)
   ]))
@@ -62,7 +70,7 @@ describe("The node event", () => {
       [{ staleness: "behind" }, { ready: false }],
       [{ stalled: "full" }, { ready: false }],
       [{ tooSlow: "slow" }, { ready: false }],
-      [{ sessions: 5 }, { limits: { sessions: 5, waitMs: 3_600_000 } }]
+      [{ sessions: 5, changes: 1 }, { limits: { sessions: 5, waitMs: 3_600_000 } }]
     ] as const
   )("the change %j is sent once, as %j", ([change, event]) =>
     Effect.gen(function*() {
@@ -70,6 +78,16 @@ describe("The node event", () => {
       expect([first, yield* itemsIn(500)]).toMatchObject([[{ event: "node", ready: true }], []])
       Object.assign(node, change)
       expect([yield* itemsIn(250), yield* itemsIn(500)]).toMatchObject([[event], []])
+    }))
+
+  it.effect("a state that only a new connection has observed is corrected at the next poll", () =>
+    Effect.gen(function*() {
+      const { api, node } = yield* setUp
+      yield* TestClock.adjust(500)
+      node.leaderId = "n2"
+      const { first, itemsIn } = yield* connect(api)
+      node.leaderId = "n1"
+      expect([first, yield* itemsIn(250)]).toMatchObject([[{ leaderId: "n2" }], [{ leaderId: "n1" }]])
     }))
 
   it.effect("a node without connections stops polling its state", () =>
