@@ -259,6 +259,51 @@ tests:
               description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
               runbook: docs/operate/runbook.md#holdfastmemoryfills
 
+  - name: HoldfastConnectionsFill fires above 80% of the limit
+    interval: 15s
+    input_series:
+      - series: 'holdfast_connections{job="holdfast",instance="n1",protocol="http"}'
+        values: "80x8 85x20"
+      - series: 'holdfast_connections_max{job="holdfast",instance="n1",protocol="http"}'
+        values: "100x28"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastConnectionsFill
+      - eval_time: 5m
+        alertname: HoldfastConnectionsFill
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: holdfast
+              instance: n1
+              protocol: http
+            exp_annotations:
+              summary: "n1 uses 85% of its limit on http connections"
+              description: "At the limit, new clients are rejected. Look for leaked clients, or raise connectionsMax."
+              runbook: docs/operate/runbook.md#holdfastconnectionsfill
+
+  - name: HoldfastClientMemoryFills fires above 60% of the limit
+    interval: 15s
+    input_series:
+      - series: 'holdfast_client_memory_bytes{job="holdfast",instance="n1"}'
+        values: "60x8 65x20"
+      - series: 'holdfast_client_memory_max_bytes{job="holdfast",instance="n1"}'
+        values: "100x28"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastClientMemoryFills
+      - eval_time: 5m
+        alertname: HoldfastClientMemoryFills
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: holdfast
+              instance: n1
+            exp_annotations:
+              summary: "n1 uses 65% of its memory for clients"
+              description: "From 75%, new sessions, acquires and reads can be rejected with 429. Reduce the requests in flight, or give the node more memory."
+              runbook: docs/operate/runbook.md#holdfastclientmemoryfills
+
   - name: HoldfastQuorumLost fires 30 s after the second of three nodes fails, and also when all have failed
     interval: 15s
     input_series:

@@ -71,6 +71,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly streamingApi?: "enabled" | "disabled"
   /** How long an HTTP connection may be idle. */
   readonly keepAliveMillis: number
+  /** The connection limit of each client port, if it is configured. */
+  readonly connectionsMax?: number | undefined
   readonly dataDir: string
   /** The path of the cluster key file. The key itself is not part of the configuration. */
   readonly clusterKeyFile: string | null
@@ -150,6 +152,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   ownOrigins: values.ownOrigins ?? [],
   metricsPrefixes: values.metricsPrefixes ?? [],
   streamingApi: values.streamingApi,
+  connectionsMax: values.connectionsMax ?? undefined,
   keepAliveMillis: values.keepAliveMillis,
   dataDir: values.dataDir ?? `.holdfast/${nodeId}`,
   clusterKeyFile: values.clusterKeyFile,

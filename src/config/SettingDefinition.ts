@@ -51,13 +51,13 @@ export const millis = <F extends number | null>(
   minimum = 1
 ): Setting<number, F> => integer(key, { minimum, maximum: millisMax, unit: "whole milliseconds" }, fallback, about)
 
-export const count = (
+export const count = <F extends number | null>(
   key: string,
   maximum: number,
   unit: string,
-  fallback: number,
+  fallback: F,
   about: string
-): Setting<number, number> => integer(key, { minimum: 1, maximum, unit }, fallback, about)
+): Setting<number, F> => integer(key, { minimum: 1, maximum, unit }, fallback, about)
 
 /** Defines a string setting that is validated by a schema. */
 export const text = <A extends string, F extends A | null>(

@@ -175,6 +175,14 @@ const http = {
     "enabled",
     "Whether the node serves /v1/stream; without it, clients use plain HTTP, to which a gateway's rules apply"
   ),
+  connectionsMax: count(
+    "connectionsMax",
+    1_000_000,
+    "a number of connections",
+    null,
+    "The connection limit of each client port; by default what the memory and the limit on open files allow, and " +
+      "at least 10000"
+  ),
   keepAliveMillis: millis(
     "keepAliveMillis",
     620_000,

@@ -44,9 +44,13 @@ export class ClientMemory {
     return this.#retainedBytes + this.#bufferedBytes
   }
 
-  /** Whether requests have used all that buffers cannot claim. */
+  /** The fraction that requests have used of the memory that buffers cannot claim. */
+  get saturation(): number {
+    return this.#retainedBytes / (this.maxBytes * (1 - bufferShareMin))
+  }
+
   get isFull(): boolean {
-    return this.#retainedBytes >= this.maxBytes * (1 - bufferShareMin)
+    return this.saturation >= 1
   }
 
   retain(bytes: number): void {

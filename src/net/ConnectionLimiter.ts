@@ -3,18 +3,26 @@
  * has a key or a certificate, and closes the connections on shutdown. Near the limit, it evicts connections that have
  * sent nothing or have no permissions.
  */
-import { type Clock, Effect, FiberSet, Schedule, type Scope } from "effect"
+import { type Clock, Context, Effect, FiberSet, Schedule, type Scope } from "effect"
 import type { Server, Socket } from "node:net"
 import { makeIsAbandoned } from "./AbandonedConnections.ts"
 
 /** Returns the socket to serve, which is a TLS socket if the client started TLS. Null rejects the connection. */
 export type Negotiate = (net: Socket, idle: IdleConnections) => Effect.Effect<Socket | null>
 
+/** The limit of a port without a configured one. A node that owns its process derives it from its resources. */
+export const DefaultConnectionsMax = Context.Reference<number>("net/DefaultConnectionsMax", {
+  defaultValue: () => defaultConnectionsMin
+})
+export const defaultConnectionsMin = 10_000
+
 export interface Options {
   /** Negotiates TLS on each new connection. Null if the node has no key or certificate. */
   readonly enter: Negotiate | null
-  /** Connections beyond this number are closed immediately. Default: 10,000. */
-  readonly connectionsMax?: number | undefined
+  /** Connections beyond this number and the reserve are closed immediately. */
+  readonly connectionsMax: number
+  /** Additional connections that cannot become streams, so that probes and operators can reach a full port. */
+  readonly reservedConnections?: number | undefined
   /** Whether to drop, in a burst, the connections that clients have already closed. Their requests have no effect. */
   readonly dropsAbandoned?: boolean | undefined
   /** Called when the port is near its connection limit, so that the protocol can evict additional connections. */
@@ -33,6 +41,8 @@ export class ConnectionLimiter {
   readonly #negotiating = new Set<Socket>()
   readonly #unauthorized = new Set<Socket>()
   readonly #isAbandoned = makeIsAbandoned()
+  #streams = 0
+  #rejections = 0
   #isClosed = false
 
   constructor(options: Options) {
@@ -42,6 +52,27 @@ export class ConnectionLimiter {
   /** The number of open connections. */
   get count(): number {
     return this.#open.size
+  }
+
+  get countMax(): number {
+    return this.#options.connectionsMax
+  }
+
+  /** The number of connections and streams that were rejected at the limit. */
+  get rejections(): number {
+    return this.#rejections
+  }
+
+  /** Counts a connection as a stream, which is never evicted, until it closes. Returns false at the limit. */
+  admitStream(socket: Socket): boolean {
+    if (socket.destroyed) return false
+    if (this.#streams >= this.countMax) {
+      this.#rejections += 1
+      return false
+    }
+    this.#streams += 1
+    socket.once("close", () => this.#streams -= 1)
+    return true
   }
 
   /** Runs `handle` for each connection of the server, until the scope closes. */
@@ -84,9 +115,10 @@ export class ConnectionLimiter {
   }
 
   #admit(net: Socket): boolean {
-    const { connectionsMax = 10_000 } = this.#options
+    const connectionsMax = this.countMax + (this.#options.reservedConnections ?? 0)
     if (this.#open.size >= connectionsMax * evictionThreshold) this.#evict()
     if (this.#isClosed || this.#open.size >= connectionsMax) {
+      if (!this.#isClosed) this.#rejections += 1
       net.destroy()
       return false
     }

@@ -6,24 +6,33 @@ import { Effect, type Scope } from "effect"
 import type { Server } from "node:net"
 import * as ConnectionLimiter from "../net/ConnectionLimiter.ts"
 import * as TlsDetection from "../net/TlsDetection.ts"
+import { type Protocol, Traffic } from "../server/metrics/TrafficCounters.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { OwnCertificate } from "../transport/keys/OperatorCertificate.ts"
 import { cannotListen, type ListenError } from "./ListenError.ts"
 
 export interface Options
-  extends Partial<Omit<TlsDetection.Options, "keys" | "certificate">>, Omit<ConnectionLimiter.Options, "enter">
-{}
+  extends
+    Partial<Omit<TlsDetection.Options, "keys" | "certificate">>,
+    Omit<ConnectionLimiter.Options, "connectionsMax" | "enter">
+{
+  readonly connectionsMax?: number | undefined
+}
 
 /** Creates a port's connection limiter. When the scope closes, connections are closed after their pending writes. */
 export const makeLimiter = Effect.fnUntraced(function*(
-  { alwaysRequestsCertificate = false, connectionsMax, dropsAbandoned, onNearLimit, ...entry }: Options
-): Effect.fn.Return<ConnectionLimiter.ConnectionLimiter, never, ClusterKeys | OwnCertificate | Scope.Scope> {
+  protocol: Protocol,
+  { alwaysRequestsCertificate = false, ...options }: Options
+): Effect.fn.Return<ConnectionLimiter.ConnectionLimiter, never, ClusterKeys | OwnCertificate | Scope.Scope | Traffic> {
   const keys = yield* ClusterKeys
   const certificate = alwaysRequestsCertificate ? null : yield* OwnCertificate
   const enter = keys === null && certificate === null
     ? null
-    : TlsDetection.make({ ...entry, alwaysRequestsCertificate, certificate, keys: keys ?? Effect.succeed([]) })
-  const limiter = new ConnectionLimiter.ConnectionLimiter({ enter, connectionsMax, dropsAbandoned, onNearLimit })
+    : TlsDetection.make({ ...options, alwaysRequestsCertificate, certificate, keys: keys ?? Effect.succeed([]) })
+  const connectionsMax = options.connectionsMax ?? (yield* ConnectionLimiter.DefaultConnectionsMax)
+  const limiter = new ConnectionLimiter.ConnectionLimiter({ ...options, connectionsMax, enter })
+  const traffic = yield* Traffic
+  traffic.ports.set(protocol, limiter)
   yield* Effect.addFinalizer(() => Effect.sync(() => limiter.close()))
   return limiter
 })
@@ -31,7 +40,7 @@ export const makeLimiter = Effect.fnUntraced(function*(
 /** Binds a server to its address, and keeps it listening until the scope closes. */
 export const listen = (
   server: Server,
-  protocol: "RPC" | "Redis" | "etcd",
+  protocol: Protocol,
   { host, port }: { readonly host: string; readonly port: number }
 ): Effect.Effect<void, ListenError, Scope.Scope> =>
   Effect.acquireRelease(

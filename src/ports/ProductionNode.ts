@@ -60,33 +60,38 @@ const transport = SimulatedPartitions.layerTransport.pipe(
   )
 )
 
-const http = fromConfig(({ host, httpPort, keepAliveMillis, ownOrigins, streamingApi }) =>
+/** The connections that remain for probes, metrics and operators when streams have reached `connectionsMax`. */
+const reservedConnections = 256
+
+const http = fromConfig(({ connectionsMax, host, httpPort, keepAliveMillis, ownOrigins, streamingApi }) =>
   HttpRoutes.layer.pipe(
     Layer.provide([
-      HttpServerLayer.layer({ host, port: httpPort, keepAliveMillis }),
+      HttpServerLayer.layer({ host, port: httpPort, keepAliveMillis, connectionsMax, reservedConnections }),
       Layer.succeed(OwnOrigins, new Set(ownOrigins)),
       Layer.succeed(StreamingEnabled, streamingApi !== "disabled")
     ])
   )
 )
 
-const rpc = fromConfig(({ host, rpcPort }) => RpcServerLayer.layer({ host, port: rpcPort })).pipe(
+const rpc = fromConfig(({ connectionsMax, host, rpcPort }) =>
+  RpcServerLayer.layer({ host, port: rpcPort, connectionsMax, reservedConnections })
+).pipe(
   Layer.provide(StatusHints.layer)
 )
 
 /** The Redis and etcd ports have their own memory budgets. */
 const nativePorts = Layer.provide(Layer.merge(http, rpc), BudgetedLocks.layer)
 
-const redis = fromConfig(({ host, redisPort }) =>
+const redis = fromConfig(({ connectionsMax, host, redisPort }) =>
   redisPort === null
     ? Layer.empty
-    : RedisPort.layer({ host, port: redisPort })
+    : RedisPort.layer({ host, port: redisPort, connectionsMax })
 )
 
-const etcd = fromConfig(({ etcdPort, host }) =>
+const etcd = fromConfig(({ connectionsMax, etcdPort, host }) =>
   etcdPort === null
     ? Layer.empty
-    : EtcdPort.layer({ host, port: etcdPort })
+    : EtcdPort.layer({ host, port: etcdPort, connectionsMax })
 )
 
 const node = RaftNode.layer.pipe(

@@ -10,6 +10,7 @@ import { join } from "node:path"
 import { parse } from "yaml"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { post, send } from "../ports/http/RawHttp.ts"
+import { connect } from "../ports/http/streaming/RawWebSocket.ts"
 import { has } from "../support/Prerequisite.ts"
 import { runSync } from "../support/Process.ts"
 import { tempDir } from "../support/TempDir.ts"
@@ -29,7 +30,7 @@ const namesIn = (text: string): ReadonlySet<string> =>
 
 const node = Layer.effect(
   RealNode.RealNode,
-  Effect.flatMap(tempDir, (dataDir) => RealNode.start(dataDir, { metricsPrefixes: "a,b/" }))
+  Effect.flatMap(tempDir, (dataDir) => RealNode.start(dataDir, { metricsPrefixes: "a,b/" }, 2 ** 28))
 )
 
 layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a node", (it) => {
@@ -41,6 +42,8 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
     yield* ask(post("/v1/locks/a/acquire", { ttlMs: 5000 }))
     yield* ask(post("/v1/locks/a/check", { token: 99 }))
     yield* ask({ target: "/access/accounts" })
+    const stream = yield* connect((yield* RealNode.RealNode).http)
+    yield* stream.call({ op: "get", name: "a" })
     return yield* ask({ target: "/metrics" })
   })
 
@@ -91,7 +94,6 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
         /^holdfast_raft_(peer_linked|follower_lag_entries)$/,
         /^holdfast_process_/,
         /^holdfast_issuer_keys_(max_)?age_seconds$/,
-        /^holdfast_state_max_bytes$/,
         /^holdfast_(expiry_timestamp_seconds|tls_files_refused|backup_timestamp_seconds)$/
       ]
       for (const file of ["prometheus/alerts.yml", "prometheus/alerts.test.yml", "grafana/holdfast.json"]) {

@@ -84,6 +84,15 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       assert.isFalse(second.isSessionReused())
     }))
 
+  it.effect("the HTTP port serves a burst of 120 TLS connections", () =>
+    Effect.gen(function*() {
+      const clients = yield* Effect.replicateEffect(encrypted(yield* HttpTestServer.port), 120, { concurrency: 120 })
+      const responses = clients.map(receivedBy)
+      for (const client of clients) client.write(request)
+      yield* untilTrue(() => responses.every((received) => received() !== ""))
+      for (const received of responses) assert.include(received(), "200 OK")
+    }))
+
   it.effect("the HTTP port keeps serving during 100 stalled TLS handshakes and one invalid handshake", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port

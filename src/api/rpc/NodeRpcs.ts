@@ -29,7 +29,12 @@ const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown,
 const RpcStatus = Schema.Struct({
   ...Status.fields,
   /** Selects the notices of `holdfast status`. Absent before release 0.4.0. */
-  hints: Schema.optionalKey(Schema.Struct({ wasUpgraded: Schema.Boolean, isAuthenticationDisabled: Schema.Boolean }))
+  hints: Schema.optionalKey(Schema.Struct({
+    wasUpgraded: Schema.Boolean,
+    isAuthenticationDisabled: Schema.Boolean,
+    /** The used fraction of each limit on clients. `what` is a plural noun. Absent before release 0.5.0. */
+    usage: Schema.optionalKey(Schema.Array(Schema.Struct({ what: Schema.String, share: Schema.Finite })))
+  }))
 })
 export type RpcStatus = typeof RpcStatus.Type
 

@@ -11,6 +11,7 @@ import { NodeConfig, ProcessConfig } from "../../config/NodeConfig.ts"
 import { flagName, type Setting } from "../../config/SettingDefinition.ts"
 import { settings } from "../../config/Settings.ts"
 import * as TraceSettings from "../../config/TraceSettings.ts"
+import { DefaultConnectionsMax } from "../../net/ConnectionLimiter.ts"
 import * as NextTick from "../../net/NextTick.ts"
 import { MemoryLimit } from "../../node/MemoryQuota.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
@@ -22,6 +23,7 @@ import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import * as AsyncContext from "../daemon/AsyncContext.ts"
 import * as BackgroundOutput from "../daemon/BackgroundOutput.ts"
+import * as ConnectionLimit from "../daemon/ConnectionLimit.ts"
 import * as CrashReport from "../daemon/CrashReport.ts"
 import * as HealthCheckSocket from "../daemon/HealthCheckSocket.ts"
 import * as HeapGrowthLimit from "../daemon/HeapGrowthLimit.ts"
@@ -107,6 +109,7 @@ const startNode = Effect.fnUntraced(function*(
   const traces = TraceSettings.read(process.env)
   const prepare = rejoin ? setAsideOnce(config.dataDir) : Effect.void
   yield* Effect.andThen(prepare, serve([...warnings, ...joinWarnings, ...traces.warnings], untilStdinEnds)).pipe(
+    Effect.provideService(DefaultConnectionsMax, ConnectionLimit.forThisProcess()),
     Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(config)),
     Effect.provide(Layer.provideMerge(Otlp.layer(traces.settings, config.nodeId), LogOutput.layer(logging))),
     Effect.annotateLogs({ node: config.nodeId })

@@ -28,7 +28,16 @@ export const status = Command.make(
         const failures = given.flatMap(({ status }) => Result.isFailure(status) ? [status.failure] : [])
         if (failures.length === given.length) return yield* unreachableError(failures)
         const responses = [...given, ...(yield* queryAll(othersOf(given)))]
-        const sections = [statusTable, diagnosesOf, waitingOf, restoreDelayOf, memoryOf, authenticationOf, downgradeOf]
+        const sections = [
+          statusTable,
+          diagnosesOf,
+          waitingOf,
+          restoreDelayOf,
+          memoryOf,
+          saturationOf,
+          authenticationOf,
+          downgradeOf
+        ]
         yield* show(json, { nodes: responses.map(entryOf) }, sections.map((section) => section(responses)).join(""))
       })
     )
@@ -81,6 +90,16 @@ const memoryOf = (responses: ReadonlyArray<NodeResponse>): string => {
     ? `${Math.floor(share * 100)}% full`
     : "full: new sessions, locks and waiters are rejected"
   return `\n\nLock memory is ${what}.`
+}
+
+/** Lists the limits on clients that a node has nearly reached. Reserved connections can exceed their limit. */
+const saturationOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  const lines = statusesOf(responses).flatMap(({ hints, nodeId }) =>
+    (hints?.usage ?? [])
+      .filter(({ share }) => share >= warnedShare)
+      .map(({ share, what }) => `${nodeId}: ${what} use ${Math.min(100, Math.floor(share * 100))}% of their limit`)
+  )
+  return lines.length === 0 ? "" : `\n\n${lines.join("\n")}`
 }
 
 const warnedShare = 0.8

@@ -22,7 +22,7 @@ export const forThisProcess = (config: Retention): number => budgetFor(oldSpaceB
  * Returns the size limit of V8's old space. It prefers `--max-old-space-size`, which the launcher sets by default,
  * because the limit that V8 reports includes the young generation, whose size depends on the Node.js version.
  */
-const oldSpaceBytes = (): number => {
+export const oldSpaceBytes = (): number => {
   const options = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ")
   const [, megabytes] = /--max[-_]old[-_]space[-_]size=(\d+)/.exec(options) ?? []
   return megabytes === undefined ? getHeapStatistics().heap_size_limit - youngBytesMax : Number(megabytes) * 2 ** 20

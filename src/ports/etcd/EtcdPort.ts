@@ -17,7 +17,7 @@ import { PacedSocket } from "./grpc/PacedSocket.ts"
 export interface Options {
   readonly host: string
   readonly port: number
-  /** The maximum number of connections. Excess connections are closed immediately. Default: 10,000. */
+  /** The maximum number of connections. Excess connections are closed immediately. Default: `DefaultConnectionsMax`. */
   readonly connectionsMax?: number | undefined
 }
 
@@ -27,7 +27,7 @@ export const layer = (options: Options) =>
     const server = createServer({ settings })
     // HTTP/1.1 is negotiated only to send an error response, which explains more than a failed handshake does.
     const protocols = ["h2", "http/1.1"]
-    const limiter = yield* ListenerSetup.makeLimiter({ protocols, connectionsMax: options.connectionsMax })
+    const limiter = yield* ListenerSetup.makeLimiter("etcd", { protocols, connectionsMax: options.connectionsMax })
     yield* accept(server, limiter)
     yield* ListenerSetup.listen(server, "etcd", options)
   }))

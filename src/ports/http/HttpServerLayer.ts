@@ -20,14 +20,16 @@ import { apiVersion } from "./ApiVersion.ts"
 import { Pipelining } from "./PipeliningThrottle.ts"
 import { withRuntimeOnly } from "./RequestContext.ts"
 import * as SocketBuffers from "./SocketBuffers.ts"
-import { closeIfRejected, UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
+import { closeIfRejected, StreamLimit, UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
 
 export interface Options {
   readonly host: string
   /** The port to listen on. With 0, a free port is chosen, and the `HttpServer` service reports it. */
   readonly port: number
-  /** The maximum number of connections. Excess connections are closed immediately. Default: 10,000. */
+  /** The maximum number of connections. Excess connections are closed immediately. Default: `DefaultConnectionsMax`. */
   readonly connectionsMax?: number | undefined
+  /** Additional connections that cannot become streams. Default: 0. */
+  readonly reservedConnections?: number | undefined
   /** How long a connection may be idle. Default: 620,000. */
   readonly keepAliveMillis?: number | undefined
   /** How long a shutdown waits for requests before it interrupts them. Default: 2,000. */
@@ -38,9 +40,10 @@ export const layer = (options: Options) =>
   Layer.effectContext(Effect.gen(function*() {
     const server = makeServer(options.keepAliveMillis ?? 620_000)
     const served = new Set<Socket>()
-    const limiter = yield* ListenerSetup.makeLimiter({
+    const limiter = yield* ListenerSetup.makeLimiter("HTTP", {
       onOldTlsVersion: makeOldTlsWarning(yield* OwnCertificate),
       connectionsMax: options.connectionsMax,
+      reservedConnections: options.reservedConnections,
       dropsAbandoned: true,
       // Idle connections and slow readers are tolerated only while the connection limit is not reached.
       onNearLimit: () => {
@@ -65,7 +68,8 @@ export const layer = (options: Options) =>
       limiter.drain(isDone, options.drainMillisMax ?? 2000)
     )
     return Context.make(HttpServer.HttpServer, withRuntimeOnly(http)).pipe(
-      Context.add(HttpConnections, { drainConnections })
+      Context.add(HttpConnections, { drainConnections }),
+      Context.add(StreamLimit, limiter)
     )
   })).pipe(Layer.merge(NodeHttpServer.layerHttpServices))
 

@@ -29,7 +29,7 @@ import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
 export interface Options {
   readonly host: string
   readonly port: number
-  /** The maximum number of connections. Excess connections are closed immediately. Default: 10,000. */
+  /** The maximum number of connections. Excess connections are closed immediately. Default: `DefaultConnectionsMax`. */
   readonly connectionsMax?: number | undefined
 }
 
@@ -37,7 +37,7 @@ const clientBytesMax = 32 * 1024 * 1024
 
 export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const limiter = yield* ListenerSetup.makeLimiter({ connectionsMax: options.connectionsMax })
+    const limiter = yield* ListenerSetup.makeLimiter("Redis", { connectionsMax: options.connectionsMax })
     const shared = yield* makeShared
     // A client that closes its sending side still gets its replies.
     const server = createServer({ allowHalfOpen: true })

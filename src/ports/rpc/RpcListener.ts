@@ -24,8 +24,10 @@ export interface Options extends Partial<ConnectionLimits> {
   readonly host: string
   /** The TCP port. 0 selects a free port, which is then available from `RpcPort`. */
   readonly port: number
-  /** Connections beyond this number are closed immediately. Default: 10,000. */
+  /** Connections beyond this number are closed immediately. Default: `DefaultConnectionsMax`. */
   readonly connectionsMax?: number | undefined
+  /** Additional connections that cannot become streams. Default: 0. */
+  readonly reservedConnections?: number | undefined
   /** How long a shutdown waits for requests in flight before it closes their connections. Default: 2,000. */
   readonly drainMillisMax?: number | undefined
 }
@@ -77,7 +79,7 @@ interface Listener extends RpcConnectionOptions {
 }
 
 const makeListener = Effect.fnUntraced(function*(options: Options) {
-  const { connectionsMax, handshakeMillisMax } = options
+  const { connectionsMax, handshakeMillisMax, reservedConnections } = options
   const listener: Listener = {
     limits: { ...defaultLimits, ...options },
     memory: yield* CurrentClientMemory,
@@ -86,9 +88,10 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
     streams: yield* ClientStreams,
     guard: yield* Guard,
     connections: new Map(),
-    limiter: yield* ListenerSetup.makeLimiter({
+    limiter: yield* ListenerSetup.makeLimiter("RPC", {
       alwaysRequestsCertificate: true,
       connectionsMax,
+      reservedConnections,
       dropsAbandoned: true,
       detectionMillisMax: handshakeMillisMax
     }),
@@ -142,6 +145,7 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   limiter.setUnauthorized(net, isUnauthorized)
   const streamVersion = Wire.decodeStreamVersion(yield* reader.next(Wire.streamPreambleFormat))
   if (streamVersion === null) yield* Effect.addFinalizer(() => Queue.offer(listener.disconnects, id))
+  else if (!limiter.admitStream(net)) return
   const served: Effect.Effect<void, { readonly _tag: string }, Scope.Scope> = streamVersion === null
     ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
     : connection.serveStream(reader.remaining, streamVersion, listener.streams)

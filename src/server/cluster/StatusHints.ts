@@ -1,8 +1,10 @@
 /** The facts that select the notices of `holdfast status`. Only client RPC reports them, along with the status. */
 import { Context, Effect, Layer } from "effect"
 import type { RpcStatus } from "../../api/rpc/NodeRpcs.ts"
+import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { StoreOrigin } from "../../storage/StoreOrigin.ts"
+import { Traffic } from "../metrics/TrafficCounters.ts"
 
 /** The default reports no hints, as earlier releases do. */
 export const StatusHints = Context.Reference<{
@@ -16,10 +18,16 @@ export const layer = Layer.effect(
   Effect.gen(function*() {
     const { access, status } = yield* RaftNode
     const { wasUpgraded } = yield* StoreOrigin
+    const [{ ports }, memory] = [yield* Traffic, yield* CurrentClientMemory]
     const read = Effect.map(status, ({ isCaughtUp, lastApplied }) => {
       // A lagging node may not have applied the entry that enables authentication.
       const isAuthenticationDisabled = isCaughtUp && lastApplied > 0 && !access().requiresAuthentication
-      return { hints: { wasUpgraded, isAuthenticationDisabled } }
+      const usage = [...ports].map(([name, port]) => ({
+        what: `${name} connections`,
+        share: port.count / port.countMax
+      }))
+      if (memory !== null) usage.push({ what: "requests in flight", share: memory.saturation })
+      return { hints: { wasUpgraded, isAuthenticationDisabled, usage } }
     })
     return { read }
   })

@@ -39,6 +39,7 @@ export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
   to.gauge("rpc_connections", "Open client RPC connections.", traffic.rpcConnections)
   to.counter("rpc_requests_total", "RPC requests; each may carry many operations.", traffic.rpcRequests)
   collectStreams(to, traffic)
+  collectConnections(to, traffic)
   collectRedis(to, traffic)
   collectEtcd(to, traffic)
 }
@@ -67,6 +68,15 @@ const collectStreams = (to: Exposition, traffic: Traffic): void => {
       seconds,
       { op }
     )
+  }
+}
+
+const collectConnections = (to: Exposition, { ports }: Traffic): void => {
+  for (const [protocol, { count, countMax, rejections }] of ports) {
+    const labels = { protocol: protocol.toLowerCase() }
+    to.gauge("connections", "Open connections of a client port, including those in a handshake.", count, labels)
+    to.gauge("connections_max", "The connection limit of a client port, without its reserve.", countMax, labels)
+    to.counter("connections_rejected_total", "Connections and streams rejected at the limit.", rejections, labels)
   }
 }
 

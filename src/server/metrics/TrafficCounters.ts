@@ -3,6 +3,7 @@
  * session id.
  */
 import { Context, Layer } from "effect"
+import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import { Histogram } from "../../node/metrics/Histogram.ts"
 import type { Requirement } from "../access/RequiredPermissions.ts"
 
@@ -26,7 +27,10 @@ interface DenialCount {
   count: number
 }
 
+export type Protocol = "HTTP" | "RPC" | "Redis" | "etcd"
+
 export interface Traffic {
+  readonly ports: Map<Protocol, Pick<ConnectionLimiter, "count" | "countMax" | "rejections">>
   rpcConnections: number
   rpcRequests: number
   streamConnections: number
@@ -51,6 +55,7 @@ export interface Traffic {
 }
 
 export const makeTraffic = (): Traffic => ({
+  ports: new Map(),
   rpcConnections: 0,
   rpcRequests: 0,
   streamConnections: 0,

@@ -132,6 +132,26 @@ groups:
           description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
           runbook: docs/operate/runbook.md#holdfastmemoryfills
 
+      - alert: HoldfastConnectionsFill
+        expr: holdfast_connections{job="holdfast"} / holdfast_connections_max{job="holdfast"} > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.protocol }} connections"
+          description: "At the limit, new clients are rejected. Look for leaked clients, or raise connectionsMax."
+          runbook: docs/operate/runbook.md#holdfastconnectionsfill
+
+      - alert: HoldfastClientMemoryFills
+        expr: holdfast_client_memory_bytes{job="holdfast"} / holdfast_client_memory_max_bytes{job="holdfast"} > 0.6
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for clients"
+          description: "From 75%, new sessions, acquires and reads can be rejected with 429. Reduce the requests in flight, or give the node more memory."
+          runbook: docs/operate/runbook.md#holdfastclientmemoryfills
+
       - alert: HoldfastQueueGrows
         expr: holdfast_lock_waiters{job="holdfast"} > 100 and deriv(holdfast_lock_waiters{job="holdfast"}[10m]) > 0
         for: 10m

@@ -8,7 +8,10 @@ import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerRespons
 import { Socket } from "effect/socket"
 import { IncomingMessage } from "node:http"
 import type { Socket as NetSocket } from "node:net"
-import { InvalidRequest, NotFound } from "../../../api/Problems.ts"
+import { InvalidRequest, NotFound, Overloaded } from "../../../api/Problems.ts"
+import { untilEnded } from "../../../net/AbandonedConnections.ts"
+import type { ConnectionLimiter } from "../../../net/ConnectionLimiter.ts"
+import { TimeShare } from "../../../net/TimeShare.ts"
 import { allowed, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../../server/access/Caller.ts"
 import { Authenticate } from "../AuthMiddleware.ts"
@@ -20,6 +23,13 @@ export const route = { method: "GET", path: "/v1/stream" } as const
 
 /** The `streamingApi` setting. */
 export const StreamingEnabled = Context.Reference<boolean>("server/http/StreamingEnabled", { defaultValue: () => true })
+
+export class StreamLimit
+  extends Context.Service<StreamLimit, Pick<ConnectionLimiter, "admitStream">>()("server/http/StreamLimit")
+{}
+
+/** Twice the TLS handshakes of a batch, so that the clients whose handshake is complete form no lasting backlog. */
+const upgradesPerBatch = 8
 
 /** The node stops reading from a client that has this many unread bytes, and disconnects the client at the maximum. */
 const unreadBytesToPause = 1024 * 1024
@@ -82,6 +92,10 @@ const notUpgraded = new InvalidRequest({
 /** Nodes without the streaming API also return 404, so every client falls back to plain HTTP. */
 const disabled = new NotFound({ detail: "This node's `streamingApi` setting is `disabled`. Use the HTTP API." })
 
+const tooManyStreams = new Overloaded({
+  detail: "This node has reached its `connectionsMax` setting. Use another node."
+})
+
 export const layer = Layer.unwrap(Effect.gen(function*() {
   if (!(yield* StreamingEnabled)) {
     return HttpRouter.add(route.method, route.path, HttpServerRespondable.toResponse(disabled))
@@ -89,13 +103,19 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   const api = yield* StreamingApi
   const identify = (yield* Authenticate)(allowed(yield* Guard, "whoAmI", undefined, CurrentCaller))
   const fork = yield* FiberSet.makeRuntime()
+  const limit = yield* StreamLimit
+  const upgrades = new TimeShare(upgradesPerBatch)
   const upgrade = Effect.gen(function*() {
     const request = yield* HttpServerRequest.HttpServerRequest
     const caller = yield* identify
     const socket = yield* Effect.mapError(request.upgrade, () => notUpgraded)
+    const net = (request.source as IncomingMessage).socket
+    yield* Effect.raceFirst(upgrades.admit(), untilEnded(net))
+    if (!net.readable) return HttpServerResponse.empty({ status: 499 })
+    if (!limit.admitStream(net)) return yield* tooManyStreams
     const isOpen = yield* Deferred.make<boolean>()
     // The connection outlives its request, whose metrics and span thus cover only the handshake.
-    const served = serve(api, caller, socket, (request.source as IncomingMessage).socket, isOpen)
+    const served = serve(api, caller, socket, net, isOpen)
     fork(Effect.onError(served, () => Deferred.succeed(isOpen, false)))
     return HttpServerResponse.empty({ status: (yield* Deferred.await(isOpen)) ? 101 : 400 })
   })

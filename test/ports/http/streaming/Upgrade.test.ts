@@ -52,12 +52,13 @@ it("An empty message reaches no listener, and closes the connection with a reaso
 })
 
 /** Sends a handshake to the route. Once `opens` has succeeded, the client has an endless supply of messages. */
-const handshake = Effect.fnUntraced(function*(opens: Effect.Effect<void, string> = Effect.void) {
-  const net = { writable: true, writableLength: 0, destroy: vi.fn(), remoteAddress: "127.0.0.1" }
+const handshake = Effect.fnUntraced(function*(opens: Effect.Effect<void, string> = Effect.void, readable = true) {
+  const net = { readable, writable: true, writableLength: 0, destroy: vi.fn(), remoteAddress: "127.0.0.1" }
   const serve = vi.fn((_connection: Connection) => Effect.never)
   const route = yield* HttpRouter.toHttpEffect(Layer.provide(WebSocketRoute.layer, [
     Layer.succeed(StreamingApi, stub({ serve })),
     Layer.succeed(Logins, stub({})),
+    Layer.succeed(WebSocketRoute.StreamLimit, { admitStream: () => true }),
     FakeGuard.layer(),
     serverDefaults
   ]))
@@ -80,6 +81,11 @@ const handshake = Effect.fnUntraced(function*(opens: Effect.Effect<void, string>
 it.effect("A handshake has the status 101, or 400 if the WebSocket does not open", () =>
   Effect.gen(function*() {
     expect([(yield* handshake()).status, (yield* handshake(Effect.fail("invalid"))).status]).toEqual([101, 400])
+  }))
+
+it.effect("A handshake whose client has disconnected is not upgraded", () =>
+  Effect.gen(function*() {
+    expect(yield* handshake(Effect.void, false)).toMatchObject({ connection: undefined, status: 499 })
   }))
 
 it.effect.each([{ writableLength: 2 ** 20 }, { writable: false }])(

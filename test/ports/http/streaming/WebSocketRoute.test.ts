@@ -7,7 +7,7 @@ import { createConnection } from "node:net"
 import { LockClient } from "../../../../src/client/LockClient.ts"
 import * as RealNode from "../../../cli/support/RealNode.ts"
 import { tempDir } from "../../../support/TempDir.ts"
-import { encode, exchange, json, parse, post, send } from "../RawHttp.ts"
+import { encode, exchange, json, open, parse, post, send } from "../RawHttp.ts"
 import { connect, type Item } from "./RawWebSocket.ts"
 
 const address = Effect.map(RealNode.RealNode, ({ http }) => http)
@@ -120,6 +120,20 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/s
       socket.send(JSON.stringify(Array.from({ length: 1_024 }, (_, id) => ({ ...get, id }))))
       const responses = yield* Effect.replicateEffect(next, 1_024)
       assert.lengthOf(new Set(responses.filter(({ status }) => status === 200).map(({ id }) => id)), 1_024)
+    }))
+
+  it.effect("40 handshakes that arrive in one iteration of the event loop are all upgraded", () =>
+    Effect.gen(function*() {
+      const sockets = yield* Effect.replicateEffect(open(yield* port), 40)
+      const sendToAll = (request: Uint8Array) =>
+        Effect.promise(() => {
+          for (const socket of sockets) socket.write(request)
+          return Promise.all(sockets.map((socket) => once(socket, "data")))
+        })
+      // A response proves that the node has accepted the connection.
+      yield* sendToAll(encode({ target: "/healthz" }))
+      const responses = yield* sendToAll(encode({ target: "/v1/stream", headers: handshake }))
+      for (const response of responses) assert.match(String(response), /^HTTP\/1.1 101 /)
     }))
 
   it.effect("a handshake behind a pending request is not upgraded", () =>
