@@ -56,7 +56,8 @@ export class Failover {
   readonly #masterNames = new Set<string>()
   readonly #clusterClients = new Set<string>()
   #hasQuorum = true
-  #isTooSlow = false
+  /** Whether this node is too slow or has a full disk. */
+  #isImpaired = false
   #selfId = idOf("")
   #peers: ReadonlyArray<Member> = []
   #rotation = 0
@@ -74,8 +75,8 @@ export class Failover {
     const [hasQuorum, peers] = [this.#hasQuorum, this.#peers]
     const self = { ...local, id: this.#selfId, isReachable: true }
     if (hasQuorum) return { hasQuorum, self, master: self, peers }
-    // A slow node reaches the healthy peers. Otherwise, any quorum is among the peers that this node cannot reach.
-    const likely = peers.filter(({ isReachable }) => isReachable === this.#isTooSlow)
+    // An impaired node reaches the healthy peers. Otherwise, any quorum is among the peers that this node cannot reach.
+    const likely = peers.filter(({ isReachable }) => isReachable === this.#isImpaired)
     const candidates = likely.length > 0 ? likely : peers
     return { hasQuorum, self, master: candidates[this.#rotation % candidates.length] ?? null, peers }
   }
@@ -102,8 +103,8 @@ export class Failover {
 
   #update({ leaderlessMillis, nodeId, stalled, tooSlow, upMillis }: Effect.Success<Node["status"]>): void {
     const [hadQuorum, before] = [this.#hasQuorum, this.#peers]
-    this.#isTooSlow = tooSlow !== null
-    this.#hasQuorum = leaderlessMillis < leaderlessMillisMax && stalled === null && !this.#isTooSlow
+    this.#isImpaired = tooSlow !== null || stalled !== null
+    this.#hasQuorum = leaderlessMillis < leaderlessMillisMax && !this.#isImpaired
     this.#rotation = Math.floor(upMillis / rotationMillis)
     this.#selfId = idOf(nodeId)
     this.#peers = this.#node.compatPorts().flatMap(({ isConnected, isSelf, nodeId, redis }) => {

@@ -14,9 +14,15 @@ import { cluster, connect } from "./support/MemoryPort.ts"
 
 /** The test's node is n1 at 10.0.0.1, and its peers are n2 and n3. */
 const setUp = Effect.gen(function*() {
-  const state = { leaderlessMillis: 0, down: [] as ReadonlyArray<number>, tooSlow: null as string | null }
+  const state = {
+    leaderlessMillis: 0,
+    upMillis: 0,
+    down: [] as ReadonlyArray<number>,
+    stalled: null as string | null,
+    tooSlow: null as string | null
+  }
   const failover = new Failover({
-    status: Effect.sync(() => ({ nodeId: "n1", ...state, stalled: null, upMillis: 0 }) as unknown as NodeStatus),
+    status: Effect.sync(() => ({ nodeId: "n1", ...state }) as unknown as NodeStatus),
     compatPorts: () =>
       [1, 2, 3].map((number) => ({
         nodeId: NodeId.make(`n${number}`),
@@ -74,17 +80,31 @@ describe("A node with a quorum", () => {
 })
 
 describe("A node that is too slow", () => {
-  it.effect("a slow node sends its clients to a peer that it reaches, and is the master again once it recovers", () =>
-    Effect.gen(function*() {
-      const { ask, change, events } = yield* setUp
-      yield* change({ down: [2], tooSlow: "slow" })
-      assert.deepStrictEqual(events, ["mymaster 10.0.0.1 6379 10.0.0.3 6379", "close"])
-      yield* change({ tooSlow: null })
-      assert.deepStrictEqual(yield* ask("SENTINEL get-master-addr-by-name any"), ["10.0.0.1", "6379"])
-    }).pipe(Effect.provide(cluster)))
+  it.effect.each([{ tooSlow: "slow" }, { stalled: "disk full" }])(
+    "a node with %j sends its clients to a peer that it reaches, and is the master again once it recovers",
+    (fault) =>
+      Effect.gen(function*() {
+        const { ask, change, events } = yield* setUp
+        yield* change({ down: [2], ...fault })
+        assert.deepStrictEqual(events, ["mymaster 10.0.0.1 6379 10.0.0.3 6379", "close"])
+        yield* change({ stalled: null, tooSlow: null })
+        assert.deepStrictEqual(yield* ask("SENTINEL get-master-addr-by-name any"), ["10.0.0.1", "6379"])
+      }).pipe(Effect.provide(cluster))
+  )
 })
 
 describe("A node without a quorum", () => {
+  it.effect("an isolated node reports a different peer as the master every three seconds", () =>
+    Effect.gen(function*() {
+      const { ask, change } = yield* setUp
+      yield* change({ leaderlessMillis: 2_000, down: [2, 3] })
+      const masters = yield* Effect.forEach(
+        [2_999, 3_000, 6_000],
+        (upMillis) => Effect.andThen(change({ upMillis }), () => ask("SENTINEL get-master-addr-by-name any"))
+      )
+      assert.deepStrictEqual(hostsIn(masters), ["10.0.0.2", "10.0.0.3", "10.0.0.2"])
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("a node that regains its quorum publishes +switch-master for a peer that is still down", () =>
     Effect.gen(function*() {
       const { change, events } = yield* setUp
