@@ -163,7 +163,17 @@ export default defineConfig({
     projects: [
       inProcess("unit", ["test/**/*.test.ts", "examples/*.test.ts"], withRealTime),
       inProcess("real-time", withRealTime, []),
-      { test: { name: "heap", include: withOwnHeap, ...timeouts, setupFiles, ...firstGroup } },
+      // A background compiler would add code to the heap, and keep garbage alive, at unpredictable times.
+      {
+        test: {
+          name: "heap",
+          include: withOwnHeap,
+          execArgv: ["--single-threaded"],
+          ...timeouts,
+          setupFiles,
+          ...firstGroup
+        }
+      },
       // The smoke test mostly waits, so it shares the cores with the unit tests.
       withCluster("smoke", smoke, [], firstGroup),
       withCluster("e2e", withProcesses, smoke, secondGroup),

@@ -72,20 +72,26 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
   ]
 }
 
+/** Returns only a snapshot. A restored table could share strings with a live original, and would then seem smaller. */
+const fill = ([count, shape]: typeof shapes[string]) => {
+  const table = makeLockTable()
+  apply(table, Array.from({ length: 50 }, (_, at) => open(`s${at}`, hour)))
+  const [heap, estimate] = [heapBytes(), table.bytes()]
+  for (let at = 0; at < count; at += 100) {
+    apply(table, Array.from({ length: 100 }, (_, more) => shape(at + more)).flat())
+  }
+  assertClose(table.bytes() - estimate, heapBytes() - heap)
+  return { chunks: snapshotChunksOf(table.snapshot()), held: table.totals().held }
+}
+
 describe("The state's memory estimate", () => {
-  it.each(Object.entries(shapes))("the memory estimate is close to actual heap use for %s", (_name, [count, shape]) => {
-    const table = makeLockTable()
-    apply(table, Array.from({ length: 50 }, (_, at) => open(`s${at}`, hour)))
-    const [heap, estimate] = [heapBytes(), table.bytes()]
-    for (let at = 0; at < count; at += 100) {
-      apply(table, Array.from({ length: 100 }, (_, more) => shape(at + more)).flat())
-    }
-    assertClose(table.bytes() - estimate, heapBytes() - heap)
-    const again = heapBytes()
-    const copy = restored(snapshotChunksOf(table.snapshot()))
-    assertClose(copy.bytes(), heapBytes() - again)
-    // Keeps both tables reachable until here.
-    assert.strictEqual(copy.totals().held, table.totals().held)
+  it.each(Object.entries(shapes))("the memory estimate is close to actual heap use for %s", (_name, workload) => {
+    const { chunks, held } = fill(workload)
+    const heap = heapBytes()
+    const copy = restored(chunks)
+    assertClose(copy.bytes(), heapBytes() - heap)
+    // Keeps the table reachable until here.
+    assert.strictEqual(copy.totals().held, held)
   })
 })
 
