@@ -26,6 +26,12 @@ interface State {
   readonly origin: { readonly state: State; readonly input: number } | null
 }
 
+export interface Step {
+  readonly before: ExploredNode
+  readonly input: Input
+  readonly after: ExploredNode
+}
+
 export class Explorer {
   readonly #ids: ReadonlyArray<NodeId>
   readonly #nodes = new Interner(contentOf)
@@ -80,6 +86,7 @@ export class Explorer {
    * Throws at the first violation. The search is complete if no longer trace reaches a new state.
    */
   explore(events: ReadonlyArray<Input>, stepsMax: number) {
+    this.#results.clear()
     const visited = new Map<string, ReadonlyArray<State["pending"]>>()
     const visit = (state: State): boolean => {
       const key = keyOf(state)
@@ -97,6 +104,15 @@ export class Explorer {
         .filter((state) => visited.get(keyOf(state))!.includes(state.pending))
       if (frontier.length === 0) return { states, steps, isComplete: true }
       states += frontier.length
+    }
+  }
+
+  /** The distinct steps of the last search, without those of the preparation. */
+  *stepsTaken(): Generator<Step> {
+    for (const [from, results] of this.#results) {
+      for (const [input, { node }] of results) {
+        yield { before: this.#nodes.get(from), input: this.#inputs.get(input), after: this.#nodes.get(node) }
+      }
     }
   }
 

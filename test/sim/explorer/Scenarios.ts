@@ -1,5 +1,5 @@
 /**
- * The explorer's scenarios, one for each departure from Raft that affects safety. A scenario prepares a state, and
+ * The explorer's scenarios for the departures from Raft that affect safety. A scenario prepares a state, and
  * lists the events that may then occur. Each event occurs at most once, so every search is finite.
  */
 import { snapshotAt } from "../../../src/raft/Compaction.ts"
@@ -7,6 +7,7 @@ import { Event } from "../../../src/raft/Event.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { emptyNode, type Input } from "./ExploredNode.ts"
 import { Explorer } from "./Explorer.ts"
+import { conditions, type Goal } from "./Goals.ts"
 
 interface Scenario {
   readonly voters: ReadonlyArray<NodeId>
@@ -19,6 +20,8 @@ interface Scenario {
 interface Bounds {
   readonly slowDisks: ReadonlyArray<NodeId>
   readonly events: ReadonlyArray<Input | ((prepared: Explorer) => Input)>
+  /** What the search must reach. Without goals, the bounds could exclude the rule under test. */
+  readonly goals: readonly [Goal, ...ReadonlyArray<Goal>]
   /** Default: no limit. */
   readonly stepsMax?: number
 }
@@ -54,10 +57,10 @@ export const scenarios = {
   "unanimous bootstrap": {
     voters: [a, b, c],
     prepare: () => {},
-    small: { slowDisks: [], events: [timeout(a), timeout(b)] },
+    small: { slowDisks: [], events: [timeout(a), timeout(b)], goals: ["new leader commits"] },
     full: [
-      { slowDisks: [a, b, c], events: [timeout(a), timeout(b)] },
-      { slowDisks: [a], events: [timeout(a), timeout(b), crash(a)], stepsMax: 25 }
+      { slowDisks: [a, b, c], events: [timeout(a), timeout(b)], goals: ["new leader commits"] },
+      { slowDisks: [a], events: [timeout(a), timeout(b), crash(a)], stepsMax: 25, goals: ["new leader commits"] }
     ]
   },
   "a replaced disk": {
@@ -68,10 +71,20 @@ export const scenarios = {
       cluster.apply(propose(a))
       cluster.settle(a, b)
     },
-    small: { slowDisks: [], events: [loseDisk(b), timeout(c)] },
+    small: { slowDisks: [], events: [loseDisk(b), timeout(c)], goals: ["new disk votes"] },
     full: [
-      { slowDisks: [a, b, c], events: [loseDisk(b), timeout(b), timeout(c), propose(a)], stepsMax: 13 },
-      { slowDisks: [], events: [rejoin(b), timeout(c), crash(a), timeout(a)], stepsMax: 13 }
+      {
+        slowDisks: [a, b, c],
+        events: [loseDisk(b), timeout(b), timeout(c), propose(a)],
+        stepsMax: 13,
+        goals: ["new leader commits", "new disk votes"]
+      },
+      {
+        slowDisks: [],
+        events: [rejoin(b), timeout(c), crash(a), timeout(a)],
+        stepsMax: 13,
+        goals: ["new leader commits", "new disk admitted"]
+      }
     ]
   },
   "a rejoin during a membership change": {
@@ -82,11 +95,56 @@ export const scenarios = {
       cluster.apply(remove(a, d))
       cluster.loseMessagesTo(d)
     },
-    small: { slowDisks: [], events: [rejoin(c)], stepsMax: 9 },
+    small: { slowDisks: [], events: [rejoin(c)], stepsMax: 9, goals: ["new disk admitted"] },
     full: [
-      { slowDisks: [], events: [rejoin(c), timeout(d)], stepsMax: 13 },
-      { slowDisks: [a], events: [rejoin(c), timeout(b), crash(a), quorumCheck(a)], stepsMax: 10 }
+      {
+        slowDisks: [],
+        events: [rejoin(c), timeout(d)],
+        stepsMax: 13,
+        goals: ["new disk admitted", "new leader commits", "entry replaced"]
+      },
+      {
+        slowDisks: [a],
+        events: [rejoin(c), timeout(b), crash(a), quorumCheck(a)],
+        stepsMax: 10,
+        goals: ["new disk admitted", "new leader commits", "entry replaced"]
+      }
     ]
+  },
+  "a complete rejoin": {
+    voters: [a, b, c],
+    // A leader promotes no learner at its first quorum check.
+    prepare: (cluster) => {
+      elect(cluster, a, b, c)
+      cluster.apply(quorumCheck(a))
+    },
+    small: { slowDisks: [], events: [rejoin(c), quorumCheck(a)], stepsMax: 11, goals: ["new disk promoted"] },
+    full: [{
+      slowDisks: [],
+      events: [rejoin(c), quorumCheck(a), timeout(b)],
+      stepsMax: 16,
+      goals: ["new disk promoted", "new disk decides an election"]
+    }]
+  },
+  "the promotion of a new disk": {
+    voters: [a, b, c, d],
+    // The vote of the old disk is in flight to a candidate, and the next quorum check promotes the new disk.
+    prepare: (cluster) => {
+      elect(cluster, a, b, c, d)
+      cluster.apply(quorumCheck(a), timeout(d))
+      cluster.run((input) => input._tag === "Receive" && "preVote" in input.message && input.message.preVote)
+      cluster.run(({ to }) => to === c)
+      cluster.loseMessagesTo(a, b)
+      cluster.apply(rejoin(c))
+      cluster.run(({ to }) => to !== d)
+    },
+    small: { slowDisks: [], events: [quorumCheck(a), remove(a, d)], stepsMax: 6, goals: ["new disk promoted"] },
+    full: [{
+      slowDisks: [],
+      events: [quorumCheck(a), crash(a), timeout(c)],
+      stepsMax: 18,
+      goals: ["new disk leads", "new leader commits"]
+    }]
   },
   "asynchronous writes across a term change": {
     voters: [a, b, c],
@@ -97,10 +155,15 @@ export const scenarios = {
       cluster.run(({ _tag, to }) => _tag === "Receive" && to === b)
       cluster.loseMessagesTo(c)
     },
-    small: { slowDisks: [a, b], events: [crash(a), timeout(c)], stepsMax: 14 },
+    small: { slowDisks: [a, b], events: [crash(a), timeout(c)], stepsMax: 14, goals: ["new leader commits"] },
     full: [
-      { slowDisks: [a, b, c], events: [crash(a), timeout(c)] },
-      { slowDisks: [a, b], events: [timeout(b), crash(b)], stepsMax: 15 }
+      { slowDisks: [a, b, c], events: [crash(a), timeout(c)], goals: ["new leader commits"] },
+      {
+        slowDisks: [a, b],
+        events: [timeout(b), crash(b)],
+        stepsMax: 15,
+        goals: ["new leader commits", "entry replaced"]
+      }
     ]
   },
   "a repair from a peer's snapshot": {
@@ -112,10 +175,24 @@ export const scenarios = {
       cluster.settle(a)
       elect(cluster, b, c)
     },
-    small: { slowDisks: [a], events: [diverge(a), fetchRepair(a, c), heartbeat(b), propose(b)] },
+    small: {
+      slowDisks: [a],
+      events: [diverge(a), fetchRepair(a, c), heartbeat(b), propose(b)],
+      goals: ["entry replaced", "snapshot installed"]
+    },
     full: [
-      { slowDisks: [a], events: [diverge(a), fetchRepair(a, c), heartbeat(b), propose(b), crash(a)], stepsMax: 14 },
-      { slowDisks: [b], events: [diverge(b), fetchRepair(b, c), propose(b), repaired(b), timeout(b)], stepsMax: 15 }
+      {
+        slowDisks: [a],
+        events: [diverge(a), fetchRepair(a, c), heartbeat(b), propose(b), crash(a)],
+        stepsMax: 14,
+        goals: ["entry replaced", "snapshot installed"]
+      },
+      {
+        slowDisks: [b],
+        events: [diverge(b), fetchRepair(b, c), propose(b), repaired(b), timeout(b)],
+        stepsMax: 15,
+        goals: ["snapshot installed", "new leader commits"]
+      }
     ]
   }
 } satisfies Readonly<Record<string, Scenario>>
@@ -124,10 +201,13 @@ export type ScenarioName = keyof typeof scenarios
 
 export const explore = (
   { prepare, voters }: Pick<Scenario, "prepare" | "voters">,
-  { events, slowDisks, stepsMax = Infinity }: Bounds
+  { events, goals, slowDisks, stepsMax = Infinity }: Bounds
 ) => {
   const members = voters.map((nodeId) => ({ nodeId, raft: nodeId, voter: true, storeId: null }))
   const explorer = new Explorer(voters.map((id) => emptyNode(id, members, slowDisks.includes(id))))
   prepare(explorer)
-  return explorer.explore(events.map((event) => typeof event === "function" ? event(explorer) : event), stepsMax)
+  const inputs = events.map((event) => typeof event === "function" ? event(explorer) : event)
+  const size = explorer.explore(inputs, stepsMax)
+  const taken = [...explorer.stepsTaken()]
+  return { ...size, missedGoals: goals.filter((goal) => !taken.some(conditions[goal])) }
 }

@@ -26,6 +26,20 @@ export const explorerMutants: ReadonlyArray<Mutant> = [
     explored: "a rejoin during a membership change"
   },
   {
+    name: "a new disk becomes a voter without a promotion",
+    file: "raft/JoinRequests.ts",
+    from: "voter: false, storeId }",
+    to: "voter: true, storeId }",
+    explored: "a complete rejoin"
+  },
+  {
+    name: "a new disk is promoted before the previous membership change is committed",
+    file: "raft/Leadership.ts",
+    from: "MembershipChangeRule.isOpen(state) ? Promotion.due(before) : null",
+    to: "Promotion.due(before)",
+    explored: "the promotion of a new disk"
+  },
+  {
     name: "a queued acknowledgment outlives the entry that a new leader has replaced",
     file: "node/WriteQueue.ts",
     from: "message.term >= hardState.term",
