@@ -16,6 +16,7 @@ import { assertRecordedIn } from "../RecordedApi.ts"
 import { itSucceeds } from "../Succeeds.ts"
 import { applicationSupport } from "./applications.ts"
 import { controllerModule } from "./controllers.ts"
+import { goTest } from "./goTest.ts"
 import { pytest } from "./pytest.ts"
 import { checkReleasedGoTests, checkReleasedPythonTests } from "./releasedTests.ts"
 import { assertSamplesFailOver } from "./samples.ts"
@@ -56,7 +57,7 @@ describe.runIf(has(go))("The Go package", () => {
     Effect.andThen(vet(goPackage, join(adapters, "go")), inGo(goPackage, "vet", join(benchmark, "go/main.go")))
   )
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
-  itSucceeds("passes go test -race", inGo(goPackage, "test", "-race", "-vet=off", "-gcflags=all=-dwarf=false", "./..."))
+  itSucceeds("passes go test -race", goTest(goPackage, "-race", "-gcflags=all=-dwarf=false"))
   itSucceeds("passes the tests of each release", checkReleasedGoTests("."), previousRelease)
 })
 
@@ -66,7 +67,7 @@ describe.runIf(has(go, pythonWith(...modules)))("Python and Go", () => {
 })
 
 describe.runIf(has(goFrom(26)))("The Kubernetes adapter", () => {
-  itSucceeds("passes go test", inGo(kubernetesModule, "test", "-vet=off", "."))
+  itSucceeds("passes go test", goTest(kubernetesModule))
   itSucceeds("passes the tests of each release", checkReleasedGoTests("kubernetes"), previousRelease)
   itSucceeds("has the API of its snapshot", checkSurface(kubernetesSurface))
   itSucceeds("passes go vet", vet(kubernetesModule, controllerModule))

@@ -10,6 +10,7 @@ import { runIn } from "../../support/Process.ts"
 import { previous, type Released, released } from "../../support/Release.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { isShort } from "../Options.ts"
+import { goTest } from "./goTest.ts"
 import { pytest } from "./pytest.ts"
 
 /** Release 0.1.0 has no packages. */
@@ -91,7 +92,7 @@ export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "k
       writeFileSync(path, readFileSync(path, "utf8").replace(new RegExp(`^func ${test}\\(.*?^}`, "ms"), ""))
     }
     cpSync(goPackage, directory, { recursive: true, filter: (path) => !path.endsWith("_test.go") })
-    yield* runIn(join(directory, module))("nice", "go", "test", "-vet=off", "./...").pipe(
+    yield* goTest(join(directory, module)).pipe(
       Effect.withSpan(`the tests of ${release.version}`)
     )
   }
