@@ -79,7 +79,8 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
 
   it.effect("the metrics contain no lock name, session ID or client label", () =>
     Effect.gen(function*() {
-      yield* ask(post("/v1/locks/very-secret/acquire", { ttlMs: 5000, label: "very-secret" }))
+      const acquired = yield* ask(post("/v1/locks/very-secret/acquire", { ttlMs: 5000, label: "very-secret" }))
+      assert.strictEqual(acquired.status, 200)
       yield* ask({ target: "/v1/sessions/very-secret/renew", method: "POST" })
       yield* ask({ target: "/very-secret" })
       assert.notInclude((yield* scrape).body, "very-secret")

@@ -92,6 +92,7 @@ describe("A completed sync", () => {
     const late = Event.Persisted({ term: Term.make(4), index: LogIndex.make(2) })
     const counted = play(state, from("n2", appended({ term: 5, match: 2 })), late)
     assert.deepStrictEqual(only(counted, "Commit"), [])
+    assert.lengthOf(only(play(counted.state, synced(state)), "Commit"), 1)
   })
 })
 

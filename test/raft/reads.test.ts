@@ -48,6 +48,7 @@ describe("Responses that do not confirm a read", () => {
     const withLearner = leader({ log: [1], voters: 3, learners: 1 })
     const answer = appended({ term: 2, match: 2, round: 1 })
     assert.lengthOf(only(play(withLearner, asked, from("n4", answer)), "ConfirmRead"), 0)
+    assert.lengthOf(only(play(withLearner, asked, from("n3", answer)), "ConfirmRead"), 1)
     const replaced = [disconnected("n2"), connected("n2", { store: "store-new" })]
     assert.strictEqual(confirmed(...replaced, asked, from("n2", appended({ term: 4, match: 0, round: 1 }))), 0)
   })
@@ -63,8 +64,9 @@ describe("Responses that do not confirm a read", () => {
   })
 
   it("a read is not confirmed by a node that no longer leads", () => {
-    const { actions } = play(leading(), asked, from("n2", requestVote({ term: 5, last: [2, 4] })))
-    assert.deepStrictEqual(only({ actions }, "ConfirmRead"), [])
+    const response = from("n3", appended({ term: 4, match: 2, round: 1 }))
+    assert.strictEqual(confirmed(asked, from("n2", requestVote({ term: 5, last: [2, 4] })), response), 0)
+    assert.strictEqual(confirmed(asked, response), 1)
   })
 })
 

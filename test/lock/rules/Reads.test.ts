@@ -188,6 +188,7 @@ describe("The list of sessions", () => {
       replies
     ]
     assert.notInclude(JSON.stringify(shown), secret)
+    assert.isNotNull(story.table.sessions({ limit: 1 }, 2).cursor)
   })
 })
 

@@ -46,6 +46,7 @@ describe("Comparison", () => {
     Effect.gen(function*() {
       const { comparison, other } = yield* setUp("n3", {})
       assert.isNull(comparison.receiveHash(NodeId.make("n3"), { ...other, round: "earlier" }))
+      assert.isNotNull(comparison.receiveHash(NodeId.make("n3"), other))
     }))
 
   it.effect("a mismatch is not reported while a hash is outstanding, until the next round starts", () =>

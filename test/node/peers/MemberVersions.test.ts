@@ -59,6 +59,7 @@ describe("MemberVersions", () => {
     Effect.map(setUp, ({ memberVersions, protocolOf }) => {
       memberVersions.received([record("n2", 1, 6)])
       assert.isUndefined(protocolOf("n2", "replacement"))
+      assert.strictEqual(protocolOf("n2"), 6)
     }))
 
   it.effect("a handshake is reported only to peers that can decode the message", () =>

@@ -1,7 +1,7 @@
 /**
  * Tests the snapshotter on a failing disk: a write that fails, and a corrupt snapshot that cannot be replaced.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { failure } from "../../../src/storage/snapshots/SnapshotErrors.ts"
@@ -45,11 +45,21 @@ describe("A snapshot from the leader", () => {
   it.effect("a node takes no snapshot of its own while a received snapshot is being stored", () =>
     Effect.gen(function*() {
       const snapshot = snapshotAt(10)
-      const state = { ...node(), snapshot }
-      const snapshotStore = { write: () => assert.fail("no snapshot must be written") }
-      const { replica: { snapshotter, writes } } = yield* makeReplica(state, { applied: snapshot, snapshotStore })
+      const state = node({ log: Array.from({ length: 10 }, () => 1), snapshot: 10 })
+      const write = vi.fn<() => Effect.Effect<never>>(() => Effect.never)
+      const { replica: { snapshotter, writes } } = yield* makeReplica(state, {
+        applied: snapshot,
+        config: { snapshots: { bytesMin: 1, entries: 10, retainedEntries: 0 } },
+        snapshotStore: { write }
+      })
+      const writesAfterTurn = () => Effect.map(snapshotter.takeIfDue(false), () => write.mock.calls.length)
       writes.add(state, [{ _tag: "InstallSnapshot", snapshot, keepsLog: false }])
-      yield* snapshotter.takeIfDue(false)
+      assert.strictEqual(yield* writesAfterTurn(), 0)
+      writes.start()
+      assert.strictEqual(yield* writesAfterTurn(), 0)
+      // The store is still empty, so a snapshot has been due all along.
+      writes.finish()
+      assert.strictEqual(yield* writesAfterTurn(), 1)
     }))
 })
 

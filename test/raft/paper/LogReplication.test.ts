@@ -78,6 +78,7 @@ describe("§5.3 Log replication", () => {
     const acknowledged = play(state, synced(state), from("n4", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only(acknowledged, "Commit"), [])
     assert.isNotEmpty(sent(play(settled({ learners: 1 }), connected("n4")), "n4"), "but it gets the log")
+    assert.lengthOf(only(play(acknowledged.state, from("n3", appended({ term: 2, match: 3 }))), "Commit"), 1)
   })
 
   it("Committing an entry also commits all preceding entries, including those of previous leaders.", () => {

@@ -73,6 +73,7 @@ describe("dissertation §4.1, safety", () => {
     const removed = play(leading(), removeRequested("n3")).state
     const afterMessage = play(removed, synced(removed), from("n3", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only(afterMessage, "Commit"), [])
+    assert.lengthOf(only(play(afterMessage.state, from("n2", appended({ term: 2, match: 3 }))), "Commit"), 1)
   })
 
   it("Further changes wait until the previous membership change is committed.", () => {

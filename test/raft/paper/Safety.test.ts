@@ -72,6 +72,7 @@ describe("§5.4.2 Committing entries from previous terms", () => {
     const state = leader({ log: [1, 1, 2] })
     const old = play(state, synced(state), ...["n2", "n3"].map((name) => from(name, appended({ term: 3, match: 3 }))))
     assert.deepStrictEqual(only(old, "Commit"), [])
+    assert.lengthOf(only(play(old.state, from("n2", appended({ term: 3, match: 4 }))), "Commit"), 1)
   })
 
   it("Once an entry from the current term has been committed, all prior entries are committed indirectly.", () => {
