@@ -52,4 +52,12 @@ describe("Corruptions", () => {
       "n1: its stored log is corrupt, and the node is waiting to rejoin as a new member"
     ])
   })
+
+  it.effect("a snapshot that is found corrupt during a repair of the log is still reported after that repair", () =>
+    Effect.gen(function*() {
+      const { corruptions, messages, metrics } = make(null)
+      yield* makeLogs().keep(corruptions.repair("log", "checksum", Effect.sync(() => corruptions.add("snapshot"))))
+      expect(messages()).toEqual(["n1: its stored snapshot is corrupt, and is not repaired yet"])
+      expect(metrics.diskRepairs).toEqual({ log: 1, snapshot: 0 })
+    }))
 })

@@ -2,7 +2,7 @@
  * Tests when a node's state counts as current, caught up or stale.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import type { Environment } from "../../src/node/Environment.ts"
 import { EventLog } from "../../src/node/EventLog.ts"
@@ -98,6 +98,8 @@ describe("Freshness", () => {
       heartbeat(10, 5)
       heartbeat(5, 5, 4)
       assert.isNull(freshness.currentSince)
+      heartbeat(5, 10, 4)
+      assert.isNotNull(freshness.currentSince)
     }))
 
   it.effect("a follower is caught up only with the leader of its term, and ignores earlier leaders", () =>
@@ -141,6 +143,32 @@ describe("Freshness", () => {
       assert.deepStrictEqual([freshness.currentSince, freshness.staleness], [null, null])
       heartbeat(10, 10)
       assert.strictEqual(freshness.currentSince, 60_250)
+    }))
+
+  it.effect("after a follower has recovered, a new wait lasts until the next fault and reports that fault", () =>
+    Effect.gen(function*() {
+      const { freshness, heartbeat } = yield* follower
+      yield* TestClock.adjust(2_750)
+      assert.strictEqual(freshness.staleness, "leaderless")
+      heartbeat(10, 10)
+      const waiting = yield* Effect.forkChild(freshness.untilStale, { startImmediately: true })
+      assert.isUndefined(waiting.pollUnsafe())
+      freshness.setDiverged(true)
+      assert.strictEqual(yield* Fiber.join(waiting), "diverged")
+    }))
+
+  it.effect("a follower that loses its leader during a repair stays stale until both faults have ended", () =>
+    Effect.gen(function*() {
+      const { events, freshness, heartbeat } = yield* follower
+      const view = () => [freshness.staleness, events.isSuspended, freshness.currentSince]
+      heartbeat(10, 10)
+      freshness.setDiverged(true)
+      assert.deepStrictEqual(view(), ["diverged", true, null])
+      yield* TestClock.adjust(2_750)
+      freshness.setDiverged(false)
+      assert.deepStrictEqual(view(), ["leaderless", true, null])
+      heartbeat(10, 10)
+      assert.deepStrictEqual(view(), [null, false, 2_750])
     }))
 })
 

@@ -167,4 +167,23 @@ describe("A page of watch events", () => {
     assert.lengthOf(events, 20)
     assert.deepStrictEqual(events, shown(story))
   })
+
+  it.each([
+    { limit: "64 events", watched: 100, others: 0 },
+    { limit: "2,000 changes", watched: 10, others: 1_995 }
+  ])("a page includes all of a revision that exceeds $limit", ({ others, watched }) => {
+    const story = started()
+    const locks = Array.from({ length: others + watched }, (_, at) => at < others ? `other/${at}` : `l/${at}`)
+    story.at(1, ...locks.map((lock) => write(putKey("ann", lock))))
+    const keys = keysIn(story.table, prefix("l")).map(({ key }) => key)
+    const from = story.table.touchedKeys(null).revision + 1
+    // The end of a lease deletes all its keys in one revision.
+    story.at(2, end("ann"), write(putKey("bob")))
+    const first = story.table.keyEvents({ range: prefix("l"), from })
+    const second = story.table.keyEvents({ range: prefix("l"), from: first.through + 1 })
+    assert.isAtLeast(keys.length, watched)
+    assert.include(first, { through: from, more: true })
+    assert.sameMembers(first.events.map(({ key }) => key), keys)
+    assert.deepStrictEqual(second.events.map(({ key }) => key), ["l/bob"])
+  })
 })

@@ -101,6 +101,18 @@ describe("The steps of a repair", () => {
       ])
     }))
 
+  it.effect("a second divergence repeats all steps, and accepts a snapshot only from the new majority", () =>
+    Effect.gen(function*() {
+      const { begin, logs, offer, repair, stepsIn } = yield* setUp()
+      yield* Effect.all([begin, offer("n2"), stepsIn(0)])
+      yield* logs.keep(repair.begin({ ...divergence, majority: [n3] }))
+      expect(yield* stepsIn(0)).toEqual(["suspend", "mark", "copy", "close reader", "RepairWanted 5 to n3"])
+      yield* offer("n2")
+      expect(yield* stepsIn(0)).toEqual([])
+      yield* offer("n3")
+      expect(yield* stepsIn(0)).toEqual(["clear", "serve"])
+    }))
+
   it.effect("a restart resumes the repair without a new marker or copy", () =>
     Effect.gen(function*() {
       const { logs, repair, stepsIn } = yield* setUp({ recovered: divergence })

@@ -15,14 +15,18 @@ const peer = NodeId.make("n2")
 const setUp = (now: () => number) => {
   const initialMembers = members.map((nodeId) => ({ nodeId, voter: true }))
   const recipients: Array<NodeId> = []
+  const link = { isConnected: true, version: oldestWithHealth, hello: { processId: "first" } }
+  const otherLink = { ...link }
+  const state = { self, configs: [], initialMembers, isDiverged: false, role: { _tag: "Leader" } }
+  const writes = { fullReason: null as string | null }
   const exchange = new HealthExchange({
     env: { config: { timings: { electionMillisMin: 300 } }, now },
     outbox: { links: { write: (to: ReadonlyArray<NodeId>) => recipients.push(...to) } },
-    peers: { get: () => ({ isConnected: true, version: oldestWithHealth }) },
-    state: () => ({ self, configs: [], initialMembers, role: { _tag: "Leader" } }),
-    writes: { fullReason: null }
+    peers: { get: (id: NodeId) => id === peer ? link : otherLink },
+    state: () => state,
+    writes
   } as unknown as Dependencies)
-  return { exchange, recipients }
+  return { exchange, link, recipients, state, writes }
 }
 
 it("A node sends its report over a new connection only if its process lags severely", () => {
@@ -48,4 +52,33 @@ it("A silent peer's report leaves the survey after five seconds, and its next re
   assert.deepStrictEqual([4_999, 5_000].map(isSurveyedAt), [true, false])
   receive()
   assert.deepStrictEqual([9_999, 10_000].map(isSurveyedAt), [true, false])
+})
+
+it("A node reports a full disk, a divergence and a lost link only while each lasts", () => {
+  const { exchange, link, state, writes } = setUp(() => 0)
+  const faults = () => {
+    const { isDiskFull = false, isDiverged = false, links } = exchange.exchange().reports.get(self)!
+    return { isDiskFull, isDiverged, down: links.flatMap(({ isUp, peer }) => isUp ? [] : peer) }
+  }
+  writes.fullReason = "ENOSPC"
+  assert.deepStrictEqual(faults(), { isDiskFull: true, isDiverged: false, down: [] })
+  writes.fullReason = null
+  state.isDiverged = true
+  link.isConnected = false
+  assert.deepStrictEqual(faults(), { isDiskFull: false, isDiverged: true, down: [peer] })
+})
+
+it.each([{ isConnected: false }, { version: oldestWithHealth - 1 }])("A peer with %j is sent no report", (change) => {
+  const { exchange, link, recipients } = setUp(() => 0)
+  Object.assign(link, change)
+  exchange.exchange()
+  assert.deepStrictEqual<ReadonlyArray<string>>(recipients, ["n3"])
+})
+
+it("A peer's report leaves the survey as soon as the peer has restarted", () => {
+  const { exchange, link } = setUp(() => 0)
+  exchange.receive(peer, { _tag: "Health", report: reports.get(peer)!, sentAt: 0, echo: null, transfer: null })
+  assert.isTrue(exchange.exchange().reports.has(peer))
+  link.hello = { processId: "second" }
+  assert.isFalse(exchange.exchange().reports.has(peer))
 })

@@ -239,3 +239,25 @@ describe("A follower that fetches a snapshot", () => {
       assert.deepStrictEqual(requested, [])
     }).pipe(Effect.scoped))
 })
+
+describe("A follower that fetches a repair", () => {
+  it.effect("a repair is completed neither by a leader's snapshot that replaces it, nor by a declined snapshot", () =>
+    Effect.gen(function*() {
+      const { fetch, install, replica: { inbox, snapshotFetcher }, take } = yield* makeFollower
+      const [first, ofLeader, last] = [yield* storeWith(10), yield* storeWith(20), yield* storeWith(30)]
+      const repairs: Array<string> = []
+      const startRepair = ({ stored }: typeof first, name: string) =>
+        snapshotFetcher.fetchForRepair(leader, stored, () => repairs.push(name))
+      const finish = Effect.fnUntraced(function*(source: typeof first, outcome: "installed" | "declined") {
+        yield* fetch(source)
+        yield* take(yield* Queue.takeAll(inbox))
+        if (outcome === "installed") yield* Effect.map(install(source.stored), () => snapshotFetcher.replaceState())
+        snapshotFetcher.release()
+      })
+      yield* Effect.all([startRepair(first, "replaced"), fetch(first)])
+      yield* Effect.all([take([offerOf(ofLeader.stored)]), finish(ofLeader, "installed")])
+      yield* Effect.all([startRepair(last, "declined"), finish(last, "declined")])
+      yield* Effect.all([startRepair(last, "installed"), finish(last, "installed")])
+      assert.deepStrictEqual(repairs, ["installed"])
+    }).pipe(Effect.scoped))
+})

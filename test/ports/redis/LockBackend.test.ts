@@ -135,6 +135,7 @@ describe("A Redis lock", () => {
     Effect.gen(function*() {
       const { holder, waiter } = yield* holderAndWaiter
       yield* waiter.send("PING")
+      assert.isNotEmpty((yield* sessions).sessions)
       yield* holder.pipeline("DEL a", "SETNX a v", "DEL a", "MSETNX a 1 b 1", "SET a 2 XX EX 9", "DEL a b")
       assert.deepStrictEqual((yield* sessions).sessions, [])
     }).pipe(Effect.provide(cluster)))
@@ -289,6 +290,15 @@ describe("FLUSHDB", () => {
       assert.deepStrictEqual(yield* pipeline("FLUSHALL ASYNC", "EXISTS native db2:a", "SETNX a v"), ["OK", 1, 1])
       assert.strictEqual(yield* ask("GET holdfast:token:a"), "153")
       assert.lengthOf((yield* sessions).sessions, 2)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("FLUSHDB continues after a page that has only the locks of another database", () =>
+    Effect.gen(function*() {
+      const { pipeline } = yield* connect({ flush: yield* Effect.provide(makeFlush, FakeGuard.layer()) })
+      const many = Array.from({ length: 220 }, (_, at) => `SETNX ${at} v`)
+      yield* pipeline("SELECT 2", ...many, "SELECT 0", "MSETNX a v z v")
+      const replies = yield* pipeline("EXISTS a z", "FLUSHDB", "EXISTS a z", "EXISTS db2:0 db2:219")
+      assert.deepStrictEqual(replies, [2, "OK", 0, 2])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("FLUSHDB fails with NOPERM without the `free` permission", () =>

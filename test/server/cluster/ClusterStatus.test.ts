@@ -6,15 +6,26 @@ import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 
-it.effect("a node that has a leader and has caught up is ready, unless it is too slow", () =>
-  Effect.gen(function*() {
-    const unreadyWith = (tooSlow: string | null) => {
-      const status = Effect.succeed({ leaderId: "node1", isCaughtUp: true, stalled: null, tooSlow } as NodeStatus)
+const healthy = { leaderId: "node1", isCaughtUp: true, stalled: null, tooSlow: null, waitsFor: null }
+const notReady = "This node has no leader, or has not caught up with it."
+
+it.effect.each([
+  { faults: {}, reason: null },
+  { faults: { tooSlow: "too slow" }, reason: "too slow" },
+  { faults: { leaderId: null }, reason: notReady },
+  { faults: { isCaughtUp: false }, reason: notReady },
+  { faults: { isCaughtUp: false, tooSlow: "too slow" }, reason: "too slow" },
+  { faults: { stalled: "ENOSPC", waitsFor: "disk space" }, reason: "disk space" },
+  { faults: { leaderId: null, tooSlow: "too slow", waitsFor: "a quorum" }, reason: "a quorum" }
+])(
+  "with the faults $faults, a node's reason for being unready is $reason",
+  ({ faults, reason }) =>
+    Effect.gen(function*() {
+      const status = Effect.succeed({ ...healthy, ...faults } as NodeStatus)
       const layer = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, { status } as RaftNode["Service"]))
-      return Effect.provide(Effect.flatMap(ClusterStatus, ({ unready }) => unready), Layer.fresh(layer))
-    }
-    assert.deepStrictEqual(yield* Effect.forEach([null, "too slow"], unreadyWith), [null, "too slow"])
-  }))
+      assert.strictEqual(yield* Effect.provide(Effect.flatMap(ClusterStatus, ({ unready }) => unready), layer), reason)
+    })
+)
 
 it.effect("goesBackTo is the oldest release that can read the node's state format, or null", () =>
   Effect.gen(function*() {

@@ -131,9 +131,14 @@ describe("A busy watcher", () => {
   it.effect("a watcher catches up on a backlog without any delay between batches", () =>
     Effect.gen(function*() {
       const log = new EventLog(5000, 0)
-      for (let index = 1; index <= 3000; index++) log.add(index, [queued("a")])
+      // One read ends within an entry, and another has no event that the watcher has selected.
+      const entries = [["a", 1], ["a", 1_100], ["b", 2_100], ["a", 0], ["a", 3]] as const
+      const expected = entries.flatMap(([lock, length], at) =>
+        lock === "a" ? Array.from({ length }, (_, n) => `${at + 1}.${n + 1}`) : []
+      )
+      for (const [at, [lock, length]] of entries.entries()) log.add(at + 1, Array.from({ length }, () => queued(lock)))
       const events = yield* makeEvents(log)
-      const stream = yield* events.watch({ prefix: "", after: "0.0" })
+      const stream = yield* events.watch({ prefix: "a", after: "0.0" })
       const ids: Array<string> = []
       const consume = Stream.runForEach(eventsIn(stream), ({ event, id }) =>
         Effect.sync(() => void (event === "queued" && ids.push(id))))
@@ -142,8 +147,7 @@ describe("A busy watcher", () => {
       for (let turn = 0; turn < 50; turn++) {
         yield* Effect.yieldNow
       }
-      assert.strictEqual(ids.length, 3000)
-      assert.strictEqual(ids.at(-1), "3000.1")
+      assert.deepStrictEqual(ids, expected)
     }))
 })
 
