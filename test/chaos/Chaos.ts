@@ -14,6 +14,7 @@ import { hasStreamingApi, type Release } from "../support/Release.ts"
 import * as SlowDisk from "../support/SlowDisk.ts"
 import type { TestNode } from "../support/TestNode.ts"
 import { until } from "../support/Until.ts"
+import { unexercised } from "./Coverage.ts"
 import { type Endpoints, type ExternalClient, externalWorker } from "./ExternalWorkers.ts"
 import * as Gauges from "./Gauges.ts"
 import { etcdWorker } from "./load/EtcdWorkers.ts"
@@ -174,6 +175,7 @@ export const cause = Effect.fnUntraced(function*(options: Options) {
     yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.joinAll(working), Effect.never))
     yield* Console.error("All faults are healed")
     yield* Cluster.caughtUp(nodes)
+    yield* Nemesis.retryRejected(processes, nodes)
     yield* untilAllWereGranted(context.recorder, minutes)
     yield* untilStreaming(nodes, options)
     // External workers are slow to take and pass on a grant. On a busy machine they could starve the last round.
@@ -187,21 +189,16 @@ export const cause = Effect.fnUntraced(function*(options: Options) {
   // If the run aborts, for example because a node does not restart, keep the history so far.
   const lastRoundMillis = yield* Effect.onError(work, () => keepEvidence("chaos", context.recorder, [], nodes))
   const watched = { ...times, samples }
-  const { findings, verdict } = checkRun(context.recorder, [...processes.deaths, ...rising(watched)], minutes)
-  if (findings.length > 0) yield* keepEvidence("chaos", context.recorder, findings, nodes)
-  const run: Chaos = {
-    seed,
+  const coverage = {
     minutes,
-    nodes: count,
     ...obstacles,
     delayedCalls: yield* delayedCalls(disks),
     repairs: repairsOf(nodes),
-    recorder: context.recorder,
-    actions: new Map([...processes.actions, ...hardware.actions]),
-    lastRoundMillis,
-    verdict,
-    watched,
-    findings
+    actions: new Map([...processes.actions, ...hardware.actions])
   }
-  return run
+  const { recorder } = context
+  const others = [...processes.deaths, ...rising(watched), ...unexercised(coverage)]
+  const { findings, verdict } = checkRun(recorder, others, minutes)
+  if (findings.length > 0) yield* keepEvidence("chaos", recorder, findings, nodes)
+  return { ...coverage, seed, nodes: count, recorder, lastRoundMillis, verdict, watched, findings } satisfies Chaos
 }, Effect.scoped)

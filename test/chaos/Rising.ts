@@ -23,7 +23,7 @@ export const rising = (watched: Watched): ReadonlyArray<Finding> =>
 const measured = ({ calmAt, overAt, samples }: Watched) => {
   const warmAt = calmAt + (overAt - calmAt) / 3
   return [...Map.groupBy(samples, ({ node }) => node)].flatMap(([node, of]) => {
-    const calm = of.filter(({ at }) => at >= warmAt)
+    const calm = of.filter(({ at }) => at >= warmAt && at <= overAt)
     const ofLast = calm.filter(({ pid }) => pid === calm.at(-1)?.pid)
     const known = (of: (sample: Sample) => number | null): ReadonlyArray<Point> =>
       ofLast.flatMap((sample) => {

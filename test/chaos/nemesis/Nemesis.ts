@@ -35,6 +35,8 @@ export const make = (faults: ReadonlyArray<Fault>, operations: ReadonlyArray<Ope
 const pauseMillisMin = 300
 const pauseMillisMax = 3_000
 const operationShare = 0.4
+const retriesMax = 10
+const retryMillis = 1_500
 
 /** Runs until `overAt`. After `calmAt`, no process is terminated. */
 export const cause = Effect.fnUntraced(function*(
@@ -47,27 +49,48 @@ export const cause = Effect.fnUntraced(function*(
     if (nemesis.operations.length > 0) yield* startDead(nemesis, nodes)
     const mayEnd = nowMillis() < calmAt
     const share = nemesis.operations.length === 0 ? 0 : operationShare
-    yield* (yield* Random.next) < share ? operate(nemesis, nodes, mayEnd) : injectFault(nemesis, nodes, mayEnd)
+    if ((yield* Random.next) < share) yield* operate(nemesis, nodes, yield* draw(nemesis, nemesis.operations, mayEnd))
+    else yield* injectFault(nemesis, nodes, yield* draw(nemesis, nemesis.faults, mayEnd))
   }
   if (nemesis.operations.length > 0) yield* startDead(nemesis, nodes)
 })
 
-const draw = <A>(from: ReadonlyArray<A>): Effect.Effect<A> =>
-  Effect.map(Random.nextIntBetween(0, from.length - 1), (at) => from[at]!)
-
-const injectFault = Effect.fnUntraced(function*(nemesis: Nemesis, nodes: ReadonlyArray<TestNode>, mayEnd: boolean) {
-  const { run, name } = yield* draw(nemesis.faults.filter(({ ends }) => mayEnd || !ends))
-  yield* run(nodes)
-  note(nemesis, name, null)
-  yield* Console.error(name)
+/**
+ * Retries each operation that has only been rejected. A fault can cause any number of rejections, but a healed cluster
+ * must accept the operation.
+ */
+export const retryRejected = Effect.fnUntraced(function*(nemesis: Nemesis, nodes: ReadonlyArray<TestNode>) {
+  for (const operation of new Set(nemesis.operations)) {
+    const count = nemesis.actions.get(operation.name)!
+    for (let retries = 0; retries < retriesMax && count.done === 0 && count.refused > 0; retries++) {
+      yield* Effect.delay(operate(nemesis, nodes, operation), retryMillis)
+    }
+  }
 })
 
-const operate = Effect.fnUntraced(function*(nemesis: Nemesis, nodes: ReadonlyArray<TestNode>, mayEnd: boolean) {
-  const { run, name } = yield* draw(nemesis.operations.filter(({ ends }) => mayEnd || !ends))
-  const error = yield* run(nodes)
-  note(nemesis, name, error)
-  yield* Console.error(error === null ? name : `${name}: ${error}`)
-})
+/** Prefers the actions that have not been tried, so that a long run cannot miss an action by chance. */
+const draw = <A extends Fault | Operation>({ actions }: Nemesis, all: ReadonlyArray<A>, mayEnd: boolean) => {
+  const allowed = all.filter(({ ends }) => mayEnd || !ends)
+  const untried = allowed.filter(({ name }) => actions.get(name)!.done + actions.get(name)!.refused === 0)
+  const from = untried.length > 0 ? untried : allowed
+  return Effect.map(Random.nextIntBetween(0, from.length - 1), (at) => from[at]!)
+}
+
+const injectFault = Effect.fnUntraced(
+  function*(nemesis: Nemesis, nodes: ReadonlyArray<TestNode>, { name, run }: Fault) {
+    yield* run(nodes)
+    note(nemesis, name, null)
+    yield* Console.error(name)
+  }
+)
+
+const operate = Effect.fnUntraced(
+  function*(nemesis: Nemesis, nodes: ReadonlyArray<TestNode>, { name, run }: Operation) {
+    const error = yield* run(nodes)
+    note(nemesis, name, error)
+    yield* Console.error(error === null ? name : `${name}: ${error}`)
+  }
+)
 
 const note = ({ actions }: Nemesis, name: string, error: string | null): void => {
   const count = actions.get(name)
