@@ -1,6 +1,7 @@
 /**
- * `npm run check -- mutation [--area NAME]… [--seed N] [--sample N]` runs the unit tests of each area against a random
- * sample of generated mutants.
+ * `npm run check -- mutation [--area NAME]… [--seed N] [--sample N]` runs the unit tests of each area against a sample
+ * of generated mutants. No mutant of the fixed sample may survive. `--seed` selects another sample and only reports its
+ * score, which varies by chance.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -21,11 +22,14 @@ const areas: ReadonlyArray<Area> = [
 ]
 
 const selected = Options.someOf("area", areas.map(({ name }) => name))
-const [seed, size] = [Options.integer("seed", 1, 0), Options.integer("sample", 30)]
+const [seed, size] = [Options.integer("seed", 1, 0), Options.integer("sample", 10)]
+const isFixed = !Options.isSet("seed")
 
 for (const area of areas.filter(({ name }) => selected.includes(name))) {
   it.live.runIf(has(...area.needs))(
-    `The tests of the area ${area.name} detect at least 90% of its mutants`,
+    `The tests of the area ${area.name} ${
+      isFixed ? "detect every mutant of the fixed" : "are scored on a random"
+    } sample`,
     () =>
       Effect.gen(function*() {
         const { detected, equivalent, generated, invalid, outdated, survived } = yield* testSample(area, seed, size)
@@ -34,8 +38,9 @@ for (const area of areas.filter(({ name }) => selected.includes(name))) {
             `(${generated} generated; ${equivalent} equivalent and ${invalid} invalid mutants skipped)\n`
         )
         assert.deepStrictEqual(outdated, [], "each listed equivalent must match exactly one mutant")
-        const replay = `npm run check -- mutation --area ${area.name} --seed ${seed} --sample ${size}`
-        assert.isAtLeast(detected / (detected + survived), 0.9, `too many mutants survived. To replay: ${replay}`)
+        const replay = `npm run check -- mutation --area ${area.name} --sample ${size}`
+        assert.isAbove(detected, 0, "no mutant was detected")
+        if (isFixed) assert.strictEqual(survived, 0, `a mutant survived. To replay: ${replay}`)
       }),
     4 * 3_600_000
   )

@@ -1,5 +1,6 @@
-/** Tests a seeded random sample of an area's mutants. */
-import { Effect, Random } from "effect"
+/** Tests a sample of an area's mutants. */
+import { Array, Effect, Order } from "effect"
+import { hash } from "node:crypto"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Area, Equivalent, Mutant } from "./Area.ts"
@@ -10,11 +11,15 @@ const sourceOf = ({ file, line }: Mutant): string =>
 const matches = ({ change, file, source }: Equivalent, mutant: Mutant): boolean =>
   mutant.change === change && mutant.file.endsWith(file) && sourceOf(mutant).includes(source)
 
+/** The rank omits the line number, so that an edit elsewhere in the code does not select a different sample. */
+const rankOf = (seed: number, mutant: Mutant): string =>
+  hash("sha256", [seed, mutant.file, sourceOf(mutant), mutant.change].join("\n"))
+
 /** Draws mutants until `size` of them were detected or have survived. Prints each survivor immediately. */
 export const testSample = Effect.fnUntraced(function*(area: Area, seed: number, size: number) {
   const mutants = yield* area.mutants
   const counts = { detected: 0, survived: 0, equivalent: 0, invalid: 0 }
-  for (const mutant of yield* Random.withSeed(Random.shuffle(mutants), seed)) {
+  for (const mutant of Array.sortWith(mutants, (each) => rankOf(seed, each), Order.String)) {
     if (counts.detected + counts.survived === size) break
     const outcome = area.equivalents.some((entry) => matches(entry, mutant)) ? "equivalent" : yield* mutant.test
     counts[outcome]++
