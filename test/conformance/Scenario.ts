@@ -16,6 +16,8 @@ import type { Workload } from "./Workload.ts"
 
 export interface Context {
   readonly cluster: Cluster
+  /** The client library under test, as `--client` names it. */
+  readonly library: string
   readonly adapter: Adapter
   /** A second process of the same client library and account, with an identity token instead of an access key. */
   readonly workload: Workload

@@ -15,6 +15,7 @@ import * as Features from "./FeatureScenarios.ts"
 import * as Identity from "./IdentityScenarios.ts"
 import * as Load from "./LoadScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
+import * as Options from "./OptionScenarios.ts"
 import * as Ownership from "./OwnershipScenarios.ts"
 import { type Context, cycle, type Scenario, type Step } from "./Scenario.ts"
 import * as Stream from "./StreamScenarios.ts"
@@ -60,6 +61,7 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
     Locking.forceRelease,
     Locking.ignoredNotice,
     Locking.stuckShutdown,
+    Options.conflictingPairs,
     Faults.partition,
     Faults.impostor,
     Identity.rotation
@@ -119,7 +121,7 @@ export const start = Effect.fnUntraced(function*(cluster: Cluster, mode: Mode, s
   for (const each of [client, yield* overHttp.open(cluster.urls())]) yield* cycle(each, { name: `app/${name}` })
   const account = { name, keyId, keyFile }
   const context = { account, adapter, client, cluster, spawn, transport: mode.expected, workload }
-  const running: Running = { ...subject, context, overHttp }
+  const running: Running = { ...subject, context: { ...context, library: subject.library }, overHttp }
   return running
 })
 

@@ -31,6 +31,7 @@ export interface RunOptions {
   readonly waitMs?: number
   readonly shared?: boolean
   readonly permits?: number
+  readonly take?: number
   readonly atLeastMs?: number
   readonly maxHoldMs?: number
   readonly progressMs?: number

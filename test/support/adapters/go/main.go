@@ -18,7 +18,7 @@ import (
 
 type command struct {
 	Op, Name, Value, Prefix                 string
-	ID, Client, Permits                     int
+	ID, Client, Permits, Take               int
 	Token                                   int64
 	Nodes, Also                             []string
 	TTLMs, AtLeastMs, MaxHoldMs, ProgressMs float64
@@ -68,6 +68,9 @@ func (c command) options() []holdfast.Option {
 	}
 	if c.Shared {
 		options = append(options, holdfast.WithShared())
+	}
+	if c.Take > 0 {
+		options = append(options, holdfast.WithTake(c.Take))
 	}
 	if c.Permits > 0 {
 		options = append(options, holdfast.WithPermits(c.Permits))

@@ -35,6 +35,7 @@ def options(command: Command) -> LockOptions:
         wait=command["waitMs"] / 1000 if "waitMs" in command else None,
         shared=command.get("shared", False),
         permits=command.get("permits", 1),
+        take=command.get("take", 1),
         at_least=command.get("atLeastMs", 0) / 1000,
         max_hold=command["maxHoldMs"] / 1000 if "maxHoldMs" in command else None,
         progress=command["progressMs"] / 1000 if "progressMs" in command else None,

@@ -66,6 +66,7 @@ const hold = async (command: CommandOf<"run">, run: Run): Promise<void> => {
     ...base,
     mode: shared ? "shared" : "exclusive",
     permits,
+    take: command.take,
     atLeast: atLeastMs,
     owner: command.owner
   } as const

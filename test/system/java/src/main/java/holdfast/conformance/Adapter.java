@@ -286,6 +286,7 @@ public final class Adapter {
             ifPresent("maxHoldMs", name -> options.maxHold(duration(name)));
             ifPresent("progressMs", name -> options.progress(duration(name)));
             ifPresent("permits", name -> options.permits((int) number(name)));
+            ifPresent("take", name -> options.take((int) number(name)));
             ifPresent("value", name -> options.value(string(name)));
             if (fields.has("shared") && fields.get("shared").getAsBoolean()) {
                 options.shared();
