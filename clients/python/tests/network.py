@@ -102,11 +102,6 @@ class Network:
         if request["op"] in ("ping", "authenticate"):
             return {"status": 204}
         await asyncio.sleep(self.delays.get(request["node"], 0))
-        if request["op"] == "release":
-            old = self.server._sessions[request["session"]]
-            self.server._end(old, "session-ended")
-            self.server._sessions[old.id] = type(old)(old.id, old.label, old.ttl)
-            return {"status": 200, "released": True}
         response = await self.server.send(Node(""), Request(path, request))
         return {**response.body, "status": response.status}
 

@@ -73,7 +73,7 @@ async def test_later_renewals_do_not_postpone_a_revocation(sim: Simulation) -> N
     sim.server.revoke("lock", 50, "ann", "deploy")
     await session.stopped.wait_async()
     assert session.loss is LossReason.FREED
-    assert sim.now() == pytest.approx(10 + 45, abs=0.01)
+    assert sim.now() == pytest.approx(10 + 0.9 * 40, abs=0.01)
 
 
 @simulated

@@ -35,7 +35,6 @@ class Holder:
         """By session: when each successful renewal was sent."""
         self.delivers = asyncio.Event()
         self.delivers.set()
-        self.revoked_at = math.inf
         self._responses, self._count, self._apply = responses, count, client.server.send
         self._failed_at: dict[object, float] = {}
 
@@ -75,8 +74,6 @@ class Holder:
         if self._responses == "partly failed" and is_selected and self._is_first_attempt((request.path, session)):
             return rejected(503, "no-leader")
         response = await self._apply(node, request)
-        if notices := response.body.get("notices"):  # The in-memory server does not count down.
-            notices[0] = {**notices[0], "endsInMs": (self.revoked_at - now()) * 1000}
         if self._responses == "retried" and self._is_first_attempt((request.path, session)):
             return rejected(504, "outcome-unknown")
         if self._responses == "late":
@@ -152,7 +149,6 @@ async def test_max_hold_counts_from_the_grant_and_ends_the_lock_before_the_clust
 @simulated
 async def test_revoked_lock_gets_a_notice_and_is_lost_in_time_and_other_locks_stay_held(holder: Holder) -> None:
     await holder.acquire()
-    holder.revoked_at = now() + TTL
     for lock in holder.affected:
         holder.server.revoke(lock.name, TTL, "operator", None)
     await holder.run(TTL / 2)

@@ -23,6 +23,7 @@ const privateTests = new Set([
   "test_ownership.py",
   "test_transport.py",
   "credentials_test.go",
+  "events_test.go",
   "failover_test.go",
   "nodes_test.go",
   "renewer_test.go",
@@ -72,8 +73,8 @@ const unpackTests = Effect.fnUntraced(function*({ commit, version }: Released, l
 export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "python", "tests")
-    // conftest.py imports the simulation, which depends on private code.
-    for (const path of ["src", "pyproject.toml", "tests/simulation.py"]) {
+    // conftest.py imports the simulation and the network, which depend on private code.
+    for (const path of ["src", "pyproject.toml", "tests/simulation.py", "tests/network.py"]) {
       cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })
     }
     const skipped = (outdatedInPython[release.version] ?? []).map((test) => `--deselect=${test}`)

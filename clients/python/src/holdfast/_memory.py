@@ -23,14 +23,47 @@ class _Session:
     id: str
     label: str
     ttl: float
+    expires_at: float = math.inf
     expiry: asyncio.TimerHandle | None = None
-    claim: Json = field(default_factory=dict)
-    token: int = 0
-    hold_ends_at: float = math.inf
-    hold_timer: asyncio.TimerHandle | None = None
-    notice: Json | None = None
     is_kept: bool = False
-    decided: Latch[bool] = field(default_factory=Latch)
+    claims: "dict[str, _Claim]" = field(default_factory=dict)
+    revoked: "dict[int, _Claim]" = field(default_factory=dict)
+    """By token: the grants that renewals report until they are released."""
+    last_released: tuple[str, int] | None = None
+    seq_done: int = 0
+    requests: dict[int, object] = field(default_factory=dict)
+    """By sequence number: the claim of an acquire, or the name and token of a release."""
+
+    def is_stale(self, body: Json) -> bool:
+        """Whether the request's sequence number is done. Otherwise, applies its `seqDone`."""
+        seq_done = max(self.seq_done, body.get("seqDone", 0))
+        if body.get("seq", math.inf) <= seq_done:
+            return True
+        self.seq_done, self.requests = seq_done, {seq: each for seq, each in self.requests.items() if seq > seq_done}
+        return False
+
+
+@dataclass(eq=False)
+class _Claim:
+    """A holder or a waiter."""
+
+    session: _Session
+    name: str
+    fields: Json
+    token: int = 0
+    rejection: str | None = None
+    """The type of the problem with which the wait has ended."""
+    holding: list[Json] = field(default_factory=list)
+    notice: Json = field(default_factory=dict)
+    ends_at: float = math.inf
+    """When the wait or the grant ends, regardless of renewals."""
+    timer: asyncio.TimerHandle | None = None
+    response: Latch[Response] = field(default_factory=Latch)
+    """The response to the latest request."""
+
+    @property
+    def is_active(self) -> bool:
+        return self.session.claims.get(self.name) is self
 
 
 class MemoryServer:
@@ -38,7 +71,7 @@ class MemoryServer:
 
     def __init__(self) -> None:
         self._sessions: dict[str, _Session] = {}
-        self._queues: dict[str, list[_Session]] = {}
+        self._queues: dict[str, list[_Claim]] = {}
         """By lock name: the holders, followed by the waiters."""
         self._log = _EventLog()
         self._ids = itertools.count(1)
@@ -62,7 +95,7 @@ class MemoryServer:
                 session = _Session(f"session-{next(self._ids)}", body["label"], body["ttlMs"] / 1000)
                 self._sessions[session.id] = session
                 self._extend(session)
-                return _success(201, session=session.id)
+                return _success(201, session=session.id, expiresInMs=body["ttlMs"])
             case "/v1/sessions/end":
                 if body["session"] in self._sessions:
                     self._end(self._sessions[body["session"]], "session-ended")
@@ -71,6 +104,8 @@ class MemoryServer:
                 return self._renew(body)
             case path if path == RENEW_MANY:
                 return _success(200, results=[self._renew(item).body for item in body["sessions"]])
+            case "/v1/locks/release":
+                return self._release(body)
             case _:
                 return await self._acquire(body)
 
@@ -81,126 +116,183 @@ class MemoryServer:
         pass
 
     def holders(self, name: str) -> list[Json]:
-        return [{"label": s.label, "token": s.token, "value": s.claim.get("value")} for s in self._holders(name)]
+        return [
+            {"label": held.session.label, "token": held.token, "value": held.fields.get("value")}
+            for held in self._holders(name)
+        ]
 
     def waiters(self, name: str) -> int:
         return len(self._queues.get(name, [])) - len(self._holders(name))
 
     def expire(self, name: str) -> None:
-        for session in self._holders(name):
-            self._end(session, "session-expired")
+        for held in self._holders(name):
+            self._end(held.session, "session-expired")
 
     def revoke(self, name: str, within: float, by: str, reason: str | None) -> None:
-        for session in self._holders(name):
-            session.notice = {"by": by, "reason": reason, "endsInMs": within * 1000}
-            self._publish("notice", session, **session.notice)
-            if within == 0 or session.is_kept:
-                self._dequeue(session, "freed")
-            else:
-                asyncio.get_running_loop().call_later(within, self._dequeue, session, "freed")
+        for held in self._holders(name):
+            grace = 0 if held.session.is_kept else within
+            if now() + grace < held.ends_at:
+                held.notice, held.session.revoked[held.token] = {"by": by, "reason": reason}, held
+                self._publish("notice", held, **held.notice, endsInMs=grace * 1000)
+                self._end_after(held, grace, "freed")
 
-    def _holders(self, name: str) -> list[_Session]:
-        return [session for session in self._queues.get(name, []) if session.token]
+    def _holders(self, name: str) -> list[_Claim]:
+        return [claim for claim in self._queues.get(name, []) if claim.token]
 
     def _extend(self, session: _Session) -> None:
         if session.expiry is not None:
             session.expiry.cancel()
         reason = "session-ended" if session.is_kept else "session-expired"
-        session.expiry = asyncio.get_running_loop().call_later(session.ttl, self._end, session, reason)
+        session.expires_at = now() + session.ttl
+        session.expiry = asyncio.get_running_loop().call_at(session.expires_at, self._end, session, reason)
 
     def _renew(self, body: Json) -> Response:
-        if (session := self._sessions.get(body["session"])) is None or session.is_kept:
+        if (session := self._sessions.get(body["session"])) is None or (session.is_kept and not body.get("leaves")):
             return _problem(404, "session-expired")
-        if body.get("leaves"):
-            session.is_kept, session.ttl = session.notice is None, body["ttlMs"] / 1000
-        self._extend(session)
-        return _success(200, notices=[session.notice] if session.notice else [])
+        if not session.is_kept:
+            if "ttlMs" in body and not session.is_stale(body):
+                session.ttl, session.is_kept = body["ttlMs"] / 1000, body.get("leaves", False)
+            self._extend(session)
+        if session.is_kept and not any(claim.token for claim in session.claims.values()):
+            self._end(session, "session-ended")
+            return _problem(404, "session-expired")
+        notices = [
+            {**held.notice, "lock": held.name, "token": held.token, "endsInMs": _millis_until(held.ends_at)}
+            for held in session.revoked.values()
+        ]
+        return _success(200, expiresInMs=_millis_until(session.expires_at), notices=notices)
+
+    def _release(self, body: Json) -> Response:
+        if (session := self._sessions.get(body["session"])) is None:
+            return _problem(409, "not-holder")
+        grant = body["name"], body["token"]
+        if session.is_stale(body) or session.requests.setdefault(body["seq"], grant) != grant:
+            return _problem(409, "request-stale")
+        session.revoked.pop(body["token"], None)
+        if (held := session.claims.get(body["name"])) is not None and held.token == body["token"]:
+            session.last_released = grant
+            self._dequeue(held, "released")
+        return _success(200, released=True) if session.last_released == grant else _problem(409, "not-holder")
 
     async def _acquire(self, body: Json) -> Response:
         if (session := self._sessions.get(body["session"])) is None or session.is_kept:
             return _problem(404, "session-expired")
-        name = body["name"]
-        if name in self._queues and self._queues[name][0].claim.get("permits", 1) != body.get("permits", 1):
-            return _problem(409, "mode-conflict")
-        is_new, session.claim = not session.claim, body
-        if is_new:
-            self._queues.setdefault(name, []).append(session)
-            self._grant(name)
-        if not session.token:
-            if body["waitMs"] == 0:
-                self._remove(session)
-                return _problem(409, "lock-held", holders=self.holders(name))
-            if is_new:
-                self._publish("queued", session)
-            if body.get("holding") and (circle := self._circle(session)):
-                self._dequeue(session, "withdrawn")
-                return _problem(409, "deadlock", circle=circle)
-            await session.decided.wait_async(body["pollMs" if "pollMs" in body else "waitMs"] / 1000)
-        if session.token:
-            left = max(0, session.hold_ends_at - now()) * 1000
-            hold = {} if left == math.inf else {"holdEndsInMs": left}
-            return _success(200, token=session.token, expiresInMs=session.ttl * 1000, **hold)
-        if session.decided.value:
-            return _problem(404, "session-expired")
-        if "pollMs" in body:
-            return _success(202)
-        self._dequeue(session, "timeout")
-        return _problem(409, "wait-timeout")
+        name, seq = body["name"], body.get("seq", 0)
+        claim = session.requests.get(seq) or session.claims.get(name) or _Claim(session, name, body)
+        if session.is_stale(body) or not isinstance(claim, _Claim) or claim.name != name:
+            return _problem(409, "request-stale")
+        if seq not in session.requests and not claim.is_active:
+            self._enqueue(claim)
+        if seq:
+            session.requests[seq] = claim
+        return self._outcome(claim) if claim.token or claim.rejection else await self._wait(claim, body)
+
+    def _enqueue(self, claim: _Claim) -> None:
+        queue = self._queues.setdefault(claim.name, [])
+        if queue and queue[0].fields.get("permits", 1) != claim.fields.get("permits", 1):
+            claim.rejection = "mode-conflict"
+            return
+        queue.append(claim)
+        claim.session.claims[claim.name] = claim
+        self._grant(claim.name)
+        if not claim.token and claim.fields["waitMs"]:
+            self._publish("queued", claim)
+
+    async def _wait(self, claim: _Claim, body: Json) -> Response:
+        claim.response.set(_problem(504, "outcome-unknown"))
+        response = claim.response = Latch()
+        claim.holding = body.get("holding", claim.holding)
+        if body["waitMs"] == 0:
+            self._dequeue(claim, "withdrawn", "lock-held")
+            return self._outcome(claim)
+        if "holding" in body and (circle := self._circle(claim)):
+            self._dequeue(claim, "withdrawn", "deadlock")
+            return _problem(409, "deadlock", circle=circle)
+        self._end_after(claim, math.inf if "pollMs" in body else body["waitMs"] / 1000, "timeout")
+        await response.wait_async(body["pollMs"] / 1000 if "pollMs" in body else None)
+        return response.value or _success(202, expiresInMs=_millis_until(claim.session.expires_at))
+
+    def _outcome(self, claim: _Claim) -> Response:
+        if claim.rejection == "lock-held":
+            return _problem(409, claim.rejection, holders=self.holders(claim.name))
+        if claim.rejection is not None:
+            return _problem(404 if claim.rejection == "session-expired" else 409, claim.rejection)
+        hold = {"holdEndsInMs": _millis_until(claim.ends_at)} if claim.is_active and claim.ends_at < math.inf else {}
+        left = _millis_until(min(claim.session.expires_at, claim.ends_at))
+        return _success(200, token=claim.token, expiresInMs=left, **hold)
 
     def _grant(self, name: str) -> None:
         """Grants the lock to the longest prefix of the queue whose claims are compatible."""
         queue = self._queues.get(name, [])
-        for index, session in enumerate(queue):
-            if session.token:
+        for index, claim in enumerate(queue):
+            if claim.token:
                 continue
             if not _are_compatible(queue[: index + 1]):
                 return
-            session.token = next(self._tokens)
-            if "maxHoldMs" in session.claim:
-                session.hold_ends_at = now() + session.claim["maxHoldMs"] / 1000
-                loop = asyncio.get_running_loop()
-                session.hold_timer = loop.call_at(session.hold_ends_at, self._dequeue, session, "max-hold")
-            session.decided.set(True)
-            self._publish("granted", session)
+            claim.token = next(self._tokens)
+            self._end_after(claim, claim.fields.get("maxHoldMs", math.inf) / 1000, "max-hold")
+            claim.response.set(self._outcome(claim))
+            self._publish("granted", claim)
 
-    def _circle(self, waiter: _Session) -> list[Json]:
+    def _circle(self, waiter: _Claim) -> list[Json]:
         """Returns the holders that block a deadlocked waiter, or nothing if the waiter can still get its lock."""
-        stuck = {session for queue in self._queues.values() for session in queue if not session.token}
+        stuck = [claim for queue in self._queues.values() for claim in queue if not claim.token]
         while waiter in stuck:
-            tokens = {held["token"] for session in stuck for held in session.claim.get("holding", [])}
-            queues = [[s for s in queue if s.token in tokens or s in stuck] for queue in self._queues.values()]
-            unblocked = {s for q in queues for i, s in enumerate(q) if s in stuck and _are_compatible(q[: i + 1])}
-            if not unblocked:
-                holders = [session for queue in queues if queue and queue[-1] in stuck for session in queue]
-                return [{"name": s.claim["name"], "label": s.label, "token": s.token} for s in holders if s.token]
-            stuck -= unblocked
+            tokens = {held["token"] for claim in stuck for held in claim.holding}
+            blockers: dict[str, list[_Claim]] = {}
+            still_stuck = []
+            for claim in stuck:
+                kept = [held for held in self._holders(claim.name) if held.token in tokens and not held.notice]
+                if claim.name in blockers or not _are_compatible([*kept, claim]):
+                    blockers[claim.name] = kept
+                    still_stuck.append(claim)
+            if still_stuck == stuck:
+                holders = itertools.chain(*blockers.values())
+                return [{"name": held.name, "label": held.session.label, "token": held.token} for held in holders]
+            stuck = still_stuck
         return []
 
-    def _remove(self, session: _Session) -> None:
-        name = session.claim["name"]
-        self._queues[name].remove(session)
-        if not self._queues[name]:
-            del self._queues[name]
+    def _end_after(self, claim: _Claim, delay: float, reason: str) -> None:
+        """Replaces the deadline of a wait or a grant."""
+        if claim.timer is not None:
+            claim.timer.cancel()
+        claim.ends_at = now() + delay
+        if delay == 0:
+            self._dequeue(claim, reason)
+        elif delay < math.inf:
+            claim.timer = asyncio.get_running_loop().call_at(claim.ends_at, self._dequeue, claim, reason)
 
-    def _dequeue(self, session: _Session, reason: str) -> None:
-        if session in self._queues.get(session.claim.get("name", ""), []):
-            self._remove(session)
-            kind = "left" if not session.token else "released" if reason == "session-ended" else "expired"
-            self._publish(kind, session, reason=reason)
-            self._grant(session.claim["name"])
+    def _dequeue(self, claim: _Claim, reason: str, rejection: str = "wait-timeout") -> None:
+        session, queue = claim.session, self._queues[claim.name]
+        del session.claims[claim.name]
+        queue.remove(claim)
+        if not queue:
+            del self._queues[claim.name]
+        if claim.timer is not None:
+            claim.timer.cancel()
+        claim.ends_at = now()
+        if claim.token:
+            self._publish("released" if reason in ("released", "session-ended") else "expired", claim, reason=reason)
+        else:
+            claim.rejection = rejection
+            claim.response.set(self._outcome(claim))
+            if claim.fields["waitMs"]:
+                self._publish("left", claim, reason=reason)
+        self._grant(claim.name)
+        if session.is_kept and not session.claims:
+            self._end(session, reason)
 
     def _end(self, session: _Session, reason: str) -> None:
-        del self._sessions[session.id]
-        for timer in session.expiry, session.hold_timer:
-            if timer is not None:
-                timer.cancel()
-        self._dequeue(session, reason)
-        session.decided.set(True)
+        self._sessions.pop(session.id, None)
+        if session.expiry is not None:
+            session.expiry.cancel()
+        for claim in list(session.claims.values()):
+            self._dequeue(claim, reason, "session-expired")
 
-    def _publish(self, kind: str, session: _Session, **fields: Any) -> None:
-        name, token = session.claim["name"], {"token": session.token} if session.token else {}
-        data = {"name": name, "mode": session.claim["mode"], "label": session.label, "queueLength": self.waiters(name)}
-        self._log.append(kind, {**data, **token, **fields})
+    def _publish(self, kind: str, claim: _Claim, **fields: Any) -> None:
+        data = {"name": claim.name, "mode": claim.fields["mode"], "label": claim.session.label}
+        token = {"token": claim.token} if claim.token else {}
+        self._log.append(kind, {**data, "queueLength": self.waiters(claim.name), **token, **fields})
 
 
 class _EventLog:
@@ -244,14 +336,17 @@ class _Watcher:
         pass
 
 
-def _are_compatible(sessions: list[_Session]) -> bool:
-    claims = [session.claim for session in sessions]
-    taken = sum(claim.get("take", 1) for claim in claims)
-    return all(claim["mode"] == "shared" for claim in claims) or taken <= claims[-1].get("permits", 1)
+def _are_compatible(claims: list[_Claim]) -> bool:
+    taken = sum(claim.fields.get("take", 1) for claim in claims)
+    return all(claim.fields["mode"] == "shared" for claim in claims) or taken <= claims[-1].fields.get("permits", 1)
+
+
+def _millis_until(time: float) -> int:
+    return max(0, round((time - now()) * 1000))
 
 
 def _success(status: int, **fields: Any) -> Response:
-    return Response(status, {"expiresInMs": 0, **fields}, _API)
+    return Response(status, fields, _API)
 
 
 def _problem(status: int, kind: str, **fields: Any) -> Response:

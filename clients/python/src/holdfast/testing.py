@@ -52,7 +52,10 @@ class FakeCluster:
         self._change(name, lambda: self._server.expire(name))
 
     def revoke(self, name: str, within: Duration = 30, *, by: str = "operator", reason: str | None = None) -> None:
-        """Like ``holdfast free``. When this returns, the holders have the notice; with ``within=0``, the loss."""
+        """Like ``holdfast free``. When this returns, the holders have the notice; with ``within=0``, the loss.
+
+        Unlike a real cluster, it does not extend a short grace period to the rest of the TTL.
+        """
         grace = seconds("within", within)
         self._change(name, lambda: self._server.revoke(name, grace, by, reason))
 
