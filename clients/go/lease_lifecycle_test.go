@@ -228,8 +228,8 @@ func TestCloseWaitsUpToFiveSecondsForTheReleaseOfALockThatWasLostInAnOutage(t *t
 	}, func(s *simulation, test test) {
 		lock := s.acquire()
 		s.setNetwork(s.partitioned)
+		s.server.UseLeaseClock(func() time.Duration { return 0 }) // No session expires without a leader.
 		s.runTo(2 * simulatedTTL)
-		s.locked(func() { s.sessions[lock.session.id].expiresAt = forever }) // No session expires without a leader.
 		s.setNetwork(func(_ *operation, apply func() fields) fields {
 			sleep(s.ctx, test.latency)
 			return apply()

@@ -3,42 +3,41 @@
 package holdfast
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"holdfast/internal/memory"
 )
 
 // With this TTL, a renewal is due after 4 seconds.
 const simulatedTTL, simulatedLease = 12 * time.Second, 10800 * time.Millisecond
 
-// A simulation is a client of the nodes a, b and c in virtual time. Its cluster expires sessions like a real one.
+// A simulation is a client of the nodes a, b and c in virtual time.
 type simulation struct {
 	*Client
 	*testing.T
 	ctx       context.Context // Canceled when the test ends.
 	startedAt time.Time
 	suspended atomic.Int64
+	server    memory.Server
+	lockCount atomic.Int64
 
 	mu         sync.Mutex
 	network    network
-	busyUntil  time.Duration // Until this time, other clients hold all locks.
-	sessions   map[string]*clusterSession
+	busyUntil  time.Duration // Until this time, acquires wait as if other clients held all locks.
 	operations []*operation
-	lastToken  int64
 	logs       []string
-}
-
-type clusterSession struct {
-	ttl, expiresAt, holdEndsAt, revokedAt time.Duration
-	token                                 int64
 }
 
 // An operation is a request, or one renewal of a batch.
@@ -61,7 +60,8 @@ func simulate(t *testing.T, test func(s *simulation)) {
 	t.Setenv("GODEBUG", "asynctimerchan=0") // The Go version in go.mod selects timers that synctest does not support.
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(background)
-		s := &simulation{T: t, ctx: ctx, startedAt: time.Now(), sessions: map[string]*clusterSession{}}
+		s := &simulation{T: t, ctx: ctx, startedAt: time.Now()}
+		s.server.UseLeaseClock(s.now)
 		s.Client = must(New(Config{
 			Nodes: []string{"http://a", "http://b", "http://c"}, TTL: simulatedTTL, Label: "test", Transport: s,
 			Logf: func(format string, args ...any) {
@@ -143,12 +143,13 @@ func problem(status int, kind string) fields {
 
 func (s *simulation) acquire(options ...Option) *Lock { return s.hold(1, options...)[0] }
 
-// hold acquires locks concurrently.
+// hold acquires new locks concurrently.
 func (s *simulation) hold(count int, options ...Option) []*Lock {
 	locks := make([]*Lock, count)
 	var acquires sync.WaitGroup
 	for i := range locks {
-		acquires.Go(func() { locks[i] = must(s.Acquire(s.ctx, fmt.Sprint("lock-", i), options...)) })
+		name := fmt.Sprint("lock-", s.lockCount.Add(1)-1)
+		acquires.Go(func() { locks[i] = must(s.Acquire(s.ctx, name, options...)) })
 	}
 	acquires.Wait()
 	synctest.Wait()
@@ -183,18 +184,14 @@ func (s *simulation) logged(part string) (count int) {
 
 // isGranted reports whether the cluster still excludes other holders.
 func (s *simulation) isGranted(lock *Lock) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c := s.sessions[lock.session.id]
-	return c.token == lock.token && s.now() < min(c.expiresAt, c.holdEndsAt, c.revokedAt)
+	holders, _ := s.server.Inspect(lock.Name())
+	return slices.ContainsFunc(holders, func(h memory.Holder) bool { return h.Token == lock.token })
 }
 
-func (s *simulation) expire(lock *Lock) {
-	s.locked(func() { s.sessions[lock.session.id].expiresAt = 0 })
-}
+func (s *simulation) expire(lock *Lock) { s.server.Expire(lock.Name()) }
 
 func (s *simulation) revoke(lock *Lock, within time.Duration) {
-	s.locked(func() { s.sessions[lock.session.id].revokedAt = s.now() + within })
+	s.server.Revoke(lock.Name(), within, "", "")
 }
 
 func (s *simulation) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -269,50 +266,26 @@ func (s *simulation) serveBatch(batch *operation) fields {
 	return fields{"status": 200, "results": results}
 }
 
+var pathsByOp = map[string]string{
+	"open": "/v1/sessions", "renew": "/v1/sessions/renew", "end": "/v1/sessions/end",
+	"acquire": "/v1/locks/acquire", "release": "/v1/locks/release",
+}
+
 func (s *simulation) apply(o *operation) fields {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if left := s.busyUntil - s.now(); o.op == "acquire" && left > 0 {
-		if left = min(left, fromMillis(o.WaitMs)); o.PollMs > 0 {
-			left = min(left, fromMillis(o.PollMs))
+	var busyFor time.Duration
+	if s.locked(func() { busyFor = s.busyUntil - s.now() }); o.op == "acquire" && busyFor > 0 {
+		limit, response := fromMillis(o.WaitMs), problem(409, "wait-timeout")
+		if o.PollMs > 0 {
+			limit, response = fromMillis(o.PollMs), fields{"status": 202, "expiresInMs": 1}
 		}
-		s.mu.Unlock()
-		sleep(s.ctx, left)
-		s.mu.Lock()
-	}
-	c, now, body := s.sessions[o.Session], s.now(), fields{"status": 200, "expiresInMs": 1}
-	switch {
-	case o.op == "open":
-		id, ttl := fmt.Sprint(len(s.sessions)), fromMillis(o.TTLMs)
-		body["session"] = id
-		s.sessions[id] = &clusterSession{ttl: ttl, expiresAt: now + ttl, holdEndsAt: forever, revokedAt: forever}
-	case o.op == "end":
-		c.expiresAt, body["status"] = 0, 204
-	case now >= c.expiresAt:
-		return problem(404, "session-expired")
-	case o.op == "release":
-		c.token, body["released"] = 0, true
-	case o.op == "renew":
-		if o.Leaves {
-			c.ttl = fromMillis(o.TTLMs)
-		}
-		if c.expiresAt = now + c.ttl; c.revokedAt != forever {
-			body["notices"] = []fields{{"token": c.token, "endsInMs": max(c.revokedAt-now, 0).Milliseconds()}}
-		}
-	case now < s.busyUntil && o.PollMs > 0:
-		body["status"] = 202
-	case now < s.busyUntil:
-		return problem(409, "wait-timeout")
-	default:
-		if c.token == 0 {
-			s.lastToken++
-			c.token = s.lastToken
-		}
-		if body["token"] = c.token; o.MaxHoldMs > 0 {
-			c.holdEndsAt = min(c.holdEndsAt, now+fromMillis(o.MaxHoldMs))
-			body["holdEndsInMs"] = (c.holdEndsAt - now).Milliseconds()
+		if sleep(s.ctx, min(busyFor, limit)); limit < busyFor {
+			return response
 		}
 	}
+	req := must(http.NewRequestWithContext(s.ctx, http.MethodPost, pathsByOp[o.op], bytes.NewReader(must(json.Marshal(o)))))
+	resp, body := must(s.server.RoundTrip(req)), fields{}
+	_ = json.NewDecoder(resp.Body).Decode(&body) // A 204 has no body.
+	body["status"] = resp.StatusCode
 	return body
 }
 

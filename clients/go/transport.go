@@ -102,6 +102,9 @@ func newTransport(config Config) (*transport, error) {
 		load: config.loadCredentials, now: leaseClock, logf: config.Logf, maxDelay: maxReloadDelay, startedAt: -forever,
 	}
 	_, isInProcess := config.Transport.(interface{ InProcess() }) // Package holdfasttest has no network to secure.
+	if server, ok := config.Transport.(interface{ UseLeaseClock(func() time.Duration) }); ok {
+		server.UseLeaseClock(leaseClock)
+	}
 	t := &transport{credentials: cache, custom: config.Transport, expectsTLS: config.caPath() != "" && !isInProcess}
 	var err error
 	if config.usesTLS() {

@@ -12,9 +12,8 @@ import (
 	"holdfast/internal/memory"
 )
 
-// A Cluster serves real clients without a network. It has queues, tokens, shared locks, semaphores, minimum and
+// A Cluster serves real clients without a network. It has queues, tokens, TTLs, shared locks, semaphores, minimum and
 // maximum holds, deadlock detection and events. It does not validate requests, and it ignores [holdfast.WithLockDelay].
-// A lock that was lost by [holdfast.WithProgress] stays taken until it is released.
 //
 // The zero value is ready to use.
 type Cluster struct {
@@ -48,7 +47,8 @@ func (c *Cluster) Expire(name string) {
 }
 
 // Revoke does what "holdfast free" does. When it returns, the holders have the notice; if within is 0, they have lost
-// the lock. It panics if the lock is not held.
+// the lock. Unlike a real cluster, it does not extend a short grace period to the rest of the TTL.
+// It panics if the lock is not held.
 func (c *Cluster) Revoke(name string, within time.Duration, reason string) {
 	c.change(name, func() { c.server.Revoke(name, within, "operator", reason) })
 }

@@ -17,11 +17,11 @@ type event struct {
 	data       []byte
 }
 
-func (s *Server) record(kind string, of *session, reason string) {
-	name := of.claim.Name
-	waiters := len(s.claimants(name)) - len(s.holders(name))
+func (s *Server) record(kind string, of *claim, reason string) {
+	name := of.Name
+	waiters := len(s.waiters(name))
 	data, _ := json.Marshal(fields{
-		"name": name, "label": of.label, "token": of.token, "reason": reason, "queueLength": waiters,
+		"name": name, "label": of.session.label, "token": of.token, "reason": reason, "queueLength": waiters,
 	})
 	if s.events = append(s.events, event{kind: kind, name: name, data: data}); len(s.events) > eventsKept {
 		s.events, s.forgotten = s.events[1:], s.forgotten+1
