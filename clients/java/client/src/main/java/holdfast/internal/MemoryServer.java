@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -22,45 +23,105 @@ final class MemoryServer implements Transport {
 
     private final Scheduler scheduler;
     private final MemoryEvents events;
-    private final Map<String, Member> sessions = new HashMap<>();
+    private final Map<String, ServerSession> sessions = new HashMap<>();
     /** The holders and then the waiters of each lock, in order of arrival. */
     private final Map<String, List<Member>> queues = new HashMap<>();
 
     private long lastSession;
     private long lastToken;
 
-    /** A session and its one claim. */
-    private static final class Member {
+    private static final class ServerSession {
         final String id;
         final String label;
-        /** Completes when the lock is granted, or when the session ends. */
-        final CompletableFuture<Boolean> decided = new CompletableFuture<>();
+        final Map<String, Member> members = new HashMap<>();
+        /** By token: the grants that renewals report until they are released. */
+        final Map<Long, Member> revoked = new TreeMap<>();
+        /** By sequence number: the {@link Member} of an acquire, or the {@link Grant} of a release. */
+        final Map<Long, Object> requests = new HashMap<>();
 
         long ttl;
+        long expiresAt;
         long seqDone;
-        Json claim = new Json();
-        long token;
-        long grantedAt;
         boolean isKept;
-        List<Json> notices = List.of();
         Timer expiry = Timer.NONE;
-        Timer maxHold = Timer.NONE;
 
-        Member(String id, String label, long ttl) {
+        @Nullable
+        Grant lastReleased;
+
+        ServerSession(String id, String label, long ttl) {
             this.id = id;
             this.label = label;
             this.ttl = ttl;
         }
 
+        /** Returns whether the request's sequence number is done. Otherwise, applies its {@code seqDone}. */
+        boolean isStale(Json request) {
+            long done = Math.max(seqDone, request.number("seqDone"));
+            if (request.has("seq") && request.number("seq") <= done) {
+                return true;
+            }
+            seqDone = done;
+            requests.keySet().removeIf(seq -> seq <= done);
+            return false;
+        }
+    }
+
+    /** A holder or a waiter. */
+    private static final class Member {
+        final ServerSession session;
+        final Json claim;
+
+        long token;
+        /** The type of the problem with which the wait has ended, or empty. */
+        String rejection = "";
+
+        List<Json> holding = List.of();
+        String revocationReason = "";
+        /** When the grant ends, regardless of renewals. */
+        long endsAt = Millis.FOREVER;
+        /** Ends the wait or the grant. */
+        Timer deadline = Timer.NONE;
+        /** The reply to the latest request. */
+        CompletableFuture<Reply> reply = new CompletableFuture<>();
+
+        Member(ServerSession session, Json claim) {
+            this.session = session;
+            this.claim = claim;
+        }
+
         String name() {
             return claim.string("name");
+        }
+
+        Grant grant() {
+            return new Grant(name(), token);
+        }
+
+        /** Returns whether the claim can be granted in addition to these holders. */
+        boolean fits(List<Member> holders) {
+            return (isShared() && holders.stream().allMatch(Member::isShared))
+                    || take() + holders.stream().mapToLong(Member::take).sum() <= Math.max(1, claim.number("permits"));
+        }
+
+        private boolean isShared() {
+            return claim.string("mode").equals("shared");
+        }
+
+        private long take() {
+            return Math.max(1, claim.number("take"));
+        }
+    }
+
+    private record Grant(String name, long token) {
+        static Grant of(Json fields) {
+            return new Grant(fields.string("name"), fields.number("token"));
         }
     }
 
     private record Reply(int status, Json body) {
         static Reply problem(int status, String type) {
-            return new Reply(
-                    status, new Json().with("type", "/problems/" + type).with("detail", "rejected in memory"));
+            var body = new Json().with("type", "/problems/" + type).with("status", status);
+            return new Reply(status, body.with("detail", "rejected in memory"));
         }
     }
 
@@ -83,7 +144,7 @@ final class MemoryServer implements Transport {
         var response = new CompletableFuture<Response>();
         Reply invalid = validate(fields);
         var reply = invalid == null && parts[0].equals(Request.ACQUIRE)
-                ? acquire(fields, response)
+                ? acquire(fields).thenApplyAsync(result -> result, scheduler::execute)
                 : CompletableFuture.completedFuture(invalid != null ? invalid : serve(parts[0], fields));
         reply.thenAccept(result -> response.complete(
                 new Response(node, sentAt, result.status, Response.BATCH_API, 0, result.body, stream)));
@@ -97,7 +158,7 @@ final class MemoryServer implements Transport {
     /** Returns whether the lock had a holder. */
     boolean expire(String name) {
         List<Member> holders = holders(name);
-        holders.forEach(holder -> end(holder, true));
+        holders.forEach(holder -> end(holder.session, "session-expired"));
         return !holders.isEmpty();
     }
 
@@ -105,13 +166,17 @@ final class MemoryServer implements Transport {
     boolean revoke(String name, long within, String reason) {
         List<Member> holders = holders(name);
         for (Member holder : holders) {
-            holder.notices = List.of(
-                    new Json().with("by", "operator").with("reason", reason).with("endsInMs", within));
-            if (within == 0 || holder.isKept) {
-                dequeue(holder, "expired", "freed");
+            long grace = holder.session.isKept ? 0 : within;
+            if (grace >= timeUntil(holder.endsAt) && holder.endsAt != Millis.FOREVER) {
+                continue;
+            }
+            holder.revocationReason = reason;
+            holder.session.revoked.put(holder.token, holder);
+            if (grace == 0) {
+                endGrant(holder, "freed");
             } else {
                 record("notice", holder, reason);
-                scheduler.schedule(within, () -> dequeue(holder, "expired", "freed"));
+                endGrantAfter(holder, grace, "freed");
             }
         }
         return !holders.isEmpty();
@@ -131,10 +196,11 @@ final class MemoryServer implements Transport {
     private Reply serve(String path, Json fields) {
         return switch (path) {
             case Request.OPEN -> {
-                var member = new Member("session-" + ++lastSession, fields.string("label"), fields.number("ttlMs"));
-                sessions.put(member.id, member);
-                restartTtl(member);
-                yield new Reply(201, new Json().with("session", member.id));
+                var session =
+                        new ServerSession("session-" + ++lastSession, fields.string("label"), fields.number("ttlMs"));
+                sessions.put(session.id, session);
+                restartTtl(session);
+                yield new Reply(201, leaseOf(session).with("session", session.id));
             }
             case Request.RENEW -> renew(fields);
             case Request.RENEW_MANY -> {
@@ -144,14 +210,17 @@ final class MemoryServer implements Transport {
                 yield new Reply(200, new Json().with("results", results));
             }
             case Request.END -> {
-                Member member = sessions.get(fields.string("session"));
-                if (member != null) {
-                    end(member, false);
+                ServerSession session = sessions.get(fields.string("session"));
+                if (session != null) {
+                    end(session, "session-ended");
                 }
                 yield new Reply(204, new Json());
             }
+            case Request.RELEASE -> release(fields);
             case Request.CHECK -> {
-                boolean isValid = holders(fields.string("name")).stream().anyMatch(holder -> holds(holder, fields));
+                boolean isValid = holders(fields.string("name")).stream()
+                        .map(Member::grant)
+                        .anyMatch(Grant.of(fields)::equals);
                 yield new Reply(200, new Json().with("valid", isValid));
             }
             case Request.LOCK -> new Reply(200, new Json().with("holders", describeHolders(fields.string("name"))));
@@ -160,152 +229,218 @@ final class MemoryServer implements Transport {
     }
 
     private Reply renew(Json fields) {
-        Member member = sessions.get(fields.string("session"));
-        if (member == null || (member.isKept && !fields.isTrue("leaves"))) {
+        ServerSession session = sessions.get(fields.string("session"));
+        if (session == null || (session.isKept && !fields.isTrue("leaves"))) {
             return Reply.problem(404, "session-expired");
         }
-        member.seqDone = Math.max(member.seqDone, fields.number("seqDone"));
-        if (fields.has("ttlMs") && !member.isKept && (!fields.has("seq") || fields.number("seq") > member.seqDone)) {
-            member.ttl = fields.number("ttlMs");
+        if (!session.isKept) {
+            if (fields.has("ttlMs") && !session.isStale(fields)) {
+                session.ttl = fields.number("ttlMs");
+                session.isKept = fields.isTrue("leaves");
+            }
+            restartTtl(session);
         }
-        if (!member.isKept) {
-            restartTtl(member);
+        if (session.isKept && session.members.values().stream().allMatch(member -> member.token == 0)) {
+            end(session, "session-ended");
+            return Reply.problem(404, "session-expired");
         }
-        member.isKept = fields.isTrue("leaves");
-        return new Reply(200, new Json().with("expiresInMs", member.ttl).with("notices", member.notices));
+        var notices = session.revoked.values().stream()
+                .map(holder -> new Json()
+                        .with("lock", holder.name())
+                        .with("token", holder.token)
+                        .with("by", "operator")
+                        .with("reason", holder.revocationReason)
+                        .with("endsInMs", timeUntil(holder.endsAt)))
+                .toList();
+        return new Reply(200, leaseOf(session).with("notices", notices));
     }
 
-    private void restartTtl(Member member) {
-        member.expiry.cancel();
-        member.expiry = scheduler.schedule(member.ttl, () -> end(member, !member.isKept));
+    private void restartTtl(ServerSession session) {
+        String reason = session.isKept ? "session-ended" : "session-expired";
+        session.expiry.cancel();
+        session.expiresAt = scheduler.now() + session.ttl;
+        session.expiry = scheduler.schedule(session.ttl, () -> end(session, reason));
     }
 
-    private CompletableFuture<Reply> acquire(Json claim, CompletableFuture<Response> response) {
-        Member member = sessions.get(claim.string("session"));
-        if (member == null || member.isKept) {
+    private Json leaseOf(ServerSession session) {
+        return new Json().with("expiresInMs", timeUntil(session.expiresAt));
+    }
+
+    private long timeUntil(long time) {
+        return Math.max(0, time - scheduler.now());
+    }
+
+    private Reply release(Json fields) {
+        ServerSession session = sessions.get(fields.string("session"));
+        if (session == null) {
+            return Reply.problem(409, "not-holder");
+        }
+        Grant grant = Grant.of(fields);
+        if (session.isStale(fields)
+                || !grant.equals(session.requests.computeIfAbsent(fields.number("seq"), seq -> grant))) {
+            return Reply.problem(409, "request-stale");
+        }
+        session.revoked.remove(grant.token);
+        Member holder = session.members.get(grant.name);
+        if (holder != null && holder.token == grant.token) {
+            session.lastReleased = grant;
+            endGrant(holder, "released");
+        }
+        return grant.equals(session.lastReleased)
+                ? new Reply(200, new Json().with("released", true))
+                : Reply.problem(409, "not-holder");
+    }
+
+    private CompletableFuture<Reply> acquire(Json claim) {
+        ServerSession session = sessions.get(claim.string("session"));
+        if (session == null || session.isKept) {
             return CompletableFuture.completedFuture(Reply.problem(404, "session-expired"));
         }
-        String name = claim.string("name");
-        if (queue(name).stream().anyMatch(other -> other.claim.number("permits") != claim.number("permits"))) {
-            return CompletableFuture.completedFuture(Reply.problem(409, "mode-conflict"));
+        Object request = session.isStale(claim)
+                ? null
+                : session.requests.computeIfAbsent(claim.number("seq"), seq -> enqueue(session, claim));
+        if (!(request instanceof Member member) || !member.name().equals(claim.string("name"))) {
+            return CompletableFuture.completedFuture(Reply.problem(409, "request-stale"));
         }
-        member.claim = claim;
-        if (member.token == 0 && !queue(name).contains(member)) {
+        boolean isWaiting = member.token == 0 && member.rejection.isEmpty();
+        return isWaiting ? await(member, claim) : CompletableFuture.completedFuture(outcome(member));
+    }
+
+    /** Returns the session's existing holder or waiter, if it has one for this lock. */
+    private Member enqueue(ServerSession session, Json claim) {
+        String name = claim.string("name");
+        Member member = session.members.getOrDefault(name, new Member(session, claim));
+        if (queue(name).stream().anyMatch(other -> other.claim.number("permits") != member.claim.number("permits"))) {
+            member.rejection = "mode-conflict";
+        } else if (session.members.putIfAbsent(name, member) == null) {
             queues.computeIfAbsent(name, unused -> new ArrayList<>()).add(member);
             grant(name);
             if (member.token == 0 && claim.has("waitMs")) {
                 record("queued", member, "");
             }
         }
-        if (member.token == 0 && claim.has("holding") && isDeadlocked(member)) {
-            dequeue(member, "left", "withdrawn");
-            return CompletableFuture.completedFuture(Reply.problem(409, "deadlock"));
-        }
-        var elapsed = member.decided.copy();
-        Timer timer = scheduler.schedule(
-                claim.number(claim.has("pollMs") ? "pollMs" : "waitMs"), () -> elapsed.complete(true));
-        response.whenComplete((value, error) -> timer.cancel());
-        return elapsed.thenApplyAsync(unused -> outcome(member, claim), scheduler::execute);
+        return member;
     }
 
-    private Reply outcome(Member member, Json claim) {
-        if (!sessions.containsKey(member.id)) {
-            return Reply.problem(404, "session-expired");
+    private CompletableFuture<Reply> await(Member waiter, Json claim) {
+        waiter.deadline.cancel();
+        waiter.reply.complete(Reply.problem(504, "outcome-unknown"));
+        waiter.reply = new CompletableFuture<>();
+        if (claim.has("holding")) {
+            waiter.holding = claim.objects("holding");
         }
-        var body = new Json().with("expiresInMs", member.ttl);
-        if (member.token != 0) {
-            if (claim.has("maxHoldMs")) {
-                body.with("holdEndsInMs", member.grantedAt + claim.number("maxHoldMs") - scheduler.now());
+        if (claim.number("waitMs") == 0) {
+            endWait(waiter, "withdrawn", "lock-held");
+        } else if (claim.has("holding") && isDeadlocked(waiter)) {
+            endWait(waiter, "withdrawn", "deadlock");
+        } else if (claim.has("pollMs")) {
+            waiter.deadline = scheduler.schedule(
+                    claim.number("pollMs"), () -> waiter.reply.complete(new Reply(202, leaseOf(waiter.session))));
+        } else {
+            waiter.deadline =
+                    scheduler.schedule(claim.number("waitMs"), () -> endWait(waiter, "timeout", "wait-timeout"));
+        }
+        return waiter.reply;
+    }
+
+    private Reply outcome(Member member) {
+        if (member.token == 0) {
+            Reply problem = Reply.problem(member.rejection.equals("session-expired") ? 404 : 409, member.rejection);
+            if (member.rejection.equals("lock-held")) {
+                problem.body.with("holders", describeHolders(member.name()));
             }
-            return new Reply(200, body.with("token", member.token));
+            return problem;
         }
-        if (claim.has("pollMs")) {
-            return new Reply(202, body);
+        var body = new Json().with("expiresInMs", timeUntil(Math.min(member.session.expiresAt, member.endsAt)));
+        if (member.endsAt != Millis.FOREVER && member.session.members.containsValue(member)) {
+            body.with("holdEndsInMs", timeUntil(member.endsAt));
         }
-        dequeue(member, "left", "timeout");
-        Reply problem = Reply.problem(409, claim.has("waitMs") ? "wait-timeout" : "lock-held");
-        problem.body.with("holders", describeHolders(member.name()));
-        return problem;
+        return new Reply(200, body.with("token", member.token));
     }
 
     /** Grants the lock to the longest prefix of its queue whose claims are compatible. */
     private void grant(String name) {
-        for (Member member : admitted(queue(name))) {
-            if (member.token == 0) {
-                member.token = ++lastToken;
-                member.grantedAt = scheduler.now();
-                member.decided.complete(true);
-                record("granted", member, "");
-                if (member.claim.has("maxHoldMs")) {
-                    member.maxHold = scheduler.schedule(
-                            member.claim.number("maxHoldMs"), () -> dequeue(member, "expired", "max-hold"));
-                }
+        List<Member> queue = queue(name);
+        for (int i = holders(name).size(); i < queue.size() && queue.get(i).fits(queue.subList(0, i)); i++) {
+            Member member = queue.get(i);
+            member.token = ++lastToken;
+            member.deadline.cancel();
+            if (member.claim.has("maxHoldMs")) {
+                endGrantAfter(member, member.claim.number("maxHoldMs"), "max-hold");
             }
+            member.reply.complete(outcome(member));
+            record("granted", member, "");
         }
-    }
-
-    private static List<Member> admitted(List<Member> queue) {
-        long taken = 0;
-        boolean areAllShared = true;
-        for (int i = 0; i < queue.size(); i++) {
-            Json claim = queue.get(i).claim;
-            taken += Math.max(1, claim.number("take"));
-            areAllShared &= claim.string("mode").equals("shared");
-            if (!areAllShared && taken > Math.max(1, claim.number("permits"))) {
-                return queue.subList(0, i);
-            }
-        }
-        return queue;
     }
 
     /** Returns whether a waiter would still wait after every holder that can finish has released its lock. */
     private boolean isDeadlocked(Member waiter) {
-        Set<Member> unfinished = new HashSet<>();
-        queues.values().forEach(unfinished::addAll);
-        while (unfinished.contains(waiter)) {
-            if (!unfinished.removeAll(unfinished.stream()
-                    .filter(member -> canFinish(member, unfinished))
-                    .toList())) {
-                return true;
+        List<Member> stuck = queues.values().stream()
+                .flatMap(List::stream)
+                .filter(member -> member.token == 0)
+                .toList();
+        for (int count = 0; count != stuck.size(); stuck = blockedAmong(stuck)) {
+            count = stuck.size();
+        }
+        return stuck.contains(waiter);
+    }
+
+    /** Returns the waiters that cannot be granted their locks while all of these waiters keep the locks they hold. */
+    private List<Member> blockedAmong(List<Member> waiters) {
+        Set<Grant> kept = new HashSet<>();
+        waiters.forEach(waiter -> waiter.holding.forEach(held -> kept.add(Grant.of(held))));
+        Set<String> blockedLocks = new HashSet<>();
+        List<Member> blocked = new ArrayList<>();
+        for (Member waiter : waiters) {
+            List<Member> blockers = holders(waiter.name()).stream()
+                    .filter(holder ->
+                            kept.contains(holder.grant()) && !holder.session.revoked.containsKey(holder.token))
+                    .toList();
+            if (blockedLocks.contains(waiter.name()) || !waiter.fits(blockers)) {
+                blockedLocks.add(waiter.name());
+                blocked.add(waiter);
             }
         }
-        return false;
+        return blocked;
     }
 
-    private boolean canFinish(Member member, Set<Member> unfinished) {
-        if (member.token == 0) {
-            return admitted(queue(member.name()).stream()
-                            .filter(unfinished::contains)
-                            .toList())
-                    .contains(member);
+    private void end(ServerSession session, String reason) {
+        sessions.remove(session.id);
+        session.expiry.cancel();
+        for (Member member : List.copyOf(session.members.values())) {
+            if (member.token == 0) {
+                endWait(member, reason, "session-expired");
+            } else {
+                endGrant(member, reason);
+            }
         }
-        return unfinished.stream()
-                .filter(other -> other.token == 0)
-                .flatMap(other -> other.claim.objects("holding").stream())
-                .noneMatch(held -> holds(member, held));
     }
 
-    private static boolean holds(Member member, Json grant) {
-        return member.name().equals(grant.string("name")) && member.token == grant.number("token");
+    private void endWait(Member waiter, String reason, String rejection) {
+        waiter.rejection = rejection;
+        dequeue(waiter, "left", reason);
+        waiter.reply.complete(outcome(waiter));
     }
 
-    private void end(Member member, boolean hasExpired) {
-        sessions.remove(member.id);
-        member.expiry.cancel();
-        member.decided.complete(true);
-        String type = member.token == 0 ? "left" : hasExpired ? "expired" : "released";
-        dequeue(member, type, hasExpired ? "session-expired" : "session-ended");
+    private void endGrantAfter(Member holder, long delay, String reason) {
+        holder.deadline.cancel();
+        holder.endsAt = scheduler.now() + delay;
+        holder.deadline = scheduler.schedule(delay, () -> endGrant(holder, reason));
+    }
+
+    private void endGrant(Member holder, String reason) {
+        holder.endsAt = scheduler.now();
+        dequeue(holder, reason.equals("released") || reason.equals("session-ended") ? "released" : "expired", reason);
+        if (holder.session.isKept && holder.session.members.isEmpty()) {
+            end(holder.session, reason);
+        }
     }
 
     private void dequeue(Member member, String type, String reason) {
-        List<Member> queue = queues.get(member.name());
-        if (queue == null || !queue.remove(member)) {
-            return;
-        }
-        member.maxHold.cancel();
-        if (queue.isEmpty()) {
-            queues.remove(member.name());
-        }
+        member.deadline.cancel();
+        member.session.members.remove(member.name());
+        queue(member.name()).remove(member);
+        queues.remove(member.name(), List.of());
         if (member.token != 0 || member.claim.has("waitMs")) {
             record(type, member, reason);
         }
@@ -317,7 +452,7 @@ final class MemoryServer implements Transport {
                 type,
                 new Json()
                         .with("name", member.name())
-                        .with("label", member.label)
+                        .with("label", member.session.label)
                         .with("token", member.token)
                         .with("reason", reason)
                         .with("queueLength", waiters(member.name())));
@@ -334,7 +469,7 @@ final class MemoryServer implements Transport {
     private List<Json> describeHolders(String name) {
         return holders(name).stream()
                 .map(holder -> new Json()
-                        .with("label", holder.label)
+                        .with("label", holder.session.label)
                         .with("token", holder.token)
                         .with("value", holder.claim.string("value")))
                 .toList();

@@ -52,7 +52,8 @@ public final class FakeCluster {
 
     /**
      * Does what {@code holdfast free} does. When this method returns, the holders have the notice. If the grace period
-     * is zero, they have lost the lock.
+     * is zero, they have lost the lock. Unlike a real cluster, it does not extend a short grace period to the rest of
+     * the TTL.
      *
      * @throws IllegalStateException if the lock is not held
      */

@@ -57,7 +57,7 @@ class FailoverTest {
         sim.freeze("a");
         sim.advance(5_000);
         assertThat(sim.sent(Request.ACQUIRE)).extracting(Simulation.Sent::host).containsExactly("a", "b");
-        assertThat(sim.sent(Request.ACQUIRE).get(0).response()).isNotDone();
+        assertThat(sim.sent(Request.ACQUIRE).get(0).response()).isNotCancelled();
         holder.releaseAsync();
         sim.result(first);
         assertThat(second).isNotDone();

@@ -174,7 +174,8 @@ class LeaseRulesTest {
     @ParameterizedTest
     @MethodSource("variations")
     void revokedLockGetsANoticeAndIsLostBeforeTheGracePeriodEnds(Variation variation) {
-        acquire(variation).revoke(affected, 9_000);
+        acquire(variation);
+        affected.forEach(lock -> sim.server.revoke(lock.name(), 9_000, ""));
         runUntil(() -> affected.stream().allMatch(lock -> lock.notice().isPresent()));
         assertThat(locks).allMatch(HoldfastLock::isHeld);
         runUntilFree(affected);

@@ -99,7 +99,7 @@ class LeaseTest {
     void noticeEndsTheLockAfter90PercentOfTheGracePeriod() {
         var lock = sim.hold(client, "x");
         sim.advance(4_999);
-        sim.server.revoke("x", 2_000, "deploy");
+        sim.server.revoke("x", 2_001, "deploy"); // The next renewal reports 2 seconds.
         sim.advance(1_800);
         assertThat(lock.notice().orElseThrow().reason()).isEqualTo("deploy");
         assertThat(lock.isHeld()).isTrue();

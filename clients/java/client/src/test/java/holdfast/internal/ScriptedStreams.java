@@ -19,8 +19,17 @@ final class ScriptedStreams implements Transport, Dialer {
     static final int MESSAGE_BYTES = 60_000;
     static final int MESSAGE_REQUESTS = 200;
 
-    private static final Map<String, String> PATHS =
-            Map.of("open", Request.OPEN, "renew", Request.RENEW, "acquire", Request.ACQUIRE, "end", Request.END);
+    private static final Map<String, String> PATHS = Map.of(
+            "open",
+            Request.OPEN,
+            "renew",
+            Request.RENEW,
+            "acquire",
+            Request.ACQUIRE,
+            "release",
+            Request.RELEASE,
+            "end",
+            Request.END);
 
     final List<Connection> dials = new ArrayList<>();
     final List<Received> received = new ArrayList<>();
@@ -78,10 +87,9 @@ final class ScriptedStreams implements Transport, Dialer {
         return new DefaultClient(Simulation.urls(hosts), Duration.ofMillis(TTL), "test", sim, this);
     }
 
-    /** Replaces the scripted responses with those of a {@link MemoryServer}, which cannot reuse sessions. */
+    /** Replaces the scripted responses with those of a {@link MemoryServer}. */
     ScriptedStreams forwardingTo(Transport server) {
         backend = server;
-        sessionLimit = "1000";
         return this;
     }
 

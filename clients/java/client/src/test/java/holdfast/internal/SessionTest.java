@@ -86,7 +86,7 @@ class SessionTest {
         sim.advance(5_000);
         assertThat(notices).extracting(Notice::reason).containsExactly("deploy");
         sim.freeze("a");
-        sim.advance(19_999);
+        sim.advance(14_999);
         assertThat(sim.inFlight()).isNotEmpty();
         sim.advance(1);
         assertThat(sim.inFlight()).isEmpty();

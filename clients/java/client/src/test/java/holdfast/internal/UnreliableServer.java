@@ -33,7 +33,6 @@ final class UnreliableServer implements Transport {
     private final List<String> sessions = new ArrayList<>();
     private final Set<String> attempted = new HashSet<>();
     private final Map<String, Set<Long>> confirmed = new HashMap<>();
-    private long graceEndsAt;
 
     UnreliableServer(Simulation sim, Responses responses) {
         this.sim = sim;
@@ -43,11 +42,6 @@ final class UnreliableServer implements Transport {
     /** Returns the send times of the session's open and renewals that were reported as successful. */
     Set<Long> confirmedAt(String session) {
         return confirmed.computeIfAbsent(session, id -> new HashSet<>());
-    }
-
-    void revoke(List<DefaultLock> locks, long grace) {
-        graceEndsAt = sim.now() + grace;
-        locks.forEach(lock -> sim.server.revoke(lock.name(), grace, ""));
     }
 
     @Override
@@ -77,16 +71,14 @@ final class UnreliableServer implements Transport {
             if (responses == Responses.RETRIED && isFirstAttempt(request)) {
                 return response(node, 504, problem(504, "outcome-unknown"));
             }
-            Json body = Json.parse(response.body().toString());
+            Json body = response.body();
             if (request.path().equals(Request.OPEN)) {
                 sessions.add(body.string("session"));
                 confirmedAt(body.string("session")).add(response.sentAt());
             } else if (request.path().equals(Request.RENEW) && !response.isRejection()) {
                 confirmedAt(session).add(response.sentAt());
-                // A cluster reports the rest of the grace period, but the in-memory server reports all of it.
-                body.objects("notices").forEach(notice -> notice.with("endsInMs", graceEndsAt - sim.now()));
             }
-            return new Response(node, response.sentAt(), response.status(), response.api(), 0, body, null);
+            return response;
         });
     }
 
