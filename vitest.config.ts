@@ -37,6 +37,7 @@ const withRealTime = [
   "test/cli/daemon/YoungGeneration.test.ts",
   "test/client/{promise,AdminClient}.test.ts",
   "test/deploy/*.test.ts",
+  "test/fakes/Replay.test.ts",
   "test/fencing/{PostgreSql,Redis}.test.ts",
   "test/ports/{redis,etcd}/{Differential,Etcdctl,Programs}.test.ts",
   "test/ports/http/fuzz.test.ts",

@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import { join } from "node:path"
 import { findPython, goPackage, kubernetesModule, pythonPackage, root } from "../../../scripts/packages/tools.ts"
 import { apiListers, clientsDirectory, clientsSurface, kubernetesSurface } from "../../../scripts/surface/clients.ts"
+import { assertFakeMatches } from "../../fakes/Replay.ts"
 import { adapters } from "../../support/adapters/Programs.ts"
 import { go, goFrom, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
 import { has, succeeds } from "../../support/Prerequisite.ts"
@@ -46,6 +47,10 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
     pytest(debianPython, pythonPackage, { coveredElsewhere: /could not import '(gevent|eventlet|freezegun)'/ }),
     succeeds(debianPython, "-c", `import ${pythonDependencies.join()}, pytest, sys; assert sys.version_info[1] == 11`)
   )
+  itSucceeds(
+    "has a fake that responds like a real node",
+    assertFakeMatches((...files) => runIn(pythonPackage, { PYTHONPATH: "src" })(python, "tests/replay.py", ...files))
+  )
   itSucceeds("passes the tests of each release", checkReleasedPythonTests(python), previousRelease)
 })
 
@@ -58,6 +63,12 @@ describe.runIf(has(go))("The Go package", () => {
   )
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
   itSucceeds("passes go test -race", goTest(goPackage, "-race", "-gcflags=all=-dwarf=false"))
+  const replay = ["test", "-count=1", "-vet=all", "-tags=replay", "-run=Replay", "./internal/memory", "-args"]
+  itSucceeds(
+    "has a fake that responds like a real node",
+    assertFakeMatches((...files) => inGo(goPackage, ...replay, ...files)),
+    goFrom(25)
+  )
   itSucceeds("passes the tests of each release", checkReleasedGoTests("."), previousRelease)
 })
 

@@ -16,6 +16,7 @@ import { assertRecordedIn } from "../RecordedApi.ts"
 import { assertJobRunsOnce } from "./application.ts"
 import { versionOf } from "./boot.ts"
 import { assertSameAsJdbc } from "./comparison.ts"
+import { assertJavaFakeMatches } from "./fake.ts"
 import { assertKotlinRuns } from "./kotlin.ts"
 import { assertReleasedTestsPass } from "./releasedTests.ts"
 import { assertIntegrationsWork, build } from "./spring.ts"
@@ -37,6 +38,8 @@ describe.runIf(has(java))("Java", () => {
 
     it.effect("the public APIs and the Spring properties are as recorded", () =>
       Effect.map(Effect.flatMap(Project, surfaceOf), assertRecordedIn(javaDirectory)))
+
+    it.effect("the fake responds like a real node", () => Effect.flatMap(Project, assertJavaFakeMatches))
 
     it.effect("the unit tests that need virtual threads pass on a newer Java, and other skips are reported", () =>
       Effect.gen(function*() {
