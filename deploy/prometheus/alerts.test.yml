@@ -489,8 +489,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: holdfast, instance: n1 }
             exp_annotations:
-              summary: "n1 has suspended writes: its disk is full"
-              description: "The node resumes automatically when space is available."
+              summary: "n1 has suspended writes: its disk is full or its log is lost"
+              description: "holdfast status shows the cause. After a full disk, the node resumes when space is available."
               runbook: docs/operate/runbook.md#holdfastdiskfull
 
   - name: HoldfastInboxFills fires after a minute above half of the limit

@@ -115,7 +115,7 @@ const raftColumns = (nodes: Members): ReadonlyArray<Column<Member>> => {
   })
   const roleOf = (view: View) => [
     describeRole(view.state === "LEADER" && view !== leaderOf(nodes) ? "STALE_LEADER" : view.state),
-    view.stalled !== null && colored(" disk full", "bad")
+    view.stalled !== null && colored(" cannot write", "bad")
   ]
   return [
     { name: "Node", cell: (node) => node.self ? html`<strong>${node.nodeId}</strong>` : nodeLink(node) },

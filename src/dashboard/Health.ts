@@ -24,7 +24,7 @@ interface Onset {
 }
 
 export interface Fault {
-  readonly kind: "down" | "partitioned" | "disk-full" | "wrong-leader" | "link-down" | Diagnosis["cause"]
+  readonly kind: "down" | "partitioned" | "writes-stalled" | "wrong-leader" | "link-down" | Diagnosis["cause"]
   readonly nodeId: string
   readonly summary: string
   readonly onset?: Onset | undefined
@@ -149,7 +149,7 @@ const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault
       fault("partitioned", nodeId, `${nodeId} is partitioned`, disconnectedAt(nodes, nodeId))
     ),
     ...views.filter(({ stalled }) => stalled !== null).map(({ nodeId }) =>
-      fault("disk-full", nodeId, `${nodeId} has a full disk`)
+      fault("writes-stalled", nodeId, `${nodeId} cannot write its log`)
     ),
     ...connected.filter(({ leaderId, stalled }) =>
       leader !== undefined && leaderId !== leader.nodeId && stalled === null
@@ -170,7 +170,7 @@ const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault
 }
 
 /** Whether the fault keeps the node from acknowledging entries. */
-const affectsQuorum = ({ kind }: Fault) => kind === "down" || kind === "partitioned" || kind === "disk-full"
+const affectsQuorum = ({ kind }: Fault) => kind === "down" || kind === "partitioned" || kind === "writes-stalled"
 
 const describeQuorum = (nodes: Members, faults: ReadonlyArray<Fault>) => {
   const voters = nodes.filter(({ voter }) => voter)
@@ -241,7 +241,7 @@ const causeLabels: Readonly<Record<string, string>> = {
 export const describeNode = (nodes: Members, node: Member): string => {
   const { nodeId, view } = node
   if (view === null) return withOnset(describeAbsence(node), disconnectedAt(nodes, nodeId))
-  if (view.stalled !== null) return "disk full"
+  if (view.stalled !== null) return "cannot write"
   if (isPartitioned(nodes, view)) return withOnset("partitioned", disconnectedAt(nodes, nodeId))
   const unreachable = viewsOf(nodes).filter((other) => isLinkDown(view, other) && !isPartitioned(nodes, other))
   if (unreachable.length > 0) return `cannot reach ${enumerate(unreachable.map((other) => other.nodeId))}`

@@ -114,7 +114,7 @@ const remedies: Readonly<Record<Fault["kind"], ((node: Member) => ComponentChild
   partitioned: () =>
     "The node is running, but no peer can reach its Raft port. Check its network and firewall. " +
     "Its clients fail over to other nodes.",
-  "disk-full": ({ view }) => `Free up disk space; the node then resumes automatically. It reports: ${view?.stalled}`,
+  "writes-stalled": ({ view }) => `The node reports: ${view?.stalled}`,
   "wrong-leader": () => "The next election normally resolves this. If it persists, check the node's network.",
   "link-down": () =>
     "Locks are still granted. Check the network: each node must be able to reach the other's Raft port.",

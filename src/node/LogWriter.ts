@@ -2,8 +2,8 @@
  * The fiber that writes the batches of the write queue to the stores, and sends the messages that waited for them. The
  * fiber outlives every role, so that a failure is always reported.
  *
- * While the disk is full, the write is retried. A corrupt log is rewritten from memory. Any other failure stops the
- * node, because a failed sync must not be retried. A slow disk never stops the node.
+ * While the disk is full, the write is retried. A corrupt or deleted log is rewritten from memory. Any other failure
+ * stops the node, because a failed sync must not be retried. A slow disk never stops the node.
  */
 import { Effect, Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
@@ -13,6 +13,7 @@ import { isRecoverable, type LogStore, type LogStoreError, type LogWrite } from 
 import type { SnapshotStoreError } from "../storage/SnapshotStore.ts"
 import type { Environment } from "./Environment.ts"
 import type { Corruptions } from "./integrity/Corruptions.ts"
+import type { LostFiles } from "./integrity/LostFiles.ts"
 import type { Outbox } from "./peers/Outbox.ts"
 import type { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
 import type { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
@@ -25,6 +26,7 @@ interface Dependencies {
   readonly env: Environment
   readonly inbox: Queue.Enqueue<Event>
   readonly logStore: Pick<LogStore["Service"], "write">
+  readonly lostFiles: LostFiles
   readonly outbox: Pick<Outbox, "flush" | "post">
   readonly snapshotFetcher: Pick<SnapshotFetcher, "persist" | "release">
   readonly staleStores: Pick<StaleStoreDetector, "marks">
@@ -52,7 +54,7 @@ export class LogWriter {
 
   /** Why log writes are suspended; null during normal operation. */
   get stallReason(): string | null {
-    return this.#deps.writes.fullReason
+    return this.#deps.writes.stallReason
   }
 
   /** How long a write takes to become durable: the typical recent time, or longer while a write is overdue. */
@@ -79,16 +81,21 @@ export class LogWriter {
 
   /** Writes batches until a store fails. */
   run(): Effect.Effect<never, StoreError> {
-    const { snapshotFetcher, state, writes } = this.#deps
+    const { lostFiles, snapshotFetcher, state, writes } = this.#deps
     return Effect.gen({ self: this }, function*() {
       while (true) {
         while (!writes.canStart) yield* this.#isSlow() ? this.#nextBatchOrProbe() : this.#nextBatch
         // A new batch contains every change that is not durable yet, so it leads to exactly this state.
         const [batch, after, onRewritten] = [writes.start(), state(), this.#onRewritten]
         this.#onRewritten = null
-        if (batch.install !== null) yield* snapshotFetcher.persist(batch.install)
+        if (batch.install !== null) {
+          yield* snapshotFetcher.persist(batch.install).pipe(Effect.catch((error) => lostFiles.installFailed(error)))
+        }
+        // A rewrite would hide the loss of the log, although the snapshot may be lost too.
+        if (onRewritten !== null) yield* lostFiles.check()
         yield* onRewritten === null ? this.#write(batch, after) : this.#rewrite(batch, after, onRewritten)
         this.#measure(batch)
+        if (writes.lossReason !== null) yield* lostFiles.repair(this.#whole(after), () => state().snapshot !== null)
         if (batch.install !== null) snapshotFetcher.release()
         yield* this.#release()
       }
@@ -115,19 +122,26 @@ export class LogWriter {
 
   #recover(batch: LogWrite, after: RaftState, error: LogStoreError): Effect.Effect<void, LogStoreError> {
     if (error.reason === "corrupt" && !batch.isRewrite) return this.#repair(after, error)
-    if (error.reason !== "full") return Effect.fail(error)
+    if (error.reason !== "full") return this.#deps.lostFiles.failUnlessLost(error)
     return this.#retryWhenFull(batch, error).pipe(Effect.catch((next) => this.#recover(batch, after, next)))
   }
 
   #repair(after: RaftState, { detail, message }: LogStoreError): Effect.Effect<void, LogStoreError> {
-    return this.#deps.corruptions.repair("log", detail ?? message, this.#write(this.#whole(after), after))
+    const { corruptions, lostFiles } = this.#deps
+    return Effect.flatMap(
+      lostFiles.check(),
+      (isLost) =>
+        isLost ? Effect.void : corruptions.repair("log", detail ?? message, this.#write(this.#whole(after), after))
+    )
   }
 
   /** Writes the whole log instead of the batch. If the new file cannot be written, writes only the batch. */
   #rewrite(batch: Batch, after: RaftState, onRewritten: OnRewritten): Effect.Effect<void, LogStoreError> {
     return this.#deps.logStore.write(this.#whole(after)).pipe(
       Effect.onExit((exit) => Effect.sync(() => onRewritten(exit))),
-      Effect.catchIf(({ reason }) => isRecoverable(reason), () => this.#write(batch, after))
+      Effect.catch((error) =>
+        isRecoverable(error.reason) ? this.#write(batch, after) : this.#deps.lostFiles.failUnlessLost(error)
+      )
     )
   }
 

@@ -102,7 +102,7 @@ const behind = "This node is behind its leader; use another node. It resumes whe
 const leaderless = "No leader has reached this node for several seconds; use another node."
 
 const waitsFor = (replica: Replica): string | null => {
-  if (replica.logWriter.stallReason !== null) return diskFull
+  if (replica.logWriter.stallReason !== null) return replica.writes.lossReason ?? diskFull
   const { staleness } = replica.freshness
   if (staleness === "diverged") return diverged
   if (staleness === "behind") return behind

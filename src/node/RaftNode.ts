@@ -180,6 +180,7 @@ const start = Effect.gen(function*() {
   yield* env.fibers.forkScoped(NoLeaderReason.monitor(replica, state))
   yield* env.fibers.forkScoped(HealthMonitor.run(replica))
   yield* env.fibers.forkScoped(Scrubber.run(replica))
+  yield* env.fibers.forkScoped(replica.lostFiles.monitor(() => replica.logWriter.wake()))
   const submitter = yield* Submitter.make(env, requests, inbox)
   const operations = makeOperations(replica, submitter, processId)
   const accessTable = yield* LatestAccessTable.make(

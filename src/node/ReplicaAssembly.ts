@@ -18,6 +18,7 @@ import { HealthExchange } from "./health/HealthExchange.ts"
 import { Housekeeping } from "./Housekeeping.ts"
 import type { Inbox } from "./Inbox.ts"
 import { Corruptions, type StartupCorruption } from "./integrity/Corruptions.ts"
+import { LostFiles } from "./integrity/LostFiles.ts"
 import { LeaderProbes } from "./LeaderProbes.ts"
 import { LeaderTracker } from "./LeaderTracker.ts"
 import type { LockStore } from "./LockStore.ts"
@@ -70,6 +71,7 @@ export interface Replica extends ReplicaOptions {
   readonly healthExchange: HealthExchange
   readonly health: ClusterHealth
   readonly corruptions: Corruptions
+  readonly lostFiles: LostFiles
 
   readonly electionTimer: ElectionTimer
   readonly leaderTracker: LeaderTracker
@@ -124,6 +126,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const repair = new Repair({ ...common, applier, snapshotFetcher, snapshotStore })
   const electionTimer = new ElectionTimer(env, initial.arming, health)
   const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
+  const lostFiles = new LostFiles({ corruptions, logStore, snapshotter, writes })
   const forWriter = { corruptions, electionTimer, env, inbox, logStore, outbox, snapshotFetcher, staleStores }
   const replica: Replica = {
     ...options,
@@ -135,10 +138,11 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     memberVersions,
     healthExchange,
     health,
+    lostFiles,
     leaderTracker,
     proposer,
     writes,
-    logWriter: new LogWriter({ ...forWriter, state, writes }),
+    logWriter: new LogWriter({ ...forWriter, lostFiles, state, writes }),
     applier,
     probes,
     freshness,

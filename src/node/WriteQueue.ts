@@ -48,6 +48,8 @@ interface Pending extends Batch {
 export class WriteQueue {
   /** Why the disk rejects the current batch for lack of space; null during normal operation. */
   fullReason: string | null = null
+  /** Why no write is durable after the loss of a file; null during normal operation. Treated like a full disk. */
+  lossReason: string | null = null
   readonly #env: Pick<Environment, "config" | "now">
   readonly #staleStores: Pick<StaleStoreDetector, "takeUnwritten">
   #writing: Pending | null = null
@@ -62,6 +64,11 @@ export class WriteQueue {
   /** How long the current batch has been in progress; 0 if the disk is idle. */
   get writingMillis(): number {
     return this.#writing === null ? 0 : this.#env.now() - this.#startedAtMillis
+  }
+
+  /** Why log writes are suspended; null during normal operation. */
+  get stallReason(): string | null {
+    return this.lossReason ?? this.fullReason
   }
 
   get canStart(): boolean {
@@ -94,7 +101,7 @@ export class WriteQueue {
   }
 
   #diskCondition({ bytes }: Pending): DiskCondition | null {
-    if (this.fullReason !== null || bytes >= backlogBytesMax) return "full"
+    if (this.stallReason !== null || bytes >= backlogBytesMax) return "full"
     const millis = this.writingMillis
     if (millis < Math.max(slowMillis, this.#env.config.timings.electionMillisMax)) return null
     return millis < hungMillis ? "slow" : "hung"
@@ -111,7 +118,7 @@ export class WriteQueue {
     }
     // Without any response, the leader would take a slow quorum for a lost one. A full disk does count as lost.
     const isLate = held !== null && this.writingMillis >= this.#env.config.timings.heartbeatMillis
-    if (isLate && this.fullReason === null && this.#isHardStateDurable() && held!.to === leaderOf(state)) {
+    if (isLate && this.stallReason === null && this.#isHardStateDurable() && held!.to === leaderOf(state)) {
       const message = keepAlive(held!.message)
       if (message !== null) ready.push({ _tag: "SendAfterSync", to: held!.to, message })
     }

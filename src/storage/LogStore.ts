@@ -68,6 +68,12 @@ export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStore
 export const isRecoverable = (reason: LogStoreError["reason"] | undefined): boolean =>
   reason === "full" || reason === "corrupt" || reason === "not-rewritten"
 
+/** A file of the open store that another program has deleted or replaced. */
+export interface LostFile {
+  readonly isReplaced: boolean
+  readonly message: string
+}
+
 export class LogStore extends Context.Service<LogStore, {
   readonly recovered: Recovered
   /**
@@ -81,4 +87,6 @@ export class LogStore extends Context.Service<LogStore, {
   readonly write: (write: LogWrite) => Effect.Effect<void, LogStoreError>
   /** A rewrite makes a running scrub fail. */
   readonly scrub: Scrub
+  /** After the loss of a file, writes succeed but are not durable until a rewrite. Absent in a store without files. */
+  readonly findLostFile?: Effect.Effect<LostFile | null>
 }>()("node/LogStore") {}

@@ -123,7 +123,7 @@ describe("The headline", () => {
 
   it("the headline reports only the full disk if a stale leader also has a full disk", () => {
     const full = { state: "LEADER", leaderId: "node1", term: 1, stalled: "no space" } as const
-    assertHeadline("bad", "node1 has a full disk", { views: { node1: full } })
+    assertHeadline("bad", "node1 cannot write its log", { views: { node1: full } })
   })
 
   it("the headline names one fault, and the detail lists the rest, if there are more than two", () => {
@@ -132,7 +132,7 @@ describe("The headline", () => {
       cuts: [["node2", "node3"]],
       views: { node2: { ...leaderless, stalled: "no space" } }
     })
-    assert.include(detail, "node2 has a full disk. node2 and node3 cannot reach each other.")
+    assert.include(detail, "node2 cannot write its log. node2 and node3 cannot reach each other.")
   })
 
   it("the headline is red without a leader, and states the size of the quorum", () => {
@@ -204,7 +204,7 @@ describe("The description of a node", () => {
     assert.strictEqual(describeAt(0, partition), "partitioned")
     assert.strictEqual(describeAt(2, partition), "leader")
     assert.strictEqual(describeAt(0, { views: { node1: { state: "LEADER", term: 1 } } }), "stale leader")
-    assert.strictEqual(describeAt(0, { views: { node1: { stalled: "no space" } } }), "disk full")
+    assert.strictEqual(describeAt(0, { views: { node1: { stalled: "no space" } } }), "cannot write")
   })
 })
 

@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { appendingStderrTo, runToEnd } from "../support/Holdfast.ts"
 import { acquire, show, tokensOf } from "../support/Locks.ts"
@@ -60,6 +60,51 @@ describe("A data directory", { concurrent: true }, () => {
         `holdfast: The data directory ${node.dataDir} belongs to node node1, and this is node node9. ` +
           "Start the node that it belongs to, or choose another directory.\n"
       )
+    }))
+})
+
+describe("A running node whose data is deleted", { concurrent: true }, () => {
+  const startWithLock = Effect.gen(function*() {
+    const [node] = yield* makeNodes(1)
+    yield* node.start
+    yield* settled([node])
+    yield* acquire(node, "before", { ttlMs: 600_000 })
+    const backup = join(yield* tempDir, "backup")
+    const save = runToEnd(["snapshot", "save", backup, "--nodes", `127.0.0.1:${node.rpcPort}`])
+    const logs = (text: string) => until(text, Effect.sync(() => node.said().includes(text) || null))
+    return { backup, logs, node, save }
+  })
+
+  it.live("rewrites its log and snapshot in the emptied directory, and keeps its locks after a crash", () =>
+    Effect.gen(function*() {
+      const { logs, node, save } = yield* startWithLock
+      yield* save
+      // The node must not start its repair between two deletions.
+      process.kill(node.process().pid, "SIGSTOP")
+      for (const name of readdirSync(node.dataDir)) rmSync(join(node.dataDir, name), { recursive: true })
+      process.kill(node.process().pid, "SIGCONT")
+      yield* logs("writes have resumed")
+      assert.lengthOf(readdirSync(join(node.dataDir, "snapshots")), 1)
+      yield* settled([node])
+      yield* acquire(node, "after", { ttlMs: 600_000 })
+      yield* node.kill("SIGKILL")
+      yield* node.start
+      yield* settled([node])
+      assert.deepStrictEqual([yield* show(node, "before"), yield* show(node, "after")].map(tokensOf), [[1], [2]])
+    }))
+
+  it.live("grants nothing without its directory, reports why, and still provides a backup", () =>
+    Effect.gen(function*() {
+      const { backup, logs, node, save } = yield* startWithLock
+      renameSync(node.dataDir, `${node.dataDir}.deleted`)
+      rmSync(`${node.dataDir}.deleted`, { recursive: true })
+      yield* logs("the directory itself was deleted or replaced")
+      mkdirSync(node.dataDir)
+      assert.include([503, 504], (yield* acquire(node, "after", { ttlMs: 600_000 })).status)
+      assert.strictEqual((yield* node.request("GET", "/readyz")).status, 503)
+      assert.include((yield* node.status).waitsFor, "log.sqlite is missing")
+      yield* save
+      assert.strictEqual(JSON.parse((yield* runToEnd(["snapshot", "inspect", backup, "--json"])).stdout).lastToken, 1)
     }))
 })
 

@@ -3,6 +3,7 @@ import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { Clock, Effect, Exit, Queue } from "effect"
 import { TestClock } from "effect/testing"
 import type { Environment } from "../../src/node/Environment.ts"
+import { LostFiles } from "../../src/node/integrity/LostFiles.ts"
 import { LogWriter } from "../../src/node/LogWriter.ts"
 import { WriteQueue } from "../../src/node/WriteQueue.ts"
 import { Action } from "../../src/raft/Action.ts"
@@ -10,6 +11,7 @@ import type { Event } from "../../src/raft/Event.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { hardStateOf, type RaftState } from "../../src/raft/RaftState.ts"
 import { LogStoreError, type LogWrite } from "../../src/storage/LogStore.ts"
+import { SnapshotStoreError, type StoredSnapshot } from "../../src/storage/SnapshotStore.ts"
 import { appended, entriesOf, leader, node, proposed, snapshotOf } from "../raft/support/build.ts"
 import { stub } from "../support/Stub.ts"
 import { makeLogs } from "../transport/Logs.ts"
@@ -42,28 +44,77 @@ const setUp = Effect.fnUntraced(function*(
     })
   )
   const writes = new WriteQueue(env, { takeUnwritten: () => new Map() })
+  const files = { isLost: false, install: step("persist snapshot") as Effect.Effect<void, SnapshotStoreError> }
+  const findLostFile = Effect.sync(() => files.isLost ? { isReplaced: false, message: "the log is missing" } : null)
+  const lostFiles = new LostFiles({
+    corruptions: { add: vi.fn(), resolve: () => void (files.isLost = false) },
+    logStore: { findLostFile, write },
+    snapshotter: { rewrite: () => Effect.as(step("rewrite snapshot"), stub<StoredSnapshot>({})) },
+    writes
+  })
   const writer = new LogWriter({
     corruptions: { repair: (store, reason, repair) => Effect.tap(step(`${reason} ${store}`), repair) },
     electionTimer: { reset },
     env,
     inbox,
     logStore: { write },
+    lostFiles,
     outbox: { post: (to, { _tag }) => void steps.push(`${_tag} to ${to}`), flush: () => step("flush") },
-    snapshotFetcher: { persist: () => step("persist snapshot"), release: () => void steps.push("release snapshot") },
+    snapshotFetcher: { persist: () => files.install, release: () => void steps.push("release snapshot") },
     staleStores: { marks: new Map() },
     state: () => state,
     writes
   })
   const fiber = yield* Effect.forkChild(logs.keep(Effect.flip(writer.run())), { startImmediately: true })
+  yield* Effect.forkChild(logs.keep(lostFiles.monitor(() => writer.wake())), { startImmediately: true })
   const add = (...actions: ReadonlyArray<Action>) => {
     writes.add(state, actions)
     writer.wake()
   }
   const stepsIn = (millis: number) => Effect.map(TestClock.adjust(millis), () => steps.splice(0))
-  return { add, fiber, inbox, logs, observe, persisted, reset, state, stepsIn, write, writer, writes }
+  return { add, fiber, files, inbox, logs, observe, persisted, reset, state, stepsIn, write, writer, writes }
 })
 
 const sent = ["Raft to n2", "flush"]
+
+describe("A lost log file", () => {
+  const withSnapshot = { ...node({ log: [1, 1] }), snapshot: snapshotOf(1, 1) }
+
+  it.effect("suspends an idle node within a second, until the log and the snapshot are rewritten", () =>
+    Effect.gen(function*() {
+      const { add, files, stepsIn, writer } = yield* setUp([0, "not-rewritten", "full"], withSnapshot)
+      files.isLost = true
+      expect(yield* stepsIn(999)).toEqual([])
+      expect(yield* stepsIn(1)).toEqual(["write", "rewrite"])
+      add(acknowledge)
+      expect(yield* stepsIn(9_999)).toEqual(["rewrite"])
+      expect([writer.stallReason, writer.syncMillis]).toEqual([expect.stringContaining("the log is missing"), 9_999])
+      expect(yield* stepsIn(1)).toEqual(["rewrite", "rewrite snapshot", ...sent])
+      assert.isNull(writer.stallReason)
+    }))
+
+  it.effect.each([1_500, "io", "corrupt"] as const)(
+    "holds the current batch, and stops no node (write: %s)",
+    (first) =>
+      Effect.gen(function*() {
+        const { add, fiber, files, stepsIn } = yield* setUp([first, "io"])
+        files.isLost = true
+        add(persist, acknowledge)
+        expect(yield* stepsIn(4_000)).toEqual(["write", "rewrite"])
+        assert.isUndefined(fiber.pollUnsafe())
+      })
+  )
+
+  it.effect("does not stop a node that was about to install a deleted snapshot", () =>
+    Effect.gen(function*() {
+      const { add, files, stepsIn } = yield* setUp([], withSnapshot)
+      files.install = Effect.fail(
+        new SnapshotStoreError({ reason: "not-writable", message: "", cause: { code: "ENOENT" } })
+      )
+      add(Action.InstallSnapshot({ snapshot: snapshotOf(1, 1), keepsLog: true }), acknowledge)
+      expect(yield* stepsIn(1)).toEqual(["write", "rewrite", "rewrite snapshot", "release snapshot", ...sent, "write"])
+    }))
+})
 
 describe("A batch", () => {
   it.effect("a snapshot is stored before the log, and a message is sent only after both", () =>

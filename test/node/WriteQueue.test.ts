@@ -114,6 +114,17 @@ describe("A follower whose write is late", () => {
     assert.isEmpty(node.step(append(2, [])))
   })
 
+  it("a follower that has lost its log neither responds, campaigns nor votes", () => {
+    const node = follower()
+    node.writes.lossReason = "missing"
+    node.step(append(1, [1]))
+    node.nowMillis = 60
+    assert.isEmpty(node.step(append(2, [])))
+    node.step(timedOut(node.state))
+    assert.deepStrictEqual(node.state.role, followerOf(null))
+    assert.isEmpty(node.step(from("n3", requestVote({ term: 2, last: [2, 1] }))))
+  })
+
   it("a follower with a full disk forgets a silent leader, but does not campaign", () => {
     const node = follower()
     node.step(append(1, [1]))

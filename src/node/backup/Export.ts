@@ -16,8 +16,8 @@ import type { Entry } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import * as DataDirectory from "../../storage/log/DataDirectory.ts"
-import * as IncompleteRestoreMarker from "../../storage/log/IncompleteRestoreMarker.ts"
 import * as LogStoreSqlite from "../../storage/log/LogStoreSqlite.ts"
+import { isStoreFile } from "../../storage/log/MoveDataAside.ts"
 import * as SqliteConnection from "../../storage/log/SqliteConnection.ts"
 import { LogStore, type Recovered } from "../../storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts"
@@ -68,12 +68,8 @@ const messageOf = ({ message, problem }: { readonly message: string; readonly pr
 const copyStores = (dataDir: string, to: string) =>
   orRefused(`cannot copy ${dataDir}`, () => {
     const options = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE }
-    for (const name of readdirSync(dataDir).filter(isStore)) cpSync(join(dataDir, name), join(to, name), options)
+    for (const name of readdirSync(dataDir).filter(isStoreFile)) cpSync(join(dataDir, name), join(to, name), options)
   })
-
-/** Includes the traces of an interrupted rejoin or restore, which opening the copy completes or rejects. */
-const isStore = (name: string): boolean =>
-  /^(log\.|snapshots$|admitted-)/.test(name) || name === IncompleteRestoreMarker.name
 
 const orRefused = <A>(what: string, run: () => A): Effect.Effect<A, BackupRefused> =>
   Effect.try({

@@ -58,7 +58,7 @@ export const collectNode = (to: Exposition, readings: Readings): void => {
   )
   to.gauge(
     "writes_stalled",
-    "Whether the node rejects writes because its disk is full.",
+    "Whether the node rejects writes because its disk is full or its log was deleted or replaced.",
     Number(status.stalled !== null)
   )
   for (const cause of causes) {

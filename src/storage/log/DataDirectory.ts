@@ -13,10 +13,15 @@ import { LogStoreError } from "../LogStore.ts"
 import { syncPath } from "./FileSync.ts"
 import { attempt, failure } from "./LogErrors.ts"
 
+export const lockPathIn = (dataDir: string): string => join(dataDir, "LOCK")
+
+/** Creates the directory if necessary, and locks it. */
+export const acquire = (dataDir: string) =>
+  Effect.andThen(attempt(dataDir, () => make(dataDir)), acquireExisting(dataDir))
+
 /** Locks the directory for this process until the scope closes. */
-export const acquire = Effect.fnUntraced(function*(dataDir: string) {
-  const path = join(dataDir, "LOCK")
-  yield* attempt(dataDir, () => make(dataDir))
+export const acquireExisting = Effect.fnUntraced(function*(dataDir: string) {
+  const path = lockPathIn(dataDir)
   yield* attempt(dataDir, () => checkPermissions(dataDir, [path]))
   const lock = yield* Effect.acquireRelease(
     attempt(dataDir, () => new DatabaseSync(path)),
@@ -31,7 +36,7 @@ export const acquire = Effect.fnUntraced(function*(dataDir: string) {
 
 /** Keeps any node from using the directory until the scope closes, without modifying the directory. */
 export const acquireToRead = Effect.fnUntraced(function*(dataDir: string) {
-  const path = join(dataDir, "LOCK")
+  const path = lockPathIn(dataDir)
   if (!existsSync(path)) return
   const lock = yield* Effect.acquireRelease(
     attempt(dataDir, () => new DatabaseSync(path, { readOnly: true })),

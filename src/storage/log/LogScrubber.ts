@@ -8,6 +8,7 @@
  */
 import { Effect, Semaphore } from "effect"
 import { corruptionOf, DirectFile, windowBytes } from "../DirectFile.ts"
+import type { LostFile } from "../LogStore.ts"
 import { type Scrubbed, ScrubFailed } from "../Scrub.ts"
 import type { LogThread } from "./LogThread.ts"
 import { pathIn, walPathIn } from "./SqliteConnection.ts"
@@ -30,10 +31,17 @@ export class LogScrubber {
     this.#verify = verify
   }
 
-  scrub(thread: LogThread, expected: Expected, pause: Effect.Effect<void>): Effect.Effect<Scrubbed, ScrubFailed> {
+  /** Reports a lost file first, so that no step opens the files of another log. */
+  scrub(
+    thread: LogThread,
+    expected: Expected,
+    pause: Effect.Effect<void>,
+    findLostFile: Effect.Effect<LostFile | null> = Effect.succeed(null)
+  ): Effect.Effect<Scrubbed, ScrubFailed> {
     const pauseOrYield = Effect.andThen(pause, () => this.#isRewriteWaiting ? Effect.fail(superseded) : Effect.void)
     return this.#mutex.withPermit(Effect.gen({ self: this }, function*() {
-      const corruption = (yield* compareWithCache(this.#database, pauseOrYield)) ??
+      const corruption = (yield* findLostFile)?.message ??
+        (yield* compareWithCache(this.#database, pauseOrYield)) ??
         (yield* compareWithCache(this.#wal, pauseOrYield)) ??
         (yield* checkHeader(this.#database)) ??
         (yield* this.#verify(expected)) ??

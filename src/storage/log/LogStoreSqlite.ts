@@ -4,7 +4,7 @@
  * Each write is one transaction and one sync of the write-ahead log, on a separate thread. The whole log is read and
  * verified when the store is opened, so a node never runs on a corrupt log. A log that is rejected is not modified.
  */
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Scope } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
@@ -12,6 +12,7 @@ import { LogStore, type LogStoreError } from "../LogStore.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import { withSpaceCheck } from "./DiskSpace.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
+import * as FileOwnership from "./FileOwnership.ts"
 import { syncPath } from "./FileSync.ts"
 import * as IncompleteRestoreMarker from "./IncompleteRestoreMarker.ts"
 import { attempt, failure } from "./LogErrors.ts"
@@ -47,7 +48,9 @@ export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError, Se
 
 const make = Effect.fnUntraced(function*(options: Options) {
   const { dataDir, prepare, startThread = LogThread.startWorker, verify = verifyOnThread } = options
-  yield* DataDirectory.acquire(dataDir)
+  // A lock that is retaken later must also outlast the open log.
+  const lockScope = yield* Scope.fork(yield* Scope.Scope)
+  yield* Scope.provide(DataDirectory.acquire(dataDir), lockScope)
   yield* warnIfUnsyncable(dataDir)
   yield* prepare ?? attempt(dataDir, () => IncompleteRestoreMarker.refuse(dataDir))
   yield* attempt(dataDir, () => RejoinDirectory.finishMove(dataDir))
@@ -67,6 +70,8 @@ const make = Effect.fnUntraced(function*(options: Options) {
   )
   const { nodeId, storeId } = found
   yield* thread.open(storeId)
+  const ownership = yield* FileOwnership.track(dataDir, lockScope)
+  const findLostFile = ownership.findLostFile()
   const boots = found.boots + 1
   const disk = makeSqliteDisk(thread, {
     dataDir,
@@ -74,14 +79,15 @@ const make = Effect.fnUntraced(function*(options: Options) {
     sequence,
     tail: { hardState: found.hardState, start: found.start, last: found.entries.at(-1) ?? found.start },
     schema: SqliteLogFile.schemaFor(nodeId, storeId),
-    withoutScrub: (rewrite) => scrubber.excluded(rewrite),
+    exclusively: (rewrite) => scrubber.excluded(ownership.rewriting(rewrite)),
     reopen: thread.reopen(storeId, scrubber.close())
   })
   return LogStore.of({
     recovered: { ...found, boots },
     write: makeWritePath(disk, ({ message }) => failure("io", dataDir, `an earlier write failed: ${message}`)),
     scrub: (pause) =>
-      Effect.suspend(() => scrubber.scrub(thread, { dataDir, nodeId, sequence: disk.sequence() }, pause))
+      Effect.suspend(() => scrubber.scrub(thread, { dataDir, nodeId, sequence: disk.sequence() }, pause, findLostFile)),
+    findLostFile
   })
 })
 

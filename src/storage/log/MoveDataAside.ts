@@ -12,6 +12,7 @@ import { describeFileError } from "../../config/FileErrors.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
 import { syncPath } from "./FileSync.ts"
+import * as IncompleteRestoreMarker from "./IncompleteRestoreMarker.ts"
 import { attempt, failure } from "./LogErrors.ts"
 import * as SqliteConnection from "./SqliteConnection.ts"
 
@@ -42,7 +43,7 @@ const orNotWritable = <A, R>(dataDir: string, done: Effect.Effect<A, PlatformErr
 /** Moves the data to a subdirectory and returns its path, or null without data. The directory must not be in use. */
 export const setAside = Effect.fnUntraced(function*(dataDir: string) {
   yield* DataDirectory.acquire(dataDir)
-  return yield* attempt(dataDir, () => move(dataDir))
+  return yield* attempt(dataDir, () => moveAside(dataDir, readdirSync(dataDir)))
 }, Effect.scoped)
 
 /**
@@ -57,8 +58,13 @@ export const inOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => 
   return names.filter(isOurs).toSorted((a, b) => rank(a) - rank(b))
 }
 
-const move = (dataDir: string): string | null => {
-  const names = inOrder(readdirSync(dataDir))
+/** Whether a start reads this file. Includes the traces of an interrupted rejoin or restore. */
+export const isStoreFile = (name: string): boolean =>
+  /^(log\.|snapshots$|admitted-)/.test(name) || name === IncompleteRestoreMarker.name
+
+/** Moves files to a new subdirectory and returns its path, or null without files. The directory must be locked. */
+export const moveAside = (dataDir: string, files: ReadonlyArray<string>): string | null => {
+  const names = inOrder(files)
   if (names.length === 0) return null
   const aside = unusedDirectory(dataDir)
   mkdirSync(aside, { mode: 0o700 })

@@ -27,8 +27,8 @@ interface Opened {
   readonly sequence: number
   /** The SQL that creates an empty log with the identity of this one. */
   readonly schema: string
-  /** Runs a rewrite while no scrub uses the old log. */
-  readonly withoutScrub: <A, E>(rewrite: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  /** Runs a rewrite while no scrub or other check uses the old log. */
+  readonly exclusively: <A>(rewrite: Effect.Effect<A, LogStoreError>) => Effect.Effect<A, LogStoreError>
   /** Opens the new log after a rewrite. */
   readonly reopen: Effect.Effect<void, LogStoreError>
 }
@@ -53,7 +53,7 @@ export const makeSqliteDisk = (thread: LogThread, opened: Opened): SqliteDisk =>
     write: (change) => {
       const next = sequence + 1
       const written = change.isRewrite
-        ? opened.withoutScrub(rewrite(thread, opened, change, next))
+        ? opened.exclusively(rewrite(thread, opened, change, next))
         : append(change, next)
       return Effect.map(written, () => {
         sequence = next

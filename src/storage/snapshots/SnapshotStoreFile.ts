@@ -8,7 +8,7 @@ import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promi
 import { dirname, join } from "node:path"
 import { isUnsyncable } from "../../config/FileErrors.ts"
 import { corruptionOf, DirectFile, windowBytes } from "../DirectFile.ts"
-import { LogStore } from "../LogStore.ts"
+import { LogStore, type LostFile } from "../LogStore.ts"
 import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
 import type { DiskFile, SnapshotDisk, StoredFile } from "./Disk.ts"
 import * as Store from "./DiskSnapshotStore.ts"
@@ -23,10 +23,34 @@ export const layer = ({ dataDir }: Options): Layer.Layer<SnapshotStore, Snapshot
   Layer.effect(
     SnapshotStore,
     Effect.gen(function*() {
-      yield* LogStore
-      return yield* Store.open(yield* makeDisk(join(dataDir, "snapshots")))
+      const { findLostFile = Effect.succeed(null) } = yield* LogStore
+      return yield* Store.open(guarded(yield* makeDisk(join(dataDir, "snapshots")), findLostFile))
     })
   )
+
+/**
+ * Changes nothing next to a foreign log, whose snapshots these may be. Recreates a deleted `snapshots` directory, but
+ * never the data directory.
+ */
+const guarded = (disk: SnapshotDisk, findLostFile: Effect.Effect<LostFile | null>): SnapshotDisk => {
+  const { path } = disk
+  const create = attempt(path, () =>
+    mkdir(path, { mode: 0o700 }).then(
+      () => syncDirectory(dirname(path)),
+      (thrown: NodeJS.ErrnoException) => thrown.code === "EEXIST" ? undefined : Promise.reject(thrown)
+    ))
+  const prepare = Effect.flatMap(
+    findLostFile,
+    (lost) => lost?.isReplaced ? failure("not-writable", path, lost.message) : create
+  )
+  return {
+    ...disk,
+    names: Effect.andThen(prepare, disk.names),
+    open: (name) => Effect.andThen(prepare, disk.open(name)),
+    rename: (from, to) => Effect.andThen(prepare, disk.rename(from, to)),
+    remove: (name) => Effect.andThen(prepare, disk.remove(name))
+  }
+}
 
 /** Durably creates the directory if it is missing. Its parent must exist. */
 export const makeDisk = Effect.fnUntraced(function*(path: string) {

@@ -118,8 +118,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has suspended writes: its disk is full"
-          description: "The node resumes automatically when space is available."
+          summary: "{{ $labels.instance }} has suspended writes: its disk is full or its log is lost"
+          description: "holdfast status shows the cause. After a full disk, the node resumes when space is available."
           runbook: docs/operate/runbook.md#holdfastdiskfull
 
       - alert: HoldfastMemoryFills

@@ -19,7 +19,7 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
     name: "a failed write counts as successful",
     file: "node/LogWriter.ts",
-    from: "!== \"full\") return Effect.fail(error)",
+    from: "!== \"full\") return this.#deps.lostFiles.failUnlessLost(error)",
     to: "!== \"full\") return Effect.void"
   },
   {

@@ -1,0 +1,85 @@
+/**
+ * Handles a log that another program has deleted or replaced. The log writer holds its current batch until the log and
+ * the snapshot are rewritten from memory, so the node neither acknowledges nor votes (figure 2).
+ *
+ * The node never exits for this reason. Its memory may have the last copy of the data, and nodes that all restart on
+ * empty directories would form a new cluster, whose tokens start at 1.
+ */
+import { Effect, Predicate, Schedule } from "effect"
+import type { LogStore, LogWrite } from "../../storage/LogStore.ts"
+import type { SnapshotStoreError } from "../../storage/SnapshotStore.ts"
+import type { Snapshotter } from "../snapshots/Snapshotter.ts"
+import type { WriteQueue } from "../WriteQueue.ts"
+import type { Corruptions } from "./Corruptions.ts"
+
+interface Dependencies {
+  readonly corruptions: Pick<Corruptions, "add" | "resolve">
+  readonly logStore: Pick<LogStore["Service"], "findLostFile" | "write">
+  readonly snapshotter: Pick<Snapshotter, "rewrite">
+  readonly writes: Pick<WriteQueue, "lossReason" | "requestBatch">
+}
+
+const checkMillis = 1_000
+const retryMillis = 5_000
+
+export class LostFiles {
+  readonly #deps: Dependencies
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  monitor(wakeWriter: () => void): Effect.Effect<void> {
+    if (this.#deps.logStore.findLostFile === undefined) return Effect.void
+    return this.check().pipe(Effect.map((isLost) => isLost && wakeWriter()), Effect.delay(checkMillis), Effect.forever)
+  }
+
+  /** Suspends writes if a file is lost. Returns whether they are suspended for that reason. */
+  check(): Effect.Effect<boolean> {
+    const { logStore: { findLostFile = Effect.succeed(null) }, writes } = this.#deps
+    return Effect.gen({ self: this }, function*() {
+      const lost = writes.lossReason === null ? yield* findLostFile : null
+      if (lost !== null) yield* this.#suspend(lost.message)
+      return writes.lossReason !== null
+    })
+  }
+
+  /** Ignores a failed write if a file is lost, because the repair stores the whole state. */
+  failUnlessLost<E>(error: E): Effect.Effect<void, E> {
+    return Effect.flatMap(this.check(), (isLost) => isLost ? Effect.void : Effect.fail(error))
+  }
+
+  /** A transfer can outlast a repair, so its file may be the only one that is still missing. */
+  installFailed(error: SnapshotStoreError): Effect.Effect<void, SnapshotStoreError> {
+    const isMissing = Predicate.hasProperty(error.cause, "code") && error.cause.code === "ENOENT"
+    return isMissing ? this.#suspend("a received snapshot is missing") : this.failUnlessLost(error)
+  }
+
+  /** Retries until the whole state is durable again. Each distinct failure is logged once. */
+  repair(wholeLog: LogWrite, hasSnapshot: () => boolean): Effect.Effect<void> {
+    const { corruptions, logStore, snapshotter, writes } = this.#deps
+    let reported = ""
+    const report = ({ message: reason }: Error) => {
+      if (reason === reported) return Effect.void
+      reported = reason
+      return Effect.annotateLogs(Effect.logError("failed to rewrite the lost files; writes stay suspended"), { reason })
+    }
+    return Effect.gen(function*() {
+      // The log comes first, because its rewrite locks the directory.
+      yield* logStore.write(wholeLog)
+      if (hasSnapshot()) yield* snapshotter.rewrite()
+      writes.lossReason = null
+      corruptions.resolve("log")
+      yield* Effect.logWarning("rewrote the lost files from memory; writes have resumed")
+    }).pipe(Effect.tapError(report), Effect.retry(Schedule.spaced(retryMillis)), Effect.orDie)
+  }
+
+  #suspend(reason: string): Effect.Effect<void> {
+    const { corruptions, writes } = this.#deps
+    writes.lossReason = `This node accepts no writes, because ${reason}. Its memory may have the last copy of the ` +
+      "data: restart it only with --join, and only while the other nodes have a leader."
+    writes.requestBatch()
+    corruptions.add("log")
+    return Effect.annotateLogs(Effect.logError("a data file was deleted or replaced; writes are suspended"), { reason })
+  }
+}
