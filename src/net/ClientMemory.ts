@@ -105,6 +105,7 @@ export class ConnectionBuffers {
   readonly #net: Socket
   readonly #unreadBytes: () => number
   #inputBytes = 0
+  #retainedBytes = 0
   #wasLarge = false
 
   constructor(memory: ClientMemory, net: Socket, unreadBytes = () => net.writableLength) {
@@ -115,7 +116,10 @@ export class ConnectionBuffers {
       this.#inputBytes += bytes.length
       this.changed()
     })
-    net.on("close", () => this.changed())
+    net.on("close", () => {
+      this.release(this.#retainedBytes)
+      this.changed()
+    })
   }
 
   get bytes(): number {
@@ -128,6 +132,19 @@ export class ConnectionBuffers {
     this.#inputBytes = 0
     this.changed()
     return bytes
+  }
+
+  /** Counts a request's body until `release`, or until the connection closes. */
+  retain(bytes: number): void {
+    if (this.#net.destroyed) return
+    this.#retainedBytes += bytes
+    this.#memory.retain(bytes)
+  }
+
+  release(bytes: number): void {
+    const released = Math.min(bytes, this.#retainedBytes)
+    this.#retainedBytes -= released
+    this.#memory.release(released)
   }
 
   /** Called after a write. */

@@ -43,3 +43,14 @@ it("requests displace buffers down to a quarter of the budget, and only then is 
   memory.retain(500 * kib)
   assert.deepStrictEqual([modest.net.destroyed, memory.isFull], [false, true])
 })
+
+it("a close frees the bodies of a connection once, even if their responses never report it", () => {
+  const memory = new ClientMemory(1_000 * kib)
+  const { buffers, net } = connect(memory)
+  for (const bytes of [100, 200]) buffers.retain(bytes)
+  assert.strictEqual(memory.usedBytes, 300)
+  net.destroy().emit("close")
+  buffers.release(100)
+  buffers.retain(400)
+  assert.strictEqual(memory.usedBytes, 0)
+})

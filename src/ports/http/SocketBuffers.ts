@@ -1,12 +1,15 @@
 /**
  * Reports the buffers of the HTTP port's connections, and large request bodies, to the memory budget for clients.
  */
-import type { Server } from "node:http"
+import type { IncomingMessage, Server } from "node:http"
 import type { Socket } from "node:net"
 import { type ClientMemory, ConnectionBuffers, smallBufferBytes } from "../../net/ClientMemory.ts"
 
 /** A body is kept as bytes and as text until its response has been sent. */
 const bodyOverhead = 2
+
+const bodyBytesMaxOf = ({ headers }: IncomingMessage): number =>
+  "transfer-encoding" in headers ? Infinity : Number(headers["content-length"] ?? 0)
 
 const bySocket = new WeakMap<Socket, ConnectionBuffers>()
 
@@ -21,10 +24,11 @@ export const makeTracker = (server: Server, memory: ClientMemory | null): (socke
       const buffers = bySocket.get(request.socket)!
       response.on("prefinish", () => buffers.changed())
       request.on("end", () => {
-        const bytes = buffers.consumed()
+        // The input may include later pipelined requests.
+        const bytes = Math.min(buffers.consumed(), bodyBytesMaxOf(request))
         if (bytes <= smallBufferBytes || response.writableEnded || response.destroyed) return
-        memory.retain(bytes * bodyOverhead)
-        response.once("close", () => memory.release(bytes * bodyOverhead))
+        buffers.retain(bytes * bodyOverhead)
+        response.once("close", () => buffers.release(bytes * bodyOverhead))
       })
     })
   }

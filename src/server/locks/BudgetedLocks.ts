@@ -1,6 +1,6 @@
 /**
  * Counts acquires and reads against the memory budget for clients, and rejects new work while that budget is full.
- * Renewals, releases, and acquires that resume or cancel a wait are never rejected.
+ * Renewals and releases are never rejected, nor is the resumption or cancellation of a wait in this node's state.
  */
 import { Effect, flow, Layer } from "effect"
 import { Overloaded } from "../../api/Problems.ts"
