@@ -104,7 +104,8 @@ final class Session {
         long reported = grant.number("expiresInMs");
         boolean isLimitedByMaxHold = grant.has("holdEndsInMs") && grant.number("holdEndsInMs") <= reported;
         long assumed = lease.expiresAt() - scheduler.now();
-        return previousToken != 0 && !isLimitedByMaxHold && reported < assumed - claim.ttl() / 50;
+        long tolerance = claim.ttl() / 200; // What the maximum clock drift leaves of the safety margin.
+        return previousToken != 0 && !isLimitedByMaxHold && reported < assumed - tolerance;
     }
 
     /** Fetches a notice that a stream has announced. A renewal in flight may have preceded the notice. */

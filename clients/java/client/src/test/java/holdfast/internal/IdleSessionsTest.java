@@ -187,7 +187,7 @@ class IdleSessionsTest {
 
     @ParameterizedTest
     @CsvSource({"120, 0", "121, 1"})
-    void reusedSessionIsRenewedIfOver2PercentOfItsTtlHavePassed(long idleFor, int renewals) {
+    void reusedSessionIsRenewedIfOverHalfAPercentOfItsTtlHavePassed(long idleFor, int renewals) {
         sim.advance(1_000);
         cycle();
         sim.advance(idleFor);
@@ -311,8 +311,8 @@ class IdleSessionsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"5780, 9000, 0", "5779, 9000, 1", "2000, 2000, 0", "1999, 2000, 1"})
-    void grantNeedsARenewalIfItLacksOver2PercentOfTheTtlUnlessTheMaximumHoldExplainsThat(
+    @CsvSource({"5870, 9000, 0", "5869, 9000, 1", "2000, 2000, 0", "1999, 2000, 1"})
+    void grantNeedsARenewalIfItLacksOverHalfAPercentOfTheTtlUnlessTheMaximumHoldExplainsThat(
             long expiresIn, long maxHold, int renewals) {
         cycle();
         sim.advance(100);
