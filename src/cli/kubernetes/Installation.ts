@@ -29,6 +29,8 @@ export const Journal = Schema.Struct({
     request: Schema.String,
     /** The longest TTL of the old cluster that was known when the new cluster was created. */
     longestTtl: Schema.Finite,
+    /** The clusters that all restores here have read or created. Release 0.4.0 does not record them. */
+    lineage: Schema.optionalKey(Schema.Array(Schema.String)),
     isComplete: Schema.Boolean
   }))
 })

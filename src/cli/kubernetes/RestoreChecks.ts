@@ -32,7 +32,9 @@ export const requireOwnCluster = (plan: Plan, data: ReadonlyArray<NodeData>): St
 
 /** `data` must cover every readable volume that is in use. */
 export const requireKnownTokens = (plan: Plan, source: Backup, data: ReadonlyArray<NodeData>): Step => {
-  const isKnown = plan.request.tokensAbove !== null || plan.journal.restored !== null ||
+  const { restored } = plan.journal
+  const isRecorded = restored !== null && (restored.lineage?.includes(source.clusterId) ?? true)
+  const isKnown = plan.request.tokensAbove !== null || isRecorded ||
     inUse(plan, data).some(({ clusterId }) => clusterId === source.clusterId)
   return isKnown ? Effect.void : fail(
     `No volume of pods 0 to ${plan.journal.replicas - 1} has data of the cluster ${source.clusterId}, so an earlier ` +

@@ -22,7 +22,7 @@ export const missingClaims = (installation: Installation, plan: Plan): Step<Read
 
 /** Pods that start on empty volumes could form a new cluster, whose tokens start at 1. */
 const isRestartSafe = Effect.fnUntraced(function*(installation: Installation, plan: Plan, progress: Progress) {
-  return progress.areVolumesRead || (plan.size.ready > 0 && (yield* missingClaims(installation, plan)).length === 0)
+  return (progress.areVolumesRead || plan.size.ready > 0) && (yield* missingClaims(installation, plan)).length === 0
 })
 
 /** Restores the replica count of the plan if that is safe. Returns a description of the resulting state. */

@@ -61,11 +61,11 @@ const hasResponded = ({ running }: Plan, ordinal: number): boolean => running.so
 
 /** Kubernetes postpones the deletion of a claim until its pod stops. */
 const requireNoPendingDeletion = (plan: Plan): Step => {
-  const names = plan.claims.filter(({ isTerminating, ordinal }) => isTerminating && hasResponded(plan, ordinal))
+  const names = plan.claims.filter(({ isTerminating, ordinal }) => isTerminating && ordinal < plan.size.replicas)
     .map(({ name }) => name).filter((name) => !plan.request.discard.includes(name))
   return names.length === 0 ? Effect.void : fail(
-    `Stopping the nodes would complete the pending deletion of ${names.join(", ")}. Save a backup of the running ` +
-      "cluster first, and then pass each of these claims to --discard."
+    `Stopping the nodes would complete the pending deletion of ${names.join(", ")}. Save any data that they ` +
+      "have first, and then pass each of these claims to --discard."
   )
 }
 

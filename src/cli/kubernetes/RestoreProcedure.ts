@@ -149,7 +149,8 @@ const stage = Effect.fnUntraced(function*(volume: Volume, plan: Plan, backup: Ba
   yield* Console.error(`Restoring ${backup.file} to ${volume.claim}. The new cluster will grant locks ${grants}.`)
   const tokens = [request.tokensAbove ?? 0, restored?.lastToken ?? 0, ...data.map(({ lastToken }) => lastToken)]
   const counter = yield* volume.stage(backup, { ...request, tokensAbove: Math.max(...tokens), longestTtl })
-  return { ...counter, request: identify(request), longestTtl, isComplete: false } satisfies Restored
+  const lineage = [...new Set([...restored?.lineage ?? [], backup.clusterId, counter.clusterId])]
+  return { ...counter, request: identify(request), longestTtl, lineage, isComplete: false } satisfies Restored
 })
 
 const newestOf = (exports: ReadonlyArray<Backup>): Step<Backup> => {

@@ -33,13 +33,13 @@ describe("The plan of a Kubernetes restore", () => {
       yield* assertUntouched(fake)
     }))
 
-  it.effect("needs --discard if the deletion of a running node's claim is pending", () =>
+  it.effect("needs --discard if the deletion of a pod's claim is pending, even if its node does not respond", () =>
     Effect.gen(function*() {
       const fake = new FakeInstallation(old(), old(), "corrupt")
       fake.terminating = [1, 2]
-      assert.include(yield* errorOf(fake), "pending deletion of data-1.")
+      assert.include(yield* errorOf(fake), "pending deletion of data-1, data-2.")
       yield* assertUntouched(fake)
-      yield* makePlan(fake, { ...defaults, discard: ["data-1"] })
+      yield* makePlan(fake, { ...defaults, discard: ["data-1", "data-2"] })
     }))
 })
 
@@ -101,6 +101,19 @@ describe("A Kubernetes restore", () => {
     Effect.gen(function*() {
       yield* run(new FakeInstallation(revoked, revoked, revoked), { backup: withKey, acceptWiderAccess: true })
       assert.include(yield* stderr, "current cluster denies:\n  key leaked")
+    }))
+
+  it.effect("needs --tokens-above if the recorded restores are those of another cluster", () =>
+    Effect.gen(function*() {
+      const fake = new FakeInstallation(old(), old(), old())
+      yield* run(fake)
+      assert.include(yield* errorOf(fake, { backup: other, replace: ["new-1"] }), "--tokens-above")
+    }))
+
+  it.effect("leaves the nodes stopped after a refusal if a discarded claim was deleted", () =>
+    Effect.gen(function*() {
+      const fake = Object.assign(new FakeInstallation(old(), old(), "corrupt"), { terminating: [1] })
+      assert.match(yield* errorOf(fake, { discard: ["data-1"] }), /no export of data-2.*\n.*has 0 replicas/)
     }))
 
   const coverage: ReadonlyArray<readonly [string, Array<Data>, boolean]> = [
