@@ -11,6 +11,8 @@ export const HealthReport = Schema.Struct({
   syncMillis: Schema.Natural,
   /** Present while writes fail for lack of space. `syncMillis` then grows as it does for a hung disk. */
   isDiskFull: Schema.optionalKey(Schema.Literal(true)),
+  /** Present while writes are suspended because the log was deleted or replaced. `syncMillis` then grows too. */
+  isLogLost: Schema.optionalKey(Schema.Literal(true)),
   /** Present while the node's state is being repaired. It cannot become leader until then. */
   isDiverged: Schema.optionalKey(Schema.Literal(true)),
   /** How late the event loop runs timers. */

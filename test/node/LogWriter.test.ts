@@ -108,11 +108,12 @@ describe("A lost log file", () => {
   it.effect("does not stop a node that was about to install a deleted snapshot", () =>
     Effect.gen(function*() {
       const { add, files, stepsIn } = yield* setUp([], withSnapshot)
+      const repair = ["rewrite", "rewrite snapshot"]
       files.install = Effect.fail(
         new SnapshotStoreError({ reason: "not-writable", message: "", cause: { code: "ENOENT" } })
       )
       add(Action.InstallSnapshot({ snapshot: snapshotOf(1, 1), keepsLog: true }), acknowledge)
-      expect(yield* stepsIn(1)).toEqual(["write", "rewrite", "rewrite snapshot", "release snapshot", ...sent, "write"])
+      expect(yield* stepsIn(1)).toEqual(["rewrite snapshot", "write", ...repair, "release snapshot", ...sent, "write"])
     }))
 })
 

@@ -69,7 +69,8 @@ export const diagnosis = (nodeId: NodeId, cause: Diagnosis["cause"], text: strin
 })
 
 const slowDisk = (survey: Survey, id: NodeId): Diagnosis | null => {
-  const { isDiskFull, lagMillis = 0, syncMillis: millis = 0 } = survey.reports.get(id) ?? {}
+  const { isDiskFull, isLogLost, lagMillis = 0, syncMillis: millis = 0 } = survey.reports.get(id) ?? {}
+  if (isLogLost) return diagnosis(id, "disk", "its log was deleted or replaced")
   if (isDiskFull) return diagnosis(id, "disk", "the disk is full")
   // A process that is often paused also takes long to notice a completed sync.
   if (millis < Math.max(slowLimits(survey).syncMillis, 3 * lagMillis)) return null

@@ -21,7 +21,7 @@ interface Dependencies {
   readonly outbox: Pick<Outbox, "links">
   readonly peers: Pick<Peers, "get">
   readonly state: () => RaftState
-  readonly writes: Pick<WriteQueue, "fullReason">
+  readonly writes: Pick<WriteQueue, "fullReason" | "lossReason">
 }
 
 /** What this node knows about one process of a peer. */
@@ -138,8 +138,9 @@ export class HealthExchange {
       roundTripMillis: this.roundTripMillis(peer)
     }))
     const disk = this.#deps.writes.fullReason === null ? null : { isDiskFull: true as const }
+    const log = this.#deps.writes.lossReason === null ? null : { isLogLost: true as const }
     const replica = state().isDiverged ? { isDiverged: true as const } : null
-    return { ...this.vitals.estimate, ...disk, ...replica, leader: leaderOf(state()), links }
+    return { ...this.vitals.estimate, ...disk, ...log, ...replica, leader: leaderOf(state()), links }
   }
 
   #send(to: NodeId, report: HealthReport): void {

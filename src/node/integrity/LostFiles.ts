@@ -52,7 +52,12 @@ export class LostFiles {
   /** A transfer can outlast a repair, so its file may be the only one that is still missing. */
   installFailed(error: SnapshotStoreError): Effect.Effect<void, SnapshotStoreError> {
     const isMissing = Predicate.hasProperty(error.cause, "code") && error.cause.code === "ENOENT"
-    return isMissing ? this.#suspend("a received snapshot is missing") : this.failUnlessLost(error)
+    if (!isMissing) return this.failUnlessLost(error)
+    // The log may be intact, so a snapshot should cover it before it is reset. The repair retries a failure.
+    return Effect.andThen(
+      this.#suspend("a received snapshot is missing"),
+      Effect.ignore(this.#deps.snapshotter.rewrite())
+    )
   }
 
   /** Retries until the whole state is durable again. Each distinct failure is logged once. */

@@ -18,7 +18,7 @@ const setUp = (now: () => number) => {
   const link = { isConnected: true, version: oldestWithHealth, hello: { processId: "first" } }
   const otherLink = { ...link }
   const state = { self, configs: [], initialMembers, isDiverged: false, role: { _tag: "Leader" } }
-  const writes = { fullReason: null as string | null }
+  const writes = { fullReason: null as string | null, lossReason: null as string | null }
   const exchange = new HealthExchange({
     env: { config: { timings: { electionMillisMin: 300 } }, now },
     outbox: { links: { write: (to: ReadonlyArray<NodeId>) => recipients.push(...to) } },
@@ -66,6 +66,14 @@ it("A node reports a full disk, a divergence and a lost link only while each las
   state.isDiverged = true
   link.isConnected = false
   assert.deepStrictEqual(faults(), { isDiskFull: false, isDiverged: true, down: [peer] })
+})
+
+it("A node reports a lost log, and not a full disk, after its log was deleted", () => {
+  const { exchange, writes } = setUp(() => 0)
+  assert.notProperty(exchange.exchange().reports.get(self), "isLogLost")
+  writes.lossReason = "missing"
+  const { isDiskFull, isLogLost } = exchange.exchange().reports.get(self)!
+  assert.deepStrictEqual([isDiskFull, isLogLost], [undefined, true])
 })
 
 it.each([{ isConnected: false }, { version: oldestWithHealth - 1 }])("A peer with %j is sent no report", (change) => {
