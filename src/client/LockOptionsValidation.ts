@@ -130,7 +130,7 @@ export const readRequest = (
     progressMillis: progressMillis ?? undefined,
     atLeastMillis: hasMinimumHold ? atLeastMillis : undefined,
     heldLocks: holding === undefined ? defaults.heldLocks : () => holding,
-    warning: takeBackMs === 0 ? zeroTakeBack : undefined,
+    warning: takeBackMs === 0 ? zeroTakeBack : !defaults.waits && waitMillis ? ignoredWait : undefined,
     // Values that equal the node's defaults are omitted.
     params: {
       ...(mode === "exclusive" ? undefined : { mode }),
@@ -144,6 +144,8 @@ export const readRequest = (
     }
   }
 }
+
+const ignoredWait = "`tryAcquire` ignores `wait`, and tries the lock once. To wait, call `acquire`."
 
 const zeroTakeBack = "`takeBack: 0` means \"not set\" and does not revoke the lock from its holder. " +
   "To force-release a lock, call `free(name, { within: 0 })` before you acquire it."

@@ -103,6 +103,17 @@ describe("An acquire with takeBack 0", () => {
     assert.lengthOf(logged, 1)
     assert.include(logged[0], "call `free(")
   })
+
+  inCluster("a try with a wait logs one warning, even after the warning about takeBack", function*() {
+    const logged: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => void logged.push(String(message)))])
+    const { locks } = yield* Effect.provide((yield* TestCluster).client(), logger)
+    const options = { ttl: 5_000, wait: 1_000 }
+    yield* locks.acquire("a", { ...options, takeBack: 0 })
+    for (const name of ["b", "c"]) yield* locks.tryAcquire(name, options)
+    assert.lengthOf(logged, 2)
+    assert.include(logged[1], "ignores `wait`")
+  })
 })
 
 describe("A deadlock between two programs", () => {

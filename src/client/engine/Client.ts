@@ -282,12 +282,12 @@ const traced = <A, E, R>(
 const traceparentOf = ({ sampled, spanId, traceId }: Tracer.Span): string =>
   `00-${traceId.padStart(32, "0")}-${spanId}-${sampled ? "01" : "00"}`
 
-/** Returns a pass-through function that logs the warning of the first request that has one. */
+/** Returns a pass-through function that logs each distinct warning of the requests once. */
 const warnOnce = (fork: Fork): (request: AcquireRequest) => AcquireRequest => {
-  let isLogged = false
+  const logged = new Set<string>()
   return (request) => {
-    if (request.warning === undefined || isLogged) return request
-    isLogged = true
+    if (request.warning === undefined || logged.has(request.warning)) return request
+    logged.add(request.warning)
     fork(Effect.logWarning(request.warning))
     return request
   }
