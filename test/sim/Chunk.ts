@@ -4,7 +4,7 @@
  */
 
 /** The last three run the node harness with a single fault of that kind. */
-export const harnesses = ["core", "node", "slow-node", "divergence", "corruption"] as const
+export const harnesses = ["core", "node", "slow-node", "restart", "divergence", "corruption"] as const
 export type Harness = typeof harnesses[number]
 
 export const isHarness = (name: string): name is Harness => harnesses.some((harness) => harness === name)

@@ -10,6 +10,7 @@ import { drawNodeScenario, type NodeScenario, slowKinds, withSingleFault } from 
 
 const singleFaults = {
   "slow-node": slowKinds,
+  restart: ["rolling-restart"],
   divergence: ["diverge"],
   corruption: ["corrupt", "corrupt-all"]
 } as const

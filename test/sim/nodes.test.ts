@@ -31,12 +31,20 @@ describe("A simulated cluster of complete nodes", () => {
       ...["sessionless", "redisLocks", "etcdLocks", "grantsByKey", "changes"] as const,
       ...["commits", "grants", "elections", "matchingHashes", "reads", "visits", "cancellations"] as const,
       ...["pauses", "clientPartitions", "linksEnded", "accessChanges", "foreignUses"] as const,
-      ...["fault crash", "fault pause", "fault clock-back", "kills", "brokenDisks", "snapshotFetches"] as const
+      ...["fault crash", "fault restart", "fault pause", "fault clock-back"] as const,
+      ...["kills", "brokenDisks", "snapshotFetches"] as const
     ]), timeoutMillis)
 
   it.live(
-    "serves its clients and rejects revoked keys while the leader's disk stays full",
-    () => assertReaches([drawNodeScenario(46)], ["fault full-disk", "stale: behind", "revokedKeyUses"]),
+    "serves the clients of all ports and rejects revoked keys while the leader's disk stays full",
+    () =>
+      assertReaches([drawNodeScenario(70)], [
+        "fault full-disk",
+        "stale: behind",
+        "revokedKeyUses",
+        "redisLocksByKey",
+        "etcdLocksByKey"
+      ]),
     timeoutMillis
   )
 

@@ -9,6 +9,7 @@ describe("A simulated cluster of three complete nodes", { timeout: 300_000 }, ()
     [
       { role: "leader", kind: "slow-syncs" },
       { role: "leader", kind: "slow-links" },
+      { role: "leader", kind: "growing-delay" },
       { role: "follower", kind: "hung-disk" }
     ] as const
   )(
@@ -35,6 +36,12 @@ describe("A simulated cluster of three complete nodes", { timeout: 300_000 }, ()
         assert.strictEqual(counts.grants === 0, isIdle)
       })
   )
+
+  it.live("keeps every lock and keeps granting during a rolling restart", () =>
+    Effect.gen(function*() {
+      const { counts } = yield* simulateNodes(withSingleFault(1, "rolling-restart"))
+      assert.isAbove(counts.shutdownTransfers, 0)
+    }))
 
   it.live("keeps every lock and acknowledged write when the disks of a busy majority are corrupt", () =>
     Effect.gen(function*() {

@@ -10,6 +10,8 @@ import { isNotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { type Locks, makeLocks } from "../../../src/server/locks/Locks.ts"
 import type { AccountModel } from "./AccountModel.ts"
+import type { ProgramContext } from "./NodeHarness.ts"
+import type { Running } from "./NodeHost.ts"
 import type { NodeStats } from "./NodeStats.ts"
 import type { ViolationLog } from "./ViolationLog.ts"
 
@@ -81,6 +83,19 @@ const violationOf = (
   if (!isDenied && !accountModel.some(key, lock, late, latest)) return `grants ${lock} to ${who}, who lacks permission`
   const isWronglyDenied = isDenied && !isForceRelease && accountModel.each(key, lock, since, latest)
   return isWronglyDenied ? `denies ${lock} to ${who}, who has permission` : null
+}
+
+/**
+ * Starts the check of a Redis or etcd acquire. Call the result if the node accepts the request: the caller must have
+ * had permission after some change that is no older than the node's state at the start.
+ */
+export const beginPortAcquire = (context: ProgramContext, { auth, node }: Running, { key }: Caller, lock: string) => {
+  const { host, oracle: { accountModel }, violations } = context
+  const since = node.access().changes
+  return (): void => {
+    if (auth.guard === null || accountModel.some(key, lock, since, node.access().changes)) return
+    violations.report(`permissions: ${host.name} acquires ${lock} without permission`)
+  }
 }
 
 /** A node cancels a waiter within half a second of learning that it has lost its permission. */

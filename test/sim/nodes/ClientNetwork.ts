@@ -20,6 +20,8 @@ export interface ClientHost {
   readonly account: string | null
   /** Whether the client's connections have no faults other than those of the nodes and the load balancer. */
   readonly isHealthy: boolean
+  /** Whether the client's load balancer sometimes rejects requests and drops connections. */
+  readonly hasFaultyBalancer: boolean
   /** Whether the client is partitioned from all nodes. */
   isPartitioned: boolean
 }
@@ -163,7 +165,7 @@ export class ClientNetwork {
   /** The load balancer drops its connections and rejects requests for a while, as during its own deployment. */
   reconfigureBalancer(millis: number): void {
     this.#rejectsUntil = this.#deps.time.now() + millis
-    for (const { isBalanced, reset } of this.#open) if (isBalanced) reset()
+    for (const { client, isBalanced, reset } of this.#open) if (isBalanced && client.hasFaultyBalancer) reset()
   }
 
   /**
@@ -171,11 +173,11 @@ export class ClientNetwork {
    * faults, so some of its requests are rejected in every other period. Without the calm periods no bound would hold,
    * because each retry could be rejected too.
    */
-  rejectionOf({ isHealthy }: ClientHost, port: number): number | null {
+  rejectionOf({ hasFaultyBalancer, isHealthy }: ClientHost, port: number): number | null {
     const { cluster, rng, stats, time } = this.#deps
     const isCalm = !isHealthy || cluster.isOver || Math.floor(time.now() / rejectionPeriodMillis) % 2 === 0
     const rate = time.now() < this.#rejectsUntil ? 0.5 : isCalm ? 0 : 0.4
-    if (port !== balancerPort || !rng.chance(rate)) return null
+    if (port !== balancerPort || !hasFaultyBalancer || !rng.chance(rate)) return null
     stats.gatewayRejections += 1
     return rng.pick([401, 404, 404, 502])
   }
@@ -183,11 +185,7 @@ export class ClientNetwork {
   #checkHealth(): void {
     const { cluster, time } = this.#deps
     time.after(checkMillis, () => this.#checkHealth())
-    for (const host of cluster.hosts) {
-      const { clock, running } = host
-      const isReady = running !== undefined && !clock.isPaused && Effect.runSync(running.clusterStatus.unready) === null
-      if (isReady) this.#readyAt.set(host, time.now())
-    }
+    for (const host of cluster.hosts) if (host.isReady) this.#readyAt.set(host, time.now())
   }
 
   /**

@@ -14,17 +14,19 @@ import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import { localNodeOf } from "../../../src/server/LocalNodeState.ts"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
-import { callerOf } from "./ClientAuth.ts"
+import { beginPortAcquire } from "./AuthorizationOracle.ts"
+import { awaitKey, callerOf } from "./ClientAuth.ts"
 import type { ProgramContext } from "./NodeHarness.ts"
-import { bytesFrom, limits } from "./NodeHost.ts"
+import { bytesFrom, limits, type Running } from "./NodeHost.ts"
 
-const lock = "etcd/a"
+export const mutexName = "ports/a"
 const ttlSeconds = 2
 
 /** Acquires and releases the lock until the run ends. */
 export const runMutex = (context: ProgramContext): Effect.Effect<void> =>
   Effect.gen(function*() {
     const { isClosing, rng, scenario: { clients } } = context
+    yield* awaitKey(context)
     while (!isClosing()) {
       yield* Effect.sleep(Math.ceil(rng.next() * clients.thinkMillisMax) + 10)
       yield* holdOnce(context)
@@ -48,34 +50,38 @@ const holdOnce = Effect.fnUntraced(function*(context: ProgramContext) {
   const token = yield* acquire(context, lease, renew)
   if (token === null) return
   stats.etcdLocks += 1
-  const claim = { lock: LockName.make(lock), owner: "", mode: "exclusive", permits: 1 } as const
+  if (host.account !== null) stats.etcdLocksByKey += 1
+  const claim = { lock: LockName.make(mutexName), owner: "", mode: "exclusive", permits: 1 } as const
   const holding: Holding = { ...claim, client: host.name, token, until: () => until, isOver: false }
   if (until > now()) violations.check("mutual exclusion", () => holdings.begin(holding))
   yield* Effect.sleep(Math.ceil(rng.next() * clients.holdMillisMax))
   if (rng.chance(0.5)) yield* renew
   yield* Effect.sleep(Math.ceil(rng.next() * clients.holdMillisMax))
   holding.isOver = true
-  const unlock = Messages.DeleteRangeRequest.make({ key: queueKey(lock, lease) })
+  const unlock = Messages.DeleteRangeRequest.make({ key: queueKey(mutexName, lease) })
   yield* callAnyNode(context, (backend, client) => Kv.deleteRange(backend, client, unlock))
 })
 
 const { compareTargets, sortOrders, sortTargets } = Messages
 
 const queue = {
-  key: Buffer.from(`${lock}/`),
-  rangeEnd: Buffer.from(`${lock}0`),
+  key: Buffer.from(`${mutexName}/`),
+  rangeEnd: Buffer.from(`${mutexName}0`),
   limit: 1,
   sortTarget: sortTargets.create
 }
 
 /** Queues for the lock, and returns the token once no other key is ahead. Returns null if the client gives up. */
 const acquire = Effect.fnUntraced(function*(context: ProgramContext, lease: bigint, renew: Effect.Effect<boolean>) {
-  const key = queueKey(lock, lease)
+  const key = queueKey(mutexName, lease)
   const enqueue = Messages.TxnRequest.make({
     compare: [{ key, target: compareTargets.create }],
     success: [{ put: { key, lease } }, { range: { ...queue, sortOrder: sortOrders.ascend } }]
   })
-  const entered = yield* callAnyNode(context, (backend, client) => Kv.txn(backend, client, enqueue))
+  const entered = yield* callAnyNode(context, (backend, client, node) => {
+    const accepted = beginPortAcquire(context, node, client.caller, mutexName)
+    return Effect.tap(Kv.txn(backend, client, enqueue), Effect.sync(accepted))
+  })
   if (entered === null) return null
   const revision = entered.header!.revision!
   const [, first] = entered.responses!
@@ -96,11 +102,12 @@ const acquire = Effect.fnUntraced(function*(context: ProgramContext, lease: bigi
 /** Sends a call to a random running node. Returns null if the call fails or times out. */
 const callAnyNode = Effect.fnUntraced(function*<A>(
   context: ProgramContext,
-  call: (backend: Backend, client: Client) => Effect.Effect<A, GrpcError>
+  call: (backend: Backend, client: Client, node: Running) => Effect.Effect<A, GrpcError>
 ) {
   const { cluster: { up }, host, keyring, rng, scenario: { clients } } = context
   if (up.length === 0) return null
-  const { auth: { guard, locks }, node } = pickAt(up, rng.next())
+  const running = pickAt(up, rng.next())
+  const { auth: { authenticate, guard, locks }, node } = running
   const backend = makeBackend({
     locks,
     node: localNodeOf(node),
@@ -116,6 +123,7 @@ const callAnyNode = Effect.fnUntraced(function*<A>(
     reserveWatch: () => null,
     onRejected: () => {}
   }
-  const response = Effect.option(call(backend, client))
+  if (!(yield* authenticate(client.caller))) return null
+  const response = Effect.option(call(backend, client, running))
   return Option.getOrNull(Option.flatten(yield* Effect.timeoutOption(response, clients.timeoutMillis)))
 })

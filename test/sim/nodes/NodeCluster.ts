@@ -3,8 +3,7 @@
  * repaired.
  */
 import { Cause, type Context, Effect } from "effect"
-import { type Member, NodeId } from "../../../src/raft/Membership.ts"
-import { leaderOf, membersOf, quorumOf, type RaftState } from "../../../src/raft/RaftState.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
 import { hasAllStores, mayLose } from "../../../src/sim/DiskLossPolicy.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
@@ -110,6 +109,15 @@ export class NodeCluster {
     })
   }
 
+  /** Shuts the node down gracefully, and restarts it later. Returns false if the node was not running until then. */
+  restart(host: NodeHost): Effect.Effect<boolean> {
+    return Effect.gen({ self: this }, function*() {
+      if (!(yield* host.shutDown)) return false
+      this.#recorder.note("crash", `${host.id} has shut down`, host.at)
+      return yield* Effect.as(this.#startLater(host), true)
+    })
+  }
+
   /** Crashes the node now, or at one of its next disk operations. Returns whether the node has crashed. */
   fail(host: NodeHost): Effect.Effect<boolean> {
     return Effect.suspend(() => {
@@ -138,38 +146,6 @@ export class NodeCluster {
         yield* this.start(host)
       }
     })
-  }
-
-  /** Does what the manual requires of an operator for nodes that cannot find the leader by themselves. */
-  readonly reconnectStranded: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
-    const { hosts, leader } = this
-    for (const host of hosts) host.mayMove = false
-    for (const host of hosts) {
-      if (host.running === undefined || host.state === undefined || leaderOf(host.state) !== null) continue
-      // A restart updates the `peers` setting. Only initial voters move, and they do not list the joining nodes.
-      if (hosts.some((peer) => host.hasOldAddressOf(peer))) yield* this.crash(host)
-      else if (leader?.hasOldAddressOf(host) && leader.at >= this.#scenario.voters) yield* this.crash(leader)
-      else if (this.#cannotLearnOfRemoval(host.state)) {
-        this.#recorder.note("wipe", `${host.id} was removed but is running, so its disk is replaced`, host.at)
-        yield* host.crash()
-        host.replaceDisk()
-        yield* this.start(host)
-      }
-    }
-  })
-
-  /**
-   * A removed node stops when most voters in its log reject it. But those voters may have been removed too, and they
-   * admit it as long as its log extends beyond their commit index, which does not advance in an idle cluster.
-   */
-  #cannotLearnOfRemoval(state: RaftState): boolean {
-    const memberships = this.#world.configs.map(({ membership }) => membership.members)
-    const current = memberships.at(-1) ?? []
-    const hasStore = (members: typeof current) => members.some(({ storeId }) => storeId === state.storeId)
-    if (hasStore(current) || !memberships.some(hasStore)) return false
-    if (state.log.lastIndex > (this.leader?.state?.commitIndex ?? Infinity)) return true
-    const remains = ({ nodeId, voter }: Member) => voter && current.some((member) => member.nodeId === nodeId)
-    return membersOf(state).filter(remains).length < quorumOf(state)
   }
 
   /** Restores all links, each with its own delay. */

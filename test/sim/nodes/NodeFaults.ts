@@ -9,7 +9,7 @@ import type { FaultContext } from "./NodeHarness.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import { type NodeFault, slowCauses } from "./NodeScenario.ts"
 import { corrupt, corruptAll, diverge } from "./RepairFaults.ts"
-import { checkAdaptation, raises, slowFaults, sustain } from "./SlowFaults.ts"
+import { checkAdaptation, checkGrantsContinue, raises, slowFaults, sustain } from "./SlowFaults.ts"
 
 type Hosts = ReadonlyArray<NodeHost>
 
@@ -85,7 +85,7 @@ export class NodeFaults {
 
   #apply(fault: NodeFault, host: NodeHost, targets: Hosts): Injection {
     const context = this.#context
-    const { cluster, network, scenario, stats } = context
+    const { cluster, network, stats } = context
     const { kind, millis } = fault
     const other = pickAt(cluster.hosts, fault.other)
     const thenWait = (start: () => void) => Effect.andThen(Effect.sync(start), Effect.sleep(millis))
@@ -95,6 +95,10 @@ export class NodeFaults {
         return cluster.fail(host)
       case "crash-all":
         return onAny(targets, (one) => cluster.crash(one))
+      case "restart":
+        return cluster.restart(host)
+      case "rolling-restart":
+        return this.#rollingRestart(millis)
       case "stop":
       case "outage":
         return onAny(kind === "stop" ? [host] : cluster.hosts, (one) => this.#stop(one, millis))
@@ -109,9 +113,9 @@ export class NodeFaults {
       case "flap":
         return Effect.tap(this.#cut([host], [other]), this.#after(millis, cluster.network.repair(host.id, other.id)))
       case "cut-one-way":
-        return Effect.as(cluster.network.hold(host.id, other.id), isLinked(host, other))
+        return Effect.as(cluster.network.hold(host.id, other.id), host.isLinkedTo(other))
       case "heal":
-        return Effect.as(cluster.repairAll(), cluster.peersOf(host).some((peer) => !isLinked(host, peer)))
+        return Effect.as(cluster.repairAll(), cluster.peersOf(host).some((peer) => !host.isLinkedTo(peer)))
       case "pause":
       case "pause-leader":
         return this.#pause(host, millis)
@@ -135,13 +139,33 @@ export class NodeFaults {
         return cluster.upgrade(host)
       case "export":
         return Effect.sync(() => this.#export(host))
-      default: {
-        const check = scenario.scope === "single"
-          ? checkAdaptation(context, host, slowCauses[kind], millis)
-          : Effect.void
-        return Effect.andThen(cluster.background(check), slowFaults[kind](context, host, fault))
-      }
+      default:
+        return this.#slowDown(kind, host, fault)
     }
+  }
+
+  #slowDown(kind: keyof typeof slowCauses, host: NodeHost, fault: NodeFault): Injection {
+    const context = this.#context
+    const check = context.scenario.scope === "single"
+      ? checkAdaptation(context, host, slowCauses[kind], fault.millis)
+      : Effect.void
+    return Effect.andThen(context.cluster.background(check), slowFaults[kind](context, host, fault))
+  }
+
+  /** Restarts each node gracefully, as soon as the previous one is ready. */
+  #rollingRestart(millis: number): Injection {
+    return Effect.gen({ self: this }, function*() {
+      const { cluster, scenario, violations } = this.#context
+      if (scenario.scope === "single") yield* checkGrantsContinue(this.#context, millis)
+      const restart = (host: NodeHost): Injection =>
+        cluster.isOver ? Effect.succeed(false) : Effect.tap(
+          cluster.restart(host),
+          Effect.repeat(Effect.sleep(50), { until: () => host.isReady || cluster.isOver })
+        )
+      const hasRestarted = yield* onAny(cluster.hosts, restart)
+      if (scenario.scope === "single" && cluster.isOver) violations.report("a rolling restart does not finish")
+      return hasRestarted
+    })
   }
 
   #stop(host: NodeHost, millis: number): Injection {
@@ -169,7 +193,7 @@ export class NodeFaults {
     const silent = rng.chance(scenario.halfOpenRate)
     const others = all.filter((host) => !some.includes(host))
     const cut = (a: NodeHost, b: NodeHost) =>
-      Effect.as(cluster.network.partition(a.id, b.id, { silent }), isLinked(a, b))
+      Effect.as(cluster.network.partition(a.id, b.id, { silent }), a.isLinkedTo(b))
     return onAny(some, (a) => onAny(others, (b) => cut(a, b)))
   }
 
@@ -207,8 +231,6 @@ export class NodeFaults {
 }
 
 const [burstRequests, burstMillis] = [20, 150]
-
-const isLinked = ({ state }: NodeHost, { id }: NodeHost): boolean => state?.links.has(id) === true
 
 const onAny = (hosts: Hosts, inject: (host: NodeHost) => Injection): Injection =>
   Effect.map(Effect.forEach(hosts, inject), (results) => results.includes(true))

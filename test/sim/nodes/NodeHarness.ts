@@ -117,31 +117,40 @@ const programsOf = (context: FaultContext) => {
   const { cluster, rng, scenario, time } = context
   const { clients: { count }, scope, seed } = scenario
   const shared = { ...context, leaked: [], isClosing: () => cluster.isOver }
-  const group = (kind: string, programs: ReadonlyArray<Program>, isHealthy = false) =>
+  const group = (kind: string, programs: ReadonlyArray<Program>, traits: Partial<ClientHost> = {}) =>
     programs.map((program, at) => {
       const [name, clock] = [`${kind}${at + 1}`, SimClock.draw(time, scenario, rng)]
       // A client without an account has the permissions of `anonymous`.
-      const account = !isSecure(scenario) ? null : isHealthy ? steadyAccount : accounts[at % 4] ?? null
-      const host = { name, clock, account, isHealthy, isPartitioned: false }
+      const account = isSecure(scenario) ? traits.account ?? accounts[at % 4] ?? null : null
+      const host = { name, clock, isHealthy: false, hasFaultyBalancer: true, isPartitioned: false, ...traits, account }
       return { name, run: Effect.provideContext(program({ ...shared, host, rng: rng.fork() }), clock.context) }
     })
+  const healthy = { account: steadyAccount, isHealthy: true, hasFaultyBalancer: false }
   const holders = (ttls: ReadonlyArray<number>, isIdle = false) =>
-    ttls.map((ttl) => runHolder(rng.pick(routes.slice(0, 3)), ttl, isIdle))
+    ttls.map((ttl) => runHolder(rng.pick(coveredRoutes), ttl, isIdle))
   if (scope === "single") {
     return [
-      ...group("idle", holders([5_000, 5_000, 5_000, 5_000, 10_000, 15_000], true), true),
-      ...group("holder", holders([10_000, 15_000]), true),
-      ...group("worker", [runWorker("rpc"), runWorker("stream")], true)
+      ...group("idle", holders([5_000, 5_000, 5_000, 5_000, 10_000, 15_000], true), healthy),
+      ...group("holder", holders([10_000, 15_000]), healthy),
+      ...group("worker", [runWorker("rpc"), runWorker("stream")], healthy)
     ]
   }
   const balanced = [runHolder("balanced http", 3_000), runHolder("balanced stream", 3_000)]
+  // Accounts depend on `seed % 4`, so a quarter of the runs with both ports have accounts.
+  const [hasRedis, hasEtcd] = [1, 3].map((rest) => seed % 4 === rest || seed % 5 === 0)
   return [
     ...group("client", times(Math.max(3, count), runLibraryClient)),
     ...group("sessionless", times(count > 2 ? 2 : 0, runSessionless)),
-    ...group("redis", seed % 4 === 1 ? [runProgram, runProgram, runPolling, runPolling] : []),
-    ...group("etcd", times(seed % 4 === 3 ? 3 : 0, runMutex)),
-    ...group("holder", scope === "minority" ? [...holders([5_000, 10_000]), ...balanced] : [], true),
-    ...group("waiter", scope === "minority" ? cluster.hosts.map(runWaiter) : [], true),
+    // These locks may have no TTL, so their clients must keep the permission to release them.
+    ...group("redis", times(hasRedis ? 2 : 0, runProgram), { account: steadyAccount }),
+    ...group("polling", times(hasRedis ? 2 : 0, runPolling)),
+    ...group("etcd", times(hasEtcd ? 3 : 0, runMutex)),
+    ...group("holder", scope === "minority" ? holders([5_000, 10_000]) : [], healthy),
+    ...group("gateway", scope === "minority" ? balanced : [], { ...healthy, hasFaultyBalancer: true }),
+    ...group("waiter", scope === "minority" ? cluster.hosts.map(runWaiter) : [], healthy),
     ...group("revoked", scope === "minority" && isSecure(scenario) ? [runRevokedKeys] : [])
   ]
 }
+
+/** The routes on which one faulty node must not cost a holder its lock. */
+const coveredRoutes = routes.filter((route) => route !== "balanced http")

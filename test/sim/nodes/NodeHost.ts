@@ -8,17 +8,19 @@ import { existsSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { defaults, Limits } from "../../../src/api/Limits.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
+import { formatAddress } from "../../../src/config/PeerList.ts"
 import { noTls } from "../../../src/config/TlsSettings.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
 import { CpuMillis } from "../../../src/node/health/Measurements.ts"
 import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
+import { isRemovalCommitted } from "../../../src/node/peers/DialedPeers.ts"
 import { RaftNode, RaftSettings } from "../../../src/node/RaftNode.ts"
 import * as RenewalBatcher from "../../../src/node/requests/RenewalBatcher.ts"
 import * as AutomaticRejoin from "../../../src/ports/AutomaticRejoin.ts"
 import { StreamingApi } from "../../../src/ports/http/streaming/StreamingApi.ts"
 import { ClientStreams } from "../../../src/ports/rpc/ClientStreams.ts"
 import type { Member, NodeId } from "../../../src/raft/Membership.ts"
-import type { RaftState } from "../../../src/raft/RaftState.ts"
+import { memberOf, type RaftState } from "../../../src/raft/RaftState.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { LocalNode } from "../../../src/server/LocalNodeState.ts"
@@ -81,9 +83,8 @@ export class NodeHost implements ObservedNode {
   joins: boolean
   /** The newest peer protocol version that the node offers from its next start on. */
   version: number
-  /** While the node's links are slow, draws the delay of a message. `linkMillisMax` is the longest delay so far. */
+  /** While the node's links are slow, draws the delay of a message. */
   drawLinkDelay: (() => number) | null = null
-  linkMillisMax = 0
   /** Whether a restart may change the node's address. */
   mayMove = true
   /** The node does not restart before this time. */
@@ -123,6 +124,23 @@ export class NodeHost implements ObservedNode {
     return this.#listed.has(id) && this.#listed.get(id)!.port !== this.#context.peers.get(id)!.port
   }
 
+  /** Whether the node's own settings or log make it dial this peer at its current address. */
+  dials(peer: NodeHost): boolean {
+    if (this.state === undefined || isRemovalCommitted(this.state, peer.id)) return false
+    if (this.#listed.has(peer.id)) return !this.hasOldAddressOf(peer)
+    return memberOf(this.state, peer.id)?.raft === formatAddress(this.#context.peers.get(peer.id)!)
+  }
+
+  isLinkedTo({ id }: NodeHost): boolean {
+    return this.state?.links.has(id) === true
+  }
+
+  /** Whether a readiness probe would succeed. */
+  get isReady(): boolean {
+    const { clock, running } = this
+    return running !== undefined && !clock.isPaused && Effect.runSync(running.clusterStatus.unready) === null
+  }
+
   /** Whether the node is fully stopped. False while it is starting or crashing. */
   get isDown(): boolean {
     return this.#process === undefined && this.#crashing === undefined
@@ -153,16 +171,30 @@ export class NodeHost implements ObservedNode {
   }
 
   /** Cuts the machine's power, or kills only the process. The node may still be starting. */
-  readonly crash = (how: "killed" | "power" = "power"): Effect.Effect<void> =>
+  readonly crash = (how: "killed" | "power" = "power"): Effect.Effect<void> => this.#stop(how)
+
+  /** Stops the node as SIGTERM does. Returns false if the node is not running, or crashes first. */
+  readonly shutDown: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
+    const { running } = this
+    if (running === undefined) return false
+    yield* Fiber.await(running.fork(Effect.andThen(Effect.yieldNow, running.node.handOver)))
+    // The fiber completes inside the process that is about to end.
+    yield* Effect.yieldNow
+    return this.running === running && (yield* Effect.as(this.#stop("graceful"), true))
+  })
+
+  /** In a graceful stop, the disk and the network keep working while the node's finalizers run. */
+  readonly #stop = (how: "graceful" | "killed" | "power"): Effect.Effect<void> =>
     Effect.suspend(() => {
       const scope = this.#process
       if (!scope) return this.#crashing ? Deferred.await(this.#crashing) : Effect.void
       const crashed = this.#crashing = Deferred.makeUnsafe<void>()
       this.#process = undefined
       this.running = undefined
-      this.disk.cutPower()
+      if (how !== "graceful") this.disk.cutPower()
       const loses = this.#context.rng.chance(0.5) && how === "power"
-      return this.#context.network.crash(this.id, { loses }).pipe(
+      const disconnect = how === "graceful" ? Effect.void : this.#context.network.crash(this.id, { loses })
+      return disconnect.pipe(
         Effect.map(() => this.clock.resume()),
         Effect.andThen(Scope.close(scope, Exit.void)),
         Effect.andThen(Effect.sync(() => {

@@ -15,7 +15,8 @@ export const slowCauses = {
   "full-disk": "disk",
   "starve": "cpu",
   "slow-links": "link",
-  "lossy-links": "link"
+  "lossy-links": "link",
+  "growing-delay": "link"
 } as const
 
 export const slowKinds = Object.keys(slowCauses) as ReadonlyArray<keyof typeof slowCauses>
@@ -24,7 +25,8 @@ export const slowKinds = Object.keys(slowCauses) as ReadonlyArray<keyof typeof s
 const lastingKinds = [...slowKinds, "hung-disk", "full-disk", "pause", "isolate", "stop"] as const
 
 const repairKinds = ["corrupt", "corrupt-all", "diverge"] as const
-const addedKinds = [...new Set([...lastingKinds, ...repairKinds, "outage", "overload", "gateway", "upgrade"] as const)]
+const restartKinds = ["restart", "rolling-restart", "upgrade", "outage"] as const
+const addedKinds = [...new Set([...lastingKinds, ...repairKinds, ...restartKinds, "overload", "gateway"] as const)]
 
 export const nodeFaultKinds = [...new Set([...faultKinds, ...addedKinds, "export"] as const)]
 
@@ -56,7 +58,10 @@ export const drawNodeScenario = (seed: number): NodeScenario => {
   const share = rng.next()
   if (share < 0.6) return withAllFaulty(seed, rng)
   if (share < 0.85) return withFaultyMinority(seed, rng)
-  return withSingleFault(seed, rng.pick([...slowKinds, ...repairKinds, "diverge", "outage", "outage"]))
+  return withSingleFault(
+    seed,
+    rng.pick([...slowKinds, ...repairKinds, "diverge", "outage", "outage", "rolling-restart"])
+  )
 }
 
 const withAllFaulty = (seed: number, rng: Rng): NodeScenario => {
@@ -78,12 +83,12 @@ const withAllFaulty = (seed: number, rng: Rng): NodeScenario => {
     faults: faults.toSorted((a, b) => a.atMillis - b.atMillis),
     includesLeader: false,
     isIdle: false,
-    oldVersions: rng.chance(0.2) ? rng.pick([[5], [5, 5], [4, 5]]) : [],
+    oldVersions: rng.chance(0.2) ? rng.pick([[6], [6, 6], [5], [5, 5], [4, 5]]) : [],
     memoryBytesMax: rng.pick([0, 30_000])
   }
 }
 
-const clusterWideKinds = new Set<NodeFaultKind>(["corrupt-all", "outage", "export"])
+const clusterWideKinds = new Set<NodeFaultKind>(["corrupt-all", "outage", "rolling-restart", "export"])
 
 const withFaultyMinority = (seed: number, rng: Rng): NodeScenario => {
   const [healthy, millis] = [healthyCluster(seed, rng), 14_000]

@@ -15,6 +15,7 @@ import { Violation } from "../../../src/sim/Violation.ts"
 import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
 import { checkBackup } from "./BackupChecker.ts"
 import { isAltered } from "./ComparisonChecker.ts"
+import { intervene } from "./Interventions.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import { type NodeHarness, type Run, setUp } from "./NodeHarness.ts"
 import type { NodeHost } from "./NodeHost.ts"
@@ -108,7 +109,7 @@ const recover = Effect.fnUntraced(function*(harness: NodeHarness, unfinished: Re
       if (now() > deadline) {
         return yield* Effect.die(new Error(`all faults are healed, but ${fault}: ${describe(cluster)}`))
       }
-      if (now() > strandedAt) yield* cluster.reconnectStranded
+      if (now() > strandedAt) yield* intervene(harness)
       yield* advance(harness)
     }
   })

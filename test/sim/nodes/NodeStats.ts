@@ -16,16 +16,26 @@ const logged = {
   automaticRejoins: "rejoined, and set the corrupt data aside",
   divergenceRepairs: "repaired this node's state",
   leaderPlacements: "transferring leadership to",
+  shutdownTransfers: "transferring leadership before shutdown",
   memoryRejections: "the memory limit is reached"
 }
 
+/** These are too rare to occur in every batch of runs. */
+const interventions = [
+  "intervention: outdated peers",
+  "intervention: removed node with a longer log",
+  "intervention: removed node with too few known voters"
+] as const
+
 const names = [
+  ...interventions,
   ...nodeFaultKinds.map((kind) => `fault ${kind}` as const),
   ...Object.keys(logged) as Array<keyof typeof logged>,
   ...["commits", "grants", "elections", "matchingHashes", "reads", "changes", "restores"] as const,
   ...["kills", "brokenDisks", "lostDisks", "corruptDisks", "interruptedRepairs", "repairedMajorities"] as const,
   ...["stale: behind", "stale: leaderless", "stale: diverged"] as const,
   ...["visits", "sessionless", "redisLocks", "etcdLocks", "cancellations", "losses", "closedClients"] as const,
+  ...["redisLocksByKey", "etcdLocksByKey"] as const,
   ...["rpcMessages", "streamMessages", "httpRequests", "balancedConnections", "gatewayRejections"] as const,
   ...["pauses", "clientPartitions", "linksEnded", "lateRequests"] as const,
   ...["accessChanges", "grantsByKey", "denials", "revokedKeyUses", "foreignUses", "keyRotations"] as const

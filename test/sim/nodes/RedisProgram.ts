@@ -14,11 +14,14 @@ import { Failover } from "../../../src/ports/redis/Failover.ts"
 import * as LockBackend from "../../../src/ports/redis/LockBackend.ts"
 import { type Pushes, RedisError, type Reply } from "../../../src/ports/redis/Reply.ts"
 import { ScriptCache } from "../../../src/ports/redis/Scripts.ts"
+import type { Caller } from "../../../src/server/access/Caller.ts"
 import { LocalNode, localNodeOf } from "../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
-import { callerOf } from "./ClientAuth.ts"
+import { beginPortAcquire } from "./AuthorizationOracle.ts"
+import { awaitKey, callerOf } from "./ClientAuth.ts"
+import { mutexName } from "./EtcdProgram.ts"
 import type { ProgramContext } from "./NodeHarness.ts"
 import { bytesFrom, limits, type Running } from "./NodeHost.ts"
 
@@ -37,7 +40,9 @@ const extendScript =
 
 /** Two locks that the acquire script never lets be held at the same time. */
 const pair: ReadonlyArray<string> = ["redis/a", "redis/b"]
-const single = "redis/c"
+
+/** The etcd clients of a run compete for this lock too. */
+const single = mutexName
 
 /** An acquire that ended in an error or a timeout, and may still have been granted. */
 interface UncertainAcquire {
@@ -65,6 +70,7 @@ const repeatAttempts = (
   Effect.gen(function*() {
     const { host, isClosing, rng } = context
     const uncertain: Array<UncertainAcquire> = []
+    yield* awaitKey(context)
     for (let count = 1; !isClosing(); count++) {
       yield* Effect.sleep(Math.ceil(rng.next() * thinkMillisMax) + 10)
       yield* use({ ...context, uncertain, value: `${host.name}/${count}` })
@@ -86,11 +92,15 @@ const tryAcquire = Effect.fnUntraced(function*(attempt: Attempt, names: Readonly
   return 0
 })
 
-/** Retries until a node replies that the lock is released or was not held. */
+/** Retries until a node replies that the lock is released or was not held, or the client has lost its permission. */
 const release = (attempt: Attempt, lock: string) =>
   Effect.repeat(Effect.delay(send(attempt, "EVAL", releaseScript, "1", lock, attempt.value), 10), {
-    until: (reply) => reply !== noReply
+    until: (reply) => reply !== noReply || !isPermitted(attempt, lock)
   })
+
+const isPermitted = ({ host, keyring, oracle: { accountModel } }: Attempt, lock: string): boolean =>
+  host.account === null ||
+  accountModel.some(callerOf(keyring, host).key, lock, accountModel.changes, accountModel.changes)
 
 const hold = (
   { holdings, host, now, violations, stats }: Attempt,
@@ -99,6 +109,7 @@ const hold = (
   until: () => number
 ) => {
   stats.redisLocks += 1
+  if (host.account !== null) stats.redisLocksByKey += 1
   const lock = { lock: LockName.make(name), owner: "", mode: "exclusive", permits: 1 } as const
   const holding: Holding = { ...lock, client: host.name, token, until, isOver: false }
   if (until() > now()) violations.check("mutual exclusion", () => holdings.begin(holding))
@@ -169,9 +180,12 @@ const noReply = Symbol("no reply")
  * ends a wait in the queue.
  */
 const send = Effect.fnUntraced(function*(context: ProgramContext, ...text: ReadonlyArray<string>) {
-  const { cluster: { up }, rng, scenario: { clients } } = context
+  const { cluster: { up }, host, keyring, rng, scenario: { clients } } = context
   if (up.length === 0) return noReply
-  const dispatcher = yield* connect(context, pickAt(up, rng.next()))
+  const [node, caller] = [pickAt(up, rng.next()), callerOf(keyring, host)]
+  if (!(yield* node.auth.authenticate(caller))) return noReply
+  const dispatcher = yield* connect(context, node, caller)
+  const granted = text[1] === acquireScript ? beginPortAcquire(context, node, caller, text[3]!) : undefined
   const response = Deferred.makeUnsafe<Reply | Pushes>()
   const sequencer = new CommandSequencer({
     dispatcher,
@@ -185,12 +199,15 @@ const send = Effect.fnUntraced(function*(context: ProgramContext, ...text: Reado
   const successor = Effect.delay(Effect.sync(() => sequencer.add(["PING"])), Math.ceil(rng.next() * 50))
   const running = Effect.andThen(Effect.all([sequencer.run, successor], { concurrency: 2 }), Effect.never)
   const reply = yield* Effect.timeoutOption(Effect.raceFirst(Deferred.await(response), running), clients.timeoutMillis)
-  return Option.isNone(reply) || reply.value instanceof RedisError ? noReply : reply.value
+  if (Option.isNone(reply) || reply.value instanceof RedisError) return noReply
+  if (Number(reply.value) > 0) granted?.()
+  return reply.value
 })
 
-const connect = Effect.fnUntraced(function*({ host, keyring, rng }: ProgramContext, { auth, node }: Running) {
-  const client = makeClient(1, { host: "127.0.0.1", port: 6379 }, callerOf(keyring, host))
-  const makeBackend = yield* LockBackend.make(() => true).pipe(
+const connect = Effect.fnUntraced(function*({ rng }: ProgramContext, { auth, node }: Running, caller: Caller) {
+  const client = makeClient(1, { host: "127.0.0.1", port: 6379 }, caller)
+  const mayUse = (name: string) => auth.guard?.permissionsOf(caller)?.allows("acquire", name) ?? true
+  const makeBackend = yield* LockBackend.make((_, name) => mayUse(name)).pipe(
     Effect.provideService(Locks, auth.locks),
     Effect.provideService(LocalNode, localNodeOf(node)),
     Effect.provideService(Limits, limits),

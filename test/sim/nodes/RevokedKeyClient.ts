@@ -8,7 +8,7 @@ import { callerOf } from "./ClientAuth.ts"
 import type { ProgramContext } from "./NodeHarness.ts"
 import type { Running } from "./NodeHost.ts"
 
-/** The bound of `docs/operate/accounts.md`. A node cannot detect the delay of its links, so that delay is added. */
+/** The bound of `docs/operate/accounts.md`. */
 const revocationMillisMax = 1_000
 
 export const runRevokedKeys = Effect.fnUntraced(function*(context: ProgramContext) {
@@ -20,8 +20,8 @@ export const runRevokedKeys = Effect.fnUntraced(function*(context: ProgramContex
     for (const [key, at] of revokedAt) {
       if (accountModel.accountOf(key, accountModel.changes) === null) revokedAt.set(key, Math.min(at, now()))
     }
-    for (const { id, linkMillisMax, running } of cluster.hosts) {
-      const keys = [...revokedAt].flatMap(([key, at]) => now() - at > revocationMillisMax + linkMillisMax ? key : [])
+    for (const { id, running } of cluster.hosts) {
+      const keys = [...revokedAt].flatMap(([key, at]) => now() - at > revocationMillisMax ? key : [])
       const key = keys.find((one) => running?.node.access().holderOf(one) !== undefined) ?? keys.at(-1)
       if (running !== undefined && key !== undefined) running.fork(tryKey(context, id, running, key))
     }

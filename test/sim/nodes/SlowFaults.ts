@@ -38,12 +38,7 @@ const delayLinks = Effect.fnUntraced(
     const { cluster } = context
     const delayPeers = (oneWayMillis: () => number) =>
       Effect.forEach(cluster.peersOf(host), ({ id }) => cluster.network.delay(host.id, id, oneWayMillis()))
-    const drawAndRecord = () => {
-      const delay = draw()
-      host.linkMillisMax = Math.max(host.linkMillisMax, delay)
-      return delay
-    }
-    const delayed = sustain(context, millis, () => delayPeers(host.drawLinkDelay = drawAndRecord))
+    const delayed = sustain(context, millis, () => delayPeers(host.drawLinkDelay = draw))
     const hasSent = yield* raises(() => host.sentMessages, delayed)
     host.drawLinkDelay = null
     yield* delayPeers(() => 0)
@@ -53,6 +48,12 @@ const delayLinks = Effect.fnUntraced(
 
 /** Linux's shortest retransmission timeout, which doubles with each further loss. */
 const retransmitMillis = 200
+
+/**
+ * The growth of a leader's delay, per unit of time, in runs that check liveness. Leader placement takes several
+ * seconds, so a holder with a TTL of 5 s can lose its lock at a growth of 0.1.
+ */
+const leaderGrowthMax = 0.03
 
 export const slowFaults: Readonly<Record<keyof typeof slowCauses, Inject>> = {
   "slow-syncs": (context, host, { millis, other }) =>
@@ -77,22 +78,40 @@ export const slowFaults: Readonly<Record<keyof typeof slowCauses, Inject>> = {
       let delay = 0
       while (delay < millis && context.rng.chance(0.3)) delay = 2 * delay + retransmitMillis
       return delay
+    }),
+  // A queue builds up on the links. Heartbeats keep arriving at short intervals, so no timeout detects the delay.
+  "growing-delay": (context, host, { millis, other }) => {
+    const { cluster, now, scenario } = context
+    let [delay, grownAt] = [0, now()]
+    return delayLinks(context, host, millis, () => {
+      const isLimited = scenario.scope !== "all" && cluster.leader === host
+      delay += (isLimited ? leaderGrowthMax : pickAt([0.1, 0.25, 0.5], other)) * (now() - grownAt)
+      grownAt = now()
+      return Math.floor(delay)
     })
+  }
 }
 
 const adaptMillis = 15_000
 const gapMillisMax = 2_000
 
+/** Checks in the background that grants continue for this long. */
+export const checkGrantsContinue = Effect.fnUntraced(function*(context: FaultContext, millis: number) {
+  const { cluster, grants, now, violations } = context
+  const startedAt = now()
+  const checkGap = () => {
+    const gapMillis = now() - Math.max(startedAt, grants.grantedAt)
+    if (gapMillis > gapMillisMax) violations.report(`no lock was granted for ${gapMillisMax} ms`)
+  }
+  yield* cluster.background(sustain(context, millis, checkGap))
+})
+
 /** Checks that grants continue, and that the cluster moves leadership away from the node and names the cause. */
 export const checkAdaptation = Effect.fnUntraced(
   function*(context: FaultContext, host: NodeHost, expected: string, millis: number) {
-    const { cluster, grants, now, violations } = context
-    const [startedAt, { leader }] = [now(), cluster]
-    const checkGap = () => {
-      const gapMillis = now() - Math.max(startedAt, grants.grantedAt)
-      if (gapMillis > gapMillisMax) violations.report(`no lock was granted for ${gapMillisMax} ms`)
-    }
-    yield* cluster.background(sustain(context, millis, checkGap))
+    const { cluster, violations } = context
+    const { leader } = cluster
+    yield* checkGrantsContinue(context, millis)
     let isNamed = false
     const poll = Effect.map(cluster.peersOf(host)[0]!.running!.node.status, ({ diagnoses }) => {
       isNamed ||= diagnoses.some(({ cause, nodeId, peer }) => cause === expected && [nodeId, peer].includes(host.id))

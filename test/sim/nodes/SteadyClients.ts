@@ -21,21 +21,19 @@ const waitMillis = 60_000
  */
 export const runHolder = (route: Route, ttl: number, isIdle = false) =>
   Effect.fnUntraced(function*(context: ProgramContext) {
-    const { grants, host: { name }, isClosing, now, rng, scenario, violations } = context
-    // A load balancer has faults, and may select the faulty node every time.
-    const isBalanced = route.startsWith("balanced")
-    grants.watch(name, isBalanced ? ttl : 0)
+    const { grants, host: { hasFaultyBalancer, name }, isClosing, now, rng, scenario, violations } = context
+    grants.watch(name, hasFaultyBalancer ? ttl : 0)
     const locks = yield* start(context, route, ttl)
     const own = yield* Effect.eventually(Effect.delay(acquire(context, locks, name), 10))
-    if (!isBalanced && now() > healthyMillis) violations.report(`${name} has no lock before the first fault`)
-    if (!isBalanced && scenario.faults.every(({ kind }) => kind !== "outage")) {
+    if (!hasFaultyBalancer && now() > healthyMillis) violations.report(`${name} has no lock before the first fault`)
+    if (!hasFaultyBalancer && scenario.faults.every(({ kind }) => kind !== "outage")) {
       const report = ({ message }: Error) => violations.report(`a healthy holder lost its lock: ${route}, ${message}`)
       yield* Effect.forkScoped(Effect.map(Effect.flip(own.lost), report))
     }
     if (isIdle) yield* Effect.repeat(Effect.sleep(100), { until: isClosing })
     while (!isClosing()) {
       yield* acquire(context, locks, contended).pipe(
-        Effect.timeout(rng.chance(isBalanced ? 0.8 : 0.3) ? rng.between(10, 500) : waitMillis),
+        Effect.timeout(rng.chance(hasFaultyBalancer ? 0.8 : 0.3) ? rng.between(10, 500) : waitMillis),
         Effect.flatMap(() => Effect.sleep(isClosing() ? 0 : rng.between(50, 600))),
         Effect.scoped,
         Effect.ignore

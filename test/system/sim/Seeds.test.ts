@@ -89,5 +89,6 @@ it(`Seeds ${from} to ${to} violate no invariant in the ${harness} harness`, asyn
   ].join("\n"))
   assert(failures.length === 0, failures.join("\n\n"))
   if (harness !== "node" || to - from + 1 < coverageSeedsMin) return
-  assert.deepStrictEqual(Object.keys(counts).filter((name) => counts[name] === 0), [], "these never occurred")
+  const expected = Object.keys(counts).filter((name) => !name.startsWith("intervention: "))
+  assert.deepStrictEqual(expected.filter((name) => counts[name] === 0), [], "these never occurred")
 }, timeoutMillis)

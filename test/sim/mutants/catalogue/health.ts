@@ -53,6 +53,13 @@ export const healthMutants: ReadonlyArray<Mutant> = [
     test: slowNodes
   },
   {
+    name: "a slow leader takes a frozen follower for a healthy one",
+    file: "raft/Leadership.ts",
+    from: "(active || campaignChecks > 0) && ",
+    to: "",
+    test: slowNodes
+  },
+  {
     name: "a sick node campaigns as early as a healthy one",
     file: "node/time/ElectionTimer.ts",
     from: "this.#health.delaysCandidacy ?",

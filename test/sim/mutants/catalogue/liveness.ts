@@ -1,5 +1,5 @@
 /**
- * Bugs of release 0.3.0 that need a lasting fault or a client that closes. The node harness must find each of them.
+ * Bugs of earlier releases that need a lasting fault or a client that closes. The node harness must find each of them.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -24,6 +24,16 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     symptom: "a revoked key works",
     drive,
     runs,
+    needsAccounts: true
+  },
+  {
+    name: "a follower dates its state by the arrival of heartbeats",
+    file: "node/Freshness.ts",
+    from: "isProbeLate ? null",
+    to: "false ? null",
+    symptom: "a revoked key works",
+    drive,
+    runs: (scenario) => runs(scenario) && !scenario.includesLeader && scenario.faults[0]!.kind === "growing-delay",
     needsAccounts: true
   },
   {
