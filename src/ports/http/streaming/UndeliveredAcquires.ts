@@ -61,6 +61,6 @@ export class UndeliveredAcquires {
   }
 
   get #hasLeader(): boolean {
-    return this.#freshness.currentSince !== null || this.#freshness.staleness === "behind"
+    return this.#freshness.followingSince !== null || this.#freshness.staleness === "behind"
   }
 }

@@ -39,7 +39,9 @@ const setUp = Effect.gen(function*() {
     sessions: null,
     changes: 0
   }
-  const node = { ...state, currentSince: 0 as number | null, verifyMillis: 0, tokenAccount: "" }
+  // A late probe must not pause the grace period.
+  const freshness = { currentSince: null, followingSince: 0 as number | null }
+  const node = { ...state, ...freshness, verifyMillis: 0, tokenAccount: "" }
   const [readStatus, perform] = [
     vi.fn(() => node),
     vi.fn((_request: Item, _session: object, _settle: Settle) => cancel)
@@ -187,10 +189,10 @@ describe("The end of a connection", () => {
     Effect.gen(function*() {
       const { cancel, close, itemsIn, node, send, served, traffic } = yield* setUp
       send(acquires(500))
-      node.currentSince = null
+      node.followingSince = null
       yield* Effect.andThen(close, itemsIn(1_000))
       assert.deepStrictEqual([served.pollUnsafe(), traffic.streamConnections], [Exit.succeed(1000), 0])
-      node.currentSince = 0
+      node.followingSince = 0
       for (const [millis, count] of [[2_499, 0], [1, 256], [24, 256], [1, 500]] as const) {
         yield* itemsIn(millis)
         assert.lengthOf(cancel.mock.calls, count)
