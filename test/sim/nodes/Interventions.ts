@@ -42,11 +42,13 @@ const canLink = ({ cluster }: FaultContext, a: NodeHost, b: NodeHost): boolean =
   a.isLinkedTo(b) || a.dials(b) || b.dials(a) ||
   cluster.hosts.some((third) => third.isLinkedTo(a) && third.isLinkedTo(b))
 
+type Obstacle = "a longer log" | "too few known voters"
+
 /**
  * A removed node stops when most voters in its log reject it. But those voters may have moved or been removed, and they
  * admit it as long as its log extends beyond their commit index, which does not advance in an idle cluster.
  */
-const obstacleToRemoval = ({ cluster, world }: FaultContext, host: NodeHost, state: RaftState) => {
+const obstacleToRemoval = ({ cluster, world }: FaultContext, host: NodeHost, state: RaftState): Obstacle | null => {
   const memberships = world.configs.map(({ membership }) => membership.members)
   const current = memberships.at(-1) ?? []
   const hasStore = (members: typeof current) => members.some(({ storeId }) => storeId === state.storeId)
