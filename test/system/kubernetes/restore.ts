@@ -66,7 +66,7 @@ export const checkRestoreWithHolders = (step: Step<Cluster>): void => {
     assert.partialDeepStrictEqual(plan, { context: "test", replicas: 3, currentClusterIds: [plan.backupClusterId] })
     assert.equal(await generation(), before)
   })
-  step("a restore that would bring back a removed account's key lists the key, and stops no node", async (cluster) => {
+  step("a backup with the key of a removed account is rejected before any node stops", async (cluster) => {
     await eventually(() => asOperator(cluster, "DELETE", "/access/accounts/holdfast-backup"))
     await expectRejected(cluster, /key \w+ of account holdfast-backup \(backup\)/)
   })
