@@ -50,10 +50,12 @@ export const isTooSlow = (survey: Survey, id: NodeId): boolean => {
 export const shouldReportUnready = (survey: Survey): boolean => {
   const { reports, self, voters } = survey
   if (!isTooSlow(survey, self)) return false
+  const withoutLag = { ...survey, reports: new Map(reports).set(self, { ...reports.get(self)!, lagMillis: 0 }) }
+  // If lag is the only cause, a voter that is halfway to the limit would exceed it with this node's clients.
+  const lagMillisMax = isTooSlow(withoutLag, self) ? Infinity : severeLimits(survey).lagMillis / 2
   const serving = voters.filter((id) => {
     const { lagMillis = 0, leader = null } = reports.get(id) ?? {}
-    // A voter that is halfway to the limit would exceed it with this node's clients.
-    return leader !== null && !isTooSlow(survey, id) && lagMillis < severeLimits(survey).lagMillis / 2
+    return leader !== null && !isTooSlow(survey, id) && lagMillis < lagMillisMax
   })
   return serving.length >= quorumOf(survey)
 }

@@ -3,7 +3,7 @@
  * every batch would still cost a sync on every node.
  *
  * The leader paces entries that contain only renewals at the same rate as the batches, which delays a renewal by at
- * most one more interval. Deferred renewals precede the next request of any other kind, and the next tick.
+ * most one more interval. Deferred renewals precede the next request of any other kind, and replace a due tick.
  */
 import { isLeading, type RaftState } from "../../raft/RaftState.ts"
 import type { Pending, Requests } from "./PendingRequests.ts"

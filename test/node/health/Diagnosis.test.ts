@@ -65,6 +65,8 @@ describe("shouldReportUnready", () => {
     ["an overloaded process", { nodes: { n1: { lagMillis: 800, isBusy: true } } }, false],
     ["a shared overload", { nodes: { n1: { lagMillis: 800 }, n2: { lagMillis: 800, isBusy: true } } }, false],
     ["a peer with half the severe lag", { nodes: { n1: { lagMillis: 400 }, n2: { lagMillis: 200 } } }, false],
+    ["a hung disk and a lagging peer", { nodes: { n1: hungDisk, n2: { lagMillis: 300 } } }, true],
+    ["a slow link and a lagging peer", { self: "n2", links: { n2: 600 }, nodes: { n3: { lagMillis: 300 } } }, true],
     ["a peer with less lag", { nodes: { n1: { lagMillis: 400 }, n2: { lagMillis: 199 } } }, true],
     ["a follower far from both peers", { self: "n2", links: { n2: 600 } }, true],
     ["a follower whose leader is far from everyone", { self: "n2", links: { n1: 600 } }, false],
