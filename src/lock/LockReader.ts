@@ -29,14 +29,20 @@ export const lock = (state: LockState, name: LockName, now: number): LockView =>
 }
 
 export const locks = (state: LockState, options: LockPageOptions, now: number): LockPage => {
+  const page = pageOf(state, options)
+  return { locks: page.locks.map((found) => lockView(state, found, now)), cursor: page.cursor }
+}
+
+/** The records of a page, which are not copies. */
+export const pageOf = (state: LockState, options: LockPageOptions) => {
   const { cursor = "", limit, prefix = "" } = options
-  const page: Array<LockView> = []
+  const page: Array<Lock> = []
   // Names with the prefix are contiguous, and none sorts before the prefix itself.
   for (const found of state.lockOrder.from(compareUtf8(cursor, prefix) < 0 ? prefix : cursor)) {
     if (!found.name.startsWith(prefix)) break
     if (found.name === options.cursor) continue
     if (page.length === limit) return { locks: page, cursor: page.at(-1)?.name ?? null }
-    page.push(lockView(state, found, now))
+    page.push(found)
   }
   return { locks: page, cursor: null }
 }

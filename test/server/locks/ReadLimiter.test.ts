@@ -53,7 +53,8 @@ const cases: Record<
   "a lock with long values": [1, ({ get }) => get("values", "linearizable")],
   "an explanation": [2, ({ explain }) => explain("large", "linearizable")],
   "a list": [1, ({ list }) => list(page)],
-  "a search": [1, ({ search }) => search(page)]
+  "a list without the long values": [2, ({ list }) => list({ ...page, prefix: "large" })],
+  "a search": [3, ({ search }) => search(page)]
 }
 
 describe("Large reads", () => {
