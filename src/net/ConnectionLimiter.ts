@@ -117,6 +117,7 @@ export class ConnectionLimiter {
   #admit(net: Socket): boolean {
     const connectionsMax = this.countMax + (this.#options.reservedConnections ?? 0)
     if (this.#open.size >= connectionsMax * evictionThreshold) this.#evict()
+    if (this.#open.size >= connectionsMax) this.#evictOldestHandshake()
     if (this.#isClosed || this.#open.size >= connectionsMax) {
       if (!this.#isClosed) this.#rejections += 1
       net.destroy()
@@ -151,6 +152,16 @@ export class ConnectionLimiter {
     this.#options.onNearLimit?.()
     this.idle.evict()
     for (const net of this.#unauthorized) net.destroy()
+  }
+
+  /** A backlog of handshakes must not fill the reserve. A short backlog stays, so that handshakes complete. */
+  #evictOldestHandshake(): void {
+    const { reservedConnections = Infinity } = this.#options
+    const [oldest] = this.#negotiating
+    if (oldest === undefined || this.#negotiating.size <= reservedConnections / 2) return
+    this.#negotiating.delete(oldest)
+    this.#open.delete(oldest.destroy())
+    this.#rejections += 1
   }
 
   #stopAccepting(): void {

@@ -2,10 +2,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
-import type { Socket } from "node:net"
+import { createConnection, type Socket } from "node:net"
 import { connect } from "node:tls"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
-import { IdleConnections } from "../../src/net/ConnectionLimiter.ts"
+import { ConnectionLimiter, IdleConnections } from "../../src/net/ConnectionLimiter.ts"
 import { pauseMillisMax } from "../../src/net/TimeShare.ts"
 import * as TlsDetection from "../../src/net/TlsDetection.ts"
 import { makeBusyClock } from "../support/BusyClock.ts"
@@ -47,3 +47,22 @@ it.effect("a slow port starts one batch of handshakes per pause, and none for cl
       assert.deepStrictEqual(counts, { started: served, served, dropped: 10 })
     }
   }))
+
+it.effect.each([[3, 2], [2, 5]] as const)(
+  "a full port closes its oldest handshake instead of a new connection only above half of its reserve: %j",
+  ([handshakes, closedAt]) =>
+    Effect.gen(function*() {
+      const accepted: Array<Socket> = []
+      const { port, server } = yield* listenPaused((net) => accepted.push(net))
+      const enter = (net: Socket) => accepted.indexOf(net) < 5 - handshakes ? Effect.succeed(net) : Effect.never
+      yield* new ConnectionLimiter({ enter, connectionsMax: 1, reservedConnections: 4 }).serve(
+        server,
+        () => Effect.void
+      )
+      for (let count = 1; count <= 6; count++) {
+        createConnection(port, "127.0.0.1").on("error", () => {})
+        yield* until(() => accepted.length === count)
+      }
+      assert.deepStrictEqual(accepted.flatMap(({ destroyed }, at) => destroyed ? [at] : []), [closedAt])
+    })
+)

@@ -109,7 +109,7 @@ const startNode = Effect.fnUntraced(function*(
   const traces = TraceSettings.read(process.env)
   const prepare = rejoin ? setAsideOnce(config.dataDir) : Effect.void
   yield* Effect.andThen(prepare, serve([...warnings, ...joinWarnings, ...traces.warnings], untilStdinEnds)).pipe(
-    Effect.provideService(DefaultConnectionsMax, ConnectionLimit.forThisProcess()),
+    Effect.provideService(DefaultConnectionsMax, ConnectionLimit.forThisProcess(config)),
     Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(config)),
     Effect.provide(Layer.provideMerge(Otlp.layer(traces.settings, config.nodeId), LogOutput.layer(logging))),
     Effect.annotateLogs({ node: config.nodeId })
