@@ -14,11 +14,12 @@ import { failover } from "./failover/Command.ts"
 import { gray, stability } from "./gray/Command.ts"
 import { peers } from "./peers/Command.ts"
 import { scale } from "./scale/Command.ts"
+import { standing } from "./standing/Command.ts"
 import { throughput } from "./throughput/Command.ts"
 
 const benchmarks = throughput.pipe(
   Command.withSubcommands([
-    { group: "Compare", commands: [cost, encrypted, peers] },
+    { group: "Compare", commands: [cost, encrypted, peers, standing] },
     { group: "Analyze", commands: [scale, stability] },
     { group: "Inject faults", commands: [failover, gray] },
     { group: "Write docs/performance/report.md", commands: [all, report] }

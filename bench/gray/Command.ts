@@ -13,21 +13,14 @@ import * as Stability from "./Stability.ts"
 import { own } from "./Systems.ts"
 import { adaptMillis, cellsOf, head, missesTarget } from "./Targets.ts"
 
-const selection = <const Key extends string>(name: string, all: ReadonlyArray<Key>) =>
-  Flag.Literals(name, all).pipe(
-    Flag.withDescription(`Run only this ${name}; repeatable (default all)`),
-    Flag.atLeast(0),
-    Flag.map((chosen): ReadonlyArray<Key> => chosen.length === 0 ? all : chosen)
-  )
-
 const flags = {
-  systems: selection("system", defaults.systems),
+  systems: Flags.selection("system", defaults.systems),
   packages: Flag.Boolean("packages").pipe(
     Flag.withDescription("Measure the package of each language instead of the systems, also behind load balancers"),
     Flag.withDefault(false)
   ),
-  faults: selection("fault", defaults.faults),
-  roles: selection("role", defaults.roles),
+  faults: Flags.selection("fault", defaults.faults),
+  roles: Flags.selection("role", defaults.roles),
   seconds: Flags.seconds(defaults.seconds).pipe(
     Flag.filter((seconds) => seconds * 1_000 > adaptMillis, () => `more than ${adaptMillis / 1_000}`)
   ),

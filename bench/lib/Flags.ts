@@ -13,6 +13,19 @@ export const seconds = (defaultValue: number) =>
     Flag.withDefault(defaultValue)
   )
 
+export const count = (name: string, defaultValue: number, description: string) =>
+  positiveInteger(name, 100_000).pipe(
+    Flag.withDescription(`${description} (default ${defaultValue})`),
+    Flag.withDefault(defaultValue)
+  )
+
+export const selection = <const Key extends string>(name: string, all: ReadonlyArray<Key>) =>
+  Flag.Literals(name, all).pipe(
+    Flag.withDescription(`Run only this ${name}; repeatable (default all)`),
+    Flag.atLeast(0),
+    Flag.map((chosen): ReadonlyArray<Key> => chosen.length === 0 ? all : chosen)
+  )
+
 /** Scales a benchmark down for a quick check. */
 export const percent = (of: string) =>
   positiveInteger("percent", 100).pipe(

@@ -22,6 +22,8 @@ export interface Site {
   /** Flags for this node only. */
   readonly flags?: ReadonlyArray<string>
   readonly release?: Release
+  /** The `bin/holdfast.js` to run instead of that of the release. */
+  readonly launcher?: string
 }
 
 export const loopback: Site = { host: "127.0.0.1", within: [] }
@@ -47,9 +49,10 @@ export const nodesAt = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>, f
   if (!Array.isReadonlyArrayNonEmpty(sites)) return yield* Effect.die(new Error("a cluster needs at least one node"))
   const directory = yield* tempDir
   const ports = yield* freePorts(3 * sites.length)
-  const places = Array.map(sites, ({ flags: own = [], host, release = "current", within }, position) => ({
+  const places = Array.map(sites, ({ flags: own = [], host, launcher, release = "current", within }, position) => ({
     nodeId: `node${position + 1}`,
     host,
+    launcher,
     release,
     within,
     httpPort: ports[3 * position] ?? 0,

@@ -27,6 +27,8 @@ export interface Place {
   readonly flags?: ReadonlyArray<string>
   /** The release with which the node first starts. The default is the current one. */
   readonly release?: Release
+  /** The `bin/holdfast.js` to run instead of that of the release. */
+  readonly launcher?: string | undefined
 }
 
 export interface TestNode extends Place {
@@ -81,7 +83,7 @@ export const make = Effect.fnUntraced(function*(place: Place) {
   const call: TestNode["request"] = (method, path, body) =>
     request(method, `http://${place.host ?? "127.0.0.1"}:${place.httpPort}${path}`, body)
   const startWith = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
-    const { launcher } = yield* installationOf(release)
+    const launcher = place.launcher ?? (yield* installationOf(release)).launcher
     const options = { within: place.within ?? [], program: [execPath, launcher] as const }
     const holdfast = yield* Scope.provide(run([...argsOf(place), ...flags], options), scope)
     started.push(holdfast)

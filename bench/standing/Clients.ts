@@ -1,0 +1,40 @@
+/**
+ * The client libraries of the benchmark. To add a package, write a fleet program (see `Fleet.ts`) and list it here.
+ */
+import { Effect, type Scope } from "effect"
+import { copyFileSync } from "node:fs"
+import { join } from "node:path"
+import type { Command } from "../../test/support/Process.ts"
+import { previous, type Release, unpack } from "../../test/support/Release.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
+import { Etcd } from "../peers/etcd/Etcd.ts"
+import { output, type Requirements } from "../peers/System.ts"
+import type { SystemName } from "./Systems.ts"
+
+interface Client extends Requirements {
+  readonly system: SystemName
+  /** Builds the fleet program with Holdfast's package of the given release. */
+  readonly build: (release: Release) => Effect.Effect<Command, never, Scope.Scope>
+}
+
+const buildGo = (library: string): Client["build"] =>
+  Effect.fnUntraced(function*(release) {
+    const directory = yield* tempDir
+    const [program, modFile] = [join(directory, "fleet"), join(directory, "go.mod")]
+    for (const file of ["go.mod", "go.sum"]) copyFileSync(join(import.meta.dirname, "..", file), join(directory, file))
+    if (release !== "current") {
+      unpack(release === "previous" ? previous : release, directory, "clients/go")
+      yield* output("go", ["mod", "edit", `-replace=holdfast=${join(directory, "clients/go")}`, modFile])
+    }
+    const source = join(import.meta.dirname, "fleet")
+    yield* output("go", ["build", "-C", source, "-buildvcs=false", `-modfile=${modFile}`, "-o", program])
+    return [program, library]
+  })
+
+const go = { needs: ["go"], hint: "install Go" }
+
+export const clients = {
+  minimal: { ...go, system: "holdfast", build: buildGo("minimal") },
+  go: { ...go, system: "holdfast", build: buildGo("holdfast") },
+  etcd: { needs: Etcd.needs, hint: Etcd.hint, system: "etcd", build: buildGo("etcd") }
+} satisfies Record<string, Client>

@@ -1,0 +1,55 @@
+/**
+ * Runs a fleet program: one process with many separate clients, each of which holds or awaits one lock.
+ *
+ * The program's last argument is a `Plan` as JSON, and `HOLDFAST_KEY` is its access key. Ten times per second, the
+ * program prints its `Counts` as a line of JSON.
+ */
+import { Effect, Schema } from "effect"
+import { isAlive } from "../../test/support/Holdfast.ts"
+import { type Command, start as startProcess } from "../../test/support/Process.ts"
+
+export interface Arrival {
+  readonly clients: number
+  readonly clientsPerLock: number
+  /** The clients that start per second; 0 for no limit. */
+  readonly perSecond: number
+  /** The maximum number of clients whose acquire is in progress. */
+  readonly concurrency: number
+}
+
+interface Plan extends Arrival {
+  readonly urls: ReadonlyArray<string>
+  /** The nodes' certificate, as PEM. */
+  readonly certificate: string
+  /** The prefix of the lock names. */
+  readonly prefix: string
+  readonly ttlSeconds: number
+}
+
+/** The totals of successful acquires, of locks lost afterward, and of acquires that returned an error. */
+const Counts = Schema.Struct({ granted: Schema.Int, lost: Schema.Int, failed: Schema.Int })
+const decodeCounts = Schema.decodeSync(Schema.fromJsonString(Counts))
+
+export const start = Effect.fnUntraced(function*(program: Command, plan: Plan, key: string) {
+  let line: string | undefined
+  const startedAt = performance.now()
+  const { pid, stderr } = yield* startProcess([...program, JSON.stringify(plan)], {
+    env: { ...process.env, HOLDFAST_KEY: key },
+    onLine: (latest) => line = latest
+  })
+  const counts = (): typeof Counts.Type => {
+    if (!isAlive(pid)) throw new Error(`the fleet program has exited: ${stderr()}`)
+    return line === undefined ? { granted: 0, lost: 0, failed: 0 } : decodeCounts(line)
+  }
+  const seconds = () => (performance.now() - startedAt) / 1_000
+  const arrivalSeconds = plan.perSecond === 0 ? 0 : plan.clients / plan.perSecond
+  /** The seconds from the start until every lock has been granted. Null a minute after the last arrival. */
+  const untilServed = Effect.gen(function*() {
+    while (counts().granted < plan.clients / plan.clientsPerLock) {
+      if (seconds() > arrivalSeconds + 60) return null
+      yield* Effect.sleep(100)
+    }
+    return seconds()
+  })
+  return { pid, counts, untilServed }
+})
