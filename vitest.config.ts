@@ -26,8 +26,8 @@ const smoke = ["test/e2e/Cluster.test.ts"]
 /** The long suites that need no `holdfast` command. */
 const simulations = ["test/system/{explorer,mutants,mutation,sim}/*.test.ts"]
 
-/** The conformance suite mostly waits, so the checks of the client packages run at the same time. */
-const clients = ["test/system/conformance/*.test.ts", "test/system/clients/Packages.test.ts"]
+/** These suites mostly wait, so their tests, and the checks of the client packages, run concurrently. */
+const clients = ["test/system/{conformance,random}/*.test.ts", "test/system/clients/Packages.test.ts"]
 
 /** Slow tests, most of which need the real clock. */
 const withRealTime = [

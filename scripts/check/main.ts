@@ -36,6 +36,7 @@ const long: Readonly<Record<string, string>> = {
   mutation: system("mutation"),
   package: system("package"),
   quota: system("quota"),
+  random: system("random"),
   redis: system("redis"),
   security: system("security"),
   sim: system("sim"),

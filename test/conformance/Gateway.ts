@@ -1,10 +1,9 @@
 /**
  * A gateway in front of a node, for HTTP and for the streaming API. A scenario decides for each request whether the
- * gateway forwards it, delays it, or responds by itself. Like many real gateways, it does not abort a forwarded HTTP
- * request when the client disconnects.
+ * gateway forwards it, delays it, or responds by itself.
  */
 import { WebSocket, WebSocketServer } from "@effect/platform-node/NodeWS"
-import { Effect, FiberSet, Struct } from "effect"
+import { Effect, FiberSet, identity, Struct } from "effect"
 import * as Http from "node:http"
 import * as Https from "node:https"
 import type { Duplex } from "node:stream"
@@ -32,9 +31,15 @@ export interface Options {
   readonly upgrades?: Upgrades
   /** Acts as a node without authentication: accepts plain HTTP, and adds this access key to each request. */
   readonly key?: string
+  /** Aborts a forwarded HTTP request when the client disconnects. Many real gateways do not. */
+  readonly aborts?: boolean
+  /** Rewrites the events of a stream. */
+  readonly mapEvent?: (event: Fields) => Fields
 }
 
 interface State {
+  readonly aborts: boolean
+  readonly mapEvent: (event: Fields) => Fields
   rule: Rule
   upgrades: Upgrades
   readonly requests: Array<Request>
@@ -44,18 +49,26 @@ interface State {
 export type Gateway = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function*(cluster: Cluster, options: Options = {}) {
-  const { key, port = cluster.nodes()[0]!.httpPort, upgrades = "forward" } = options
+  const { key, port = cluster.nodes()[0]!.httpPort } = options
   const { certificate, privateKey } = cluster.proxy.key
-  const node = yield* upstream(port, key)
   const server = key === undefined ? Https.createServer({ cert: certificate, key: privateKey }) : Http.createServer()
+  return yield* serve(server, yield* upstream("https", port, key), options)
+})
+
+/** Runs a gateway on any server, in front of any node. */
+export const serve = Effect.fnUntraced(function*(
+  server: Http.Server,
+  node: Upstream,
+  { aborts = false, mapEvent = identity, upgrades = "forward" }: Omit<Options, "key" | "port">
+) {
   server.keepAliveTimeout = 0
   const listener = yield* listen(server)
-  const state: State = { rule: forwardAll, upgrades, requests: [], handshakes: [] }
+  const state: State = { aborts, mapEvent, rule: forwardAll, upgrades, requests: [], handshakes: [] }
   yield* serveRequests(server, node, state)
   const streams = yield* serveStreams(server, node, state)
   return {
     ...listener,
-    url: key === undefined ? listener.url : `http://127.0.0.1:${listener.port}`,
+    url: server instanceof Https.Server ? listener.url : `http://127.0.0.1:${listener.port}`,
     /** Sends an HTTP request to the node, with the credential of an earlier request. */
     post: (path: string, fields: Fields, { headers }: Request) =>
       node.send("POST", path, { ...credentialOf(headers), "content-type": "application/json" }, JSON.stringify(fields)),
@@ -97,7 +110,10 @@ const serveRequests = Effect.fnUntraced(function*(server: Http.Server, node: Ups
     const response = yield* recording(state)(request, node.send(method, path, headers, body))
     outgoing.writeHead(response.status, response.headers).end(response.body)
   })
-  server.on("request", (message, outgoing) => fork(Effect.ignore(respond(message, outgoing))))
+  server.on("request", (message, outgoing) => {
+    const fiber = fork(Effect.ignore(respond(message, outgoing)))
+    if (state.aborts) outgoing.on("close", () => fiber.interruptUnsafe())
+  })
 })
 
 /** Returns the set of open streams. */
@@ -117,10 +133,10 @@ const serveStreams = Effect.fnUntraced(function*(server: Http.Server, node: Upst
     const onward = node.dial(path, headers)
     const fail = () => reject(ownResponse(502))
     socket.on("close", () => onward.close())
-    onward.on("error", fail).on("unexpected-response", (_, response) => reject(read(Promise.resolve(response))))
+    onward.on("error", fail).on("unexpected-response", (_, response) => reject(read(async () => response)))
     onward.on("open", () =>
       streams.handleUpgrade(message, socket, head, (client) => {
-        bridge(client, onward.off("error", fail), headers, recording(state), fork)
+        bridge(client, onward.off("error", fail), headers, recording(state), state.mapEvent, fork)
       }))
   })
   return streams.clients
@@ -133,9 +149,9 @@ const endWith = (socket: Duplex, { body, headers, status }: Response): void => {
   socket.resume().end([`HTTP/1.1 ${status} ${Http.STATUS_CODES[status]}`, ...lines, "", body].join("\r\n"))
 }
 
-const read = (pending: Promise<Http.IncomingMessage>): Effect.Effect<Response> =>
-  Effect.tryPromise(async () => {
-    const response = await pending
+const read = (send: (signal: AbortSignal) => Promise<Http.IncomingMessage>): Effect.Effect<Response> =>
+  Effect.tryPromise(async (signal) => {
+    const response = await send(signal)
     return { status: response.statusCode!, headers: response.headers, body: await text(response) }
   }).pipe(Effect.catch(() => ownResponse(502)))
 
@@ -146,9 +162,11 @@ const unverified = { rejectUnauthorized: false, secureContext: createSecureConte
 
 type Upstream = Effect.Success<ReturnType<typeof upstream>>
 
-const upstream = Effect.fnUntraced(function*(port: number, key: string | undefined) {
+/** Persistent connections to a node. */
+export const upstream = Effect.fnUntraced(function*(scheme: "http" | "https", port: number, key?: string) {
+  const { Agent, request } = scheme === "http" ? Http : Https
   const agent = yield* Effect.acquireRelease(
-    Effect.sync(() => new Https.Agent({ keepAlive: true, ...unverified })),
+    Effect.sync(() => new Agent({ keepAlive: true, ...unverified })),
     (agent) => Effect.sync(() => agent.destroy())
   )
   const added = key === undefined ? {} : { authorization: `Bearer ${key}` }
@@ -156,12 +174,12 @@ const upstream = Effect.fnUntraced(function*(port: number, key: string | undefin
     send: (method: string, path: string, given: Http.IncomingHttpHeaders, body: string) => {
       const headers = { ...given, ...added, "content-length": Buffer.byteLength(body) }
       const options = { agent, host: "127.0.0.1", port, method, path, headers }
-      return Effect.suspend(() =>
-        read(new Promise((resolve, reject) => Https.request(options, resolve).on("error", reject).end(body)))
+      return read((signal) =>
+        new Promise((resolve, reject) => request({ ...options, signal }, resolve).on("error", reject).end(body))
       )
     },
     dial: (path: string, given: Http.IncomingHttpHeaders) =>
-      new WebSocket(`wss://127.0.0.1:${port}${path}`, {
+      new WebSocket(`${scheme}://127.0.0.1:${port}${path}`, {
         ...unverified,
         headers: { ...credentialOf(given), ...added }
       })

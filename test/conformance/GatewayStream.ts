@@ -1,6 +1,6 @@
 /**
  * One WebSocket through a gateway. Each request passes through the rule, and is forwarded with a new ID so that the
- * rule can duplicate it. Events and the close of either side pass through unchanged.
+ * rule can duplicate it. The close of either side passes through unchanged.
  */
 import type { WebSocket } from "@effect/platform-node/NodeWS"
 import { Effect } from "effect"
@@ -23,6 +23,7 @@ export const bridge = (
   node: WebSocket,
   headers: IncomingHttpHeaders,
   rule: Rule,
+  mapEvent: (event: Fields) => Fields,
   fork: (effect: Effect.Effect<void>) => unknown
 ): void => {
   const [toClient, toNode] = [batching(client), batching(node)]
@@ -41,7 +42,7 @@ export const bridge = (
   })
   node.on("message", (message) => {
     for (const { id, ...item } of JSON.parse(String(message))) {
-      if (id === undefined) toClient(item)
+      if (id === undefined) toClient(mapEvent(item))
       pending.get(id)?.({ status: item.status, body: JSON.stringify(item) })
       pending.delete(id)
     }

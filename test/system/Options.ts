@@ -20,6 +20,7 @@ export const suites = {
   mutation: { area: { ...text, multiple: true }, seed: text, sample: text },
   package: { node: text },
   quota: { minutes: text, heap: text },
+  random: { client: text, transport: text, seed: text, seeds: text, seconds: text, nodes: text },
   redis: { sequences: text, seed: text, newest: toggle },
   security: {},
   sim: { seeds: text, from: text, harness: text },
