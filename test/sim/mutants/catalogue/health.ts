@@ -60,6 +60,13 @@ export const healthMutants: ReadonlyArray<Mutant> = [
     test: slowNodes
   },
   {
+    name: "a follower dates its state by the arrival of heartbeats",
+    file: "node/Freshness.ts",
+    from: "isProbeLate ? null",
+    to: "false ? null",
+    test: "test/cluster/StaleState.test.ts"
+  },
+  {
     name: "a sick node campaigns as early as a healthy one",
     file: "node/time/ElectionTimer.ts",
     from: "this.#health.delaysCandidacy ?",

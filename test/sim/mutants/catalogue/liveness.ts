@@ -27,16 +27,6 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     needsAccounts: true
   },
   {
-    name: "a follower dates its state by the arrival of heartbeats",
-    file: "node/Freshness.ts",
-    from: "isProbeLate ? null",
-    to: "false ? null",
-    symptom: "a revoked key works",
-    drive,
-    runs: (scenario) => runs(scenario) && !scenario.includesLeader && scenario.faults[0]!.kind === "growing-delay",
-    needsAccounts: true
-  },
-  {
     name: "a client takes a gateway's rejection for the outcome of an acquire",
     file: "client/engine/AcquireAttempt.ts",
     from: " || isProxyRejection(problem)",
