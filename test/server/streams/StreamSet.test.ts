@@ -134,14 +134,14 @@ describe("An operation without a session", () => {
       expect([writes(), get.mock.calls]).toMatchObject([[[response]], [["a", "linearizable"]]])
     }))
 
-  it.effect("32 reads run at once, and a closed stream skips the other reads and buffers no response", () =>
+  it.effect("256 reads run at once, and a closed stream skips the other reads and buffers no response", () =>
     Effect.gen(function*() {
       const get = vi.fn(() => Effect.delay(Effect.succeed({ holders: [] }), 10))
       const { close, start, stream } = yield* setUp({ get })
-      for (let id = 0; id < 40; id++) start({ _tag: "Look", id })
-      assert.strictEqual(stream.inFlightCount, 40)
+      for (let id = 0; id < 300; id++) start({ _tag: "Look", id })
+      assert.strictEqual(stream.inFlightCount, 300)
       yield* Effect.all([TestClock.adjust(5), close, TestClock.adjust(100)])
       start({ _tag: "Ping" })
-      expect([get.mock.calls.length, stream.takeItems()]).toEqual([32, []])
+      expect([get.mock.calls.length, stream.takeItems()]).toEqual([256, []])
     }))
 })
