@@ -6,15 +6,16 @@
  * mount point of a detached volume, or belong to another node.
  */
 import { Effect, Exit, Scope, Semaphore } from "effect"
-import { type BigIntStats, closeSync, openSync, readdirSync, statSync } from "node:fs"
+import { type BigIntStats, closeSync, existsSync, openSync, readdirSync, statSync } from "node:fs"
 import { stat } from "node:fs/promises"
 import { join } from "node:path"
 import { tryFile } from "../FileError.ts"
-import type { LogStoreError, LostFile } from "../LogStore.ts"
+import { isRecoverable, type LogStoreError, type LostFile } from "../LogStore.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
 import { attempt, failure } from "./LogErrors.ts"
 import { isStoreFile, moveAside } from "./MoveDataAside.ts"
+import { repairedPathIn } from "./NewLogFile.ts"
 import { pathIn, walPathIn } from "./SqliteConnection.ts"
 
 /** Requires the locked directory and the open log. */
@@ -30,6 +31,8 @@ class FileOwnership {
   readonly #identities = new Map<string, string | null>()
   /** Keeps a check from mistaking this store's own rewrite for a replacement. */
   readonly #mutex = Semaphore.makeUnsafe(1)
+  /** Set if the store failed while it switched to its own new file. A restart completes the switch. */
+  #hasFailedToSwitch = false
 
   constructor(dataDir: string, lockScope: Scope.Scope) {
     this.#dataDir = dataDir
@@ -38,14 +41,14 @@ class FileOwnership {
   }
 
   findLostFile(): Effect.Effect<LostFile | null> {
-    return this.#mutex.withPermit(this.#find())
+    return this.#mutex.withPermit(Effect.suspend(() => this.#hasFailedToSwitch ? Effect.succeed(null) : this.#find()))
   }
 
   /** Runs a rewrite of the log. If a file was lost, first reclaims the directory. */
   rewriting<A>(rewrite: Effect.Effect<A, LogStoreError>): Effect.Effect<A, LogStoreError> {
     const dataDir = this.#dataDir
     return this.#find().pipe(
-      Effect.flatMap((lost) => lost === null ? Effect.void : this.#reclaim()),
+      Effect.tap((lost) => lost === null ? Effect.void : this.#reclaim()),
       Effect.mapError(({ detail, message, reason }) =>
         failure(
           "not-rewritten",
@@ -53,10 +56,20 @@ class FileOwnership {
           reason === "in-use" ? "another process uses the directory" : detail ?? message
         )
       ),
-      Effect.andThen(rewrite),
+      Effect.flatMap((lost) =>
+        lost === null ? Effect.tapError(rewrite, (error) => this.#rewriteFailed(error)) : rewrite
+      ),
       Effect.tap(attempt(dataDir, () => this.#record(logPathsIn(dataDir)))),
       (steps) => this.#mutex.withPermit(steps)
     )
+  }
+
+  #rewriteFailed({ reason }: LogStoreError): Effect.Effect<void> {
+    const dataDir = this.#dataDir
+    return Effect.ignore(attempt(dataDir, () => {
+      const hasLog = existsSync(pathIn(dataDir)) || existsSync(repairedPathIn(dataDir))
+      this.#hasFailedToSwitch = !isRecoverable(reason) && hasLog && this.#owns(dataDir)
+    }))
   }
 
   #find(): Effect.Effect<LostFile | null> {
@@ -99,9 +112,11 @@ class FileOwnership {
 
   /** A foreign log may have come with snapshots, which the next start could prefer to this node's. */
   #foreignNames(): ReadonlyArray<string> {
-    const names = readdirSync(this.#dataDir).filter(isStoreFile)
-      .filter((name) => !this.#owns(join(this.#dataDir, name)))
-    return names.some((name) => name !== "snapshots") ? names : []
+    const dataDir = this.#dataDir
+    const logPaths = new Set([...logPathsIn(dataDir), repairedPathIn(dataDir)])
+    const isData = (name: string) => name.startsWith("log.") ? logPaths.has(join(dataDir, name)) : name !== "snapshots"
+    const names = readdirSync(dataDir).filter((name) => isStoreFile(name) && !this.#owns(join(dataDir, name)))
+    return names.some(isData) ? names : []
   }
 
   #owns(path: string): boolean {

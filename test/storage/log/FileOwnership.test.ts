@@ -4,6 +4,8 @@ import { Effect, Layer, Stream } from "effect"
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as DataDirectory from "../../../src/storage/log/DataDirectory.ts"
+import * as FileOwnership from "../../../src/storage/log/FileOwnership.ts"
+import { failure } from "../../../src/storage/log/LogErrors.ts"
 import { logStart } from "../../../src/storage/log/WritePath.ts"
 import { LogStore } from "../../../src/storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../../src/storage/snapshots/SnapshotStoreFile.ts"
@@ -77,6 +79,33 @@ describe("An open log", () => {
       yield* rewrite
       assert.strictEqual(yield* loss, "none")
     }))
+
+  it.live("keeps its snapshots in a repair, even next to an unrelated file whose name starts with `log.`", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* newPath
+      const { rewrite } = yield* open(dataDir)
+      mkdirSync(join(dataDir, "snapshots"))
+      renameSync(join(dataDir, "log.sqlite"), join(dataDir, "log.sqlite.bak"))
+      yield* rewrite
+      assert.includeMembers(readdirSync(dataDir), ["log.sqlite", "log.sqlite.bak", "snapshots"])
+    }))
+
+  it.live.each([{ outcome: "switched the file", change: replace, isLost: false }, {
+    outcome: "met a deletion",
+    change: rmSync,
+    isLost: true
+  }])(
+    "is lost after a failed rewrite that has $outcome: $isLost",
+    ({ change, isLost }) =>
+      Effect.gen(function*() {
+        const dataDir = yield* newPath
+        yield* open(dataDir)
+        const ownership = yield* FileOwnership.track(dataDir, yield* Effect.scope)
+        const changed = Effect.sync(() => change(join(dataDir, "log.sqlite")))
+        yield* Effect.flip(ownership.rewriting(Effect.andThen(changed, Effect.fail(failure("io", dataDir, "EMFILE")))))
+        assert.strictEqual((yield* ownership.findLostFile()) !== null, isLost)
+      })
+  )
 
   it.live("keeps the snapshot store from writing next to a foreign log", () =>
     Effect.gen(function*() {
