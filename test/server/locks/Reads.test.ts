@@ -30,7 +30,11 @@ it.effect("a search continues after a query without a match, and ranks the match
     const { table } = new Story({ ann: 1_000 })
     const names = ["z/match", "a/match", "a/match/later", ...Array.makeBy(8_000, (at) => `m/${at}`)]
     for (const [at, lock] of names.entries()) table.apply(Math.min(at, 3), [acquire(lock, "ann", { lock })])
-    const node = { isDiverged: () => false, queryStale: (query: SearchQuery) => Effect.succeed(table.search(query, 3)) }
+    const node = {
+      isDiverged: () => false,
+      readSize: table.readSize,
+      queryStale: (query: SearchQuery) => Effect.succeed(table.search(query, 3))
+    }
     const { search } = makeReads(node as unknown as RaftNode["Service"], new Draining())
     const { locks } = yield* search({ contains: "match", order: "held", limit: 2, consistency: "stale" })
     assert.deepStrictEqual(locks.map(({ name }) => name), ["z/match", "a/match"])
