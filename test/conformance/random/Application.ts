@@ -56,8 +56,16 @@ const renewing = (...ttls: ReadonlyArray<number>): Worker => (rng, name) => {
   return { name, ttlMs, idleMs: 0, holdMs: rng.between(ttlMs, 3 * ttlMs) }
 }
 
-/** Renews so rarely that a revocation arrives promptly only if the stream delivers it. */
-const dormant: Worker = (rng, name) => ({ name, ttlMs: 60_000, idleMs: 0, holdMs: rng.between(10_000, 30_000) })
+/**
+ * Renews so rarely that a revocation arrives promptly only if the stream delivers it. Each worker needs its own TTL,
+ * because in a shared session the requests for another lock would fetch the notice.
+ */
+const dormant = (ttlMs: number): Worker => (rng, name) => ({
+  name,
+  ttlMs,
+  idleMs: 0,
+  holdMs: rng.between(10_000, 30_000)
+})
 
 /** Uses the options that change when a grant ends. The work never reports progress. */
 const limited: Worker = (rng, name) => ({
@@ -72,7 +80,9 @@ const workers: ReadonlyArray<Worker> = [
   [cycling(2_400), cycling(4_500), cycling(6_000, 30_000), cycling(30_000)],
   [contending, contending, contending],
   [renewing(...shortTtls), renewing(...shortTtls), renewing(15_000), renewing(15_000)],
-  [dormant, dormant, dormant],
+  // These leases outlast a fault and the reaction time. Their periods differ, so a short fault affects some renewal.
+  [renewing(16_000), renewing(18_000), renewing(21_000), renewing(24_000)],
+  [dormant(60_000), dormant(61_000), dormant(62_000)],
   [limited, limited]
 ].flat()
 

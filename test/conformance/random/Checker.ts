@@ -43,6 +43,13 @@ const usableFraction = 0.9
 
 const ttlMillisMin = 1_000
 
+/** A longer lease is rarely renewed during a job, so its samples show little. */
+const conclusiveTtlMillisMax = 15_000
+
+/** A canceled call that cannot leave the queue returns after half a second anyway. */
+const cancelTimeoutMillis = 500
+const cancelTimeoutsMax = 5
+
 /** The errors of an acquire that has reached its deadline without a definite response. */
 const outageErrors = new Set(["unavailable", "outcome-unknown", "no-leader", "overloaded", "session-expired"])
 
@@ -52,6 +59,7 @@ export class Checker {
   readonly #transport: Transport
   readonly #observations = new Map<Job, Observations>()
   readonly #tokens = new Set<number>()
+  #consecutiveCancelTimeouts = 0
 
   constructor(history: History, disruptions: Disruptions, transport: Transport) {
     this.#history = history
@@ -118,11 +126,12 @@ export class Checker {
     if (holder === undefined) this.#fail(job, "the client holds a lock that the cluster does not")
     const elapsed = sample.locksReadAt - sample.startedAt
     const left = Math.floor(remainingMs - elapsed)
-    const margin = Math.floor(job.revocations.length > 0 ? left * (1 - usableFraction) : marginOf(job))
+    const margin = Math.floor(this.#isFreed(job) ? left * (1 - usableFraction) : marginOf(job))
     if (left + margin > holder.expiresInMs + toleranceMillis) {
       const lengths = `${left} ms and a margin of ${margin} ms, against ${holder.expiresInMs} ms`
       this.#fail(job, `the client's lease is longer than the cluster's: ${lengths}`)
     }
+    if (job.options.ttlMs > conclusiveTtlMillisMax) return
     // A sample cannot reveal an error that is smaller than its own duration.
     const isOnTransport = this.#transport === "http" || this.#history.httpAt < sample.startedAt - 1_000
     const isConclusive = elapsed < job.options.ttlMs / 10 && left > 0 && isOnTransport
@@ -136,14 +145,14 @@ export class Checker {
     }
   }
 
-  /** A lease that expires without a fault fails this check first, unless its TTL is very short. */
+  /** A lease with a TTL under 6 s can expire before its renewal is overdue. `#checkLoss` covers those leases. */
   #checkRenewal(job: Job, { remainingMs }: Lease, sample: Sample): void {
     const { maxHoldMs, progressMs, ttlMs } = job.options
     const age = ttlMs * usableFraction - remainingMs
     if (progressMs !== undefined) {
       const stalledMillis = this.#disruptions.healthyMillis(job.grant!.at + progressMs, sample.startedAt - age)
       if (stalledMillis > 500) this.#fail(job, "the lease was renewed without progress")
-    } else if (maxHoldMs === undefined && job.revocations.length === 0) {
+    } else if (maxHoldMs === undefined && !this.#isFreed(job)) {
       this.#due(job, sample.leasesReadAt - age + ttlMs / 3, sample, "the lease is not renewed")
     }
   }
@@ -161,7 +170,7 @@ export class Checker {
     }
   }
 
-  /** `lostAt` is an upper bound. */
+  /** `lostAt` is an upper bound. An expiry fails only after a TTL and the reaction time without any disruption. */
   #checkLoss(job: Job, lostAt: number): void {
     const { also, maxHoldMs = Infinity, progressMs, ttlMs } = job.options
     // The lease of a further lock is not sampled.
@@ -181,6 +190,7 @@ export class Checker {
     this.#history.count(lossReason ?? error ?? "released")
     if (grant === undefined) {
       if (!this.#mayEndUngranted(job, doneAt)) this.#fail(job, `nothing explains the result ${error}`)
+      if (error === "cancelled" && job.sessions.size > 0) this.#checkCancellation(job, job.stoppedAt!, doneAt)
       return
     }
     if (this.#tokens.has(grant.token)) this.#fail(job, "two calls got the same token")
@@ -201,6 +211,14 @@ export class Checker {
     }
   }
 
+  /** The timeout is too short for a limit on a single call, so only an unbroken series of timeouts is a violation. */
+  #checkCancellation(job: Job, stoppedAt: number, doneAt: number): void {
+    if (doneAt - stoppedAt < cancelTimeoutMillis - toleranceMillis) this.#consecutiveCancelTimeouts = 0
+    else if (this.#isHealthy(stoppedAt, doneAt) && ++this.#consecutiveCancelTimeouts > cancelTimeoutsMax) {
+      this.#fail(job, "canceled calls time out instead of leaving the queue")
+    }
+  }
+
   #mayEndUngranted(job: Job, doneAt: number): boolean {
     const { error, options: { also, name, waitMs = Infinity }, startedAt, stoppedAt } = job
     // A grant can overtake the cancellation.
@@ -211,12 +229,20 @@ export class Checker {
     if (error === "wait-timeout") return waitMs > 0 && doneAt >= startedAt + waitMs - toleranceMillis
     if (error === "lock-lost") return isDisturbed || also !== undefined
     // An acquire in a reused session may wait for a renewal, and reports its rejection.
-    if ([...job.sessions].some((session) => this.#history.forbiddenSessions.has(session))) return true
+    if (this.#isForbidden(job)) return true
     if (!outageErrors.has(error!)) return false
     // Delays that are too short to count as pauses can use up a short wait.
     if (waitMs > 0 && waitMs < 1_000) return true
     // In Go, the error of a canceled call also matches the latest failure.
     return (waitMs < Infinity || stoppedAt !== undefined) && isDisturbed
+  }
+
+  /** Whether a 4xx response of the proxy can have arrived during the job. A disruption can delay an earlier one. */
+  #isForbidden({ sessions, startedAt }: Job): boolean {
+    return [...sessions].some((session) => {
+      const sentAt = this.#history.forbiddenAt.get(session)
+      return sentAt !== undefined && this.#disruptions.healthyMillis(sentAt, startedAt) === 0
+    })
   }
 
   /** Whether an earlier job of the same lock may still have been cleaning up in the background. */
@@ -255,13 +281,32 @@ export class Checker {
     return immediate ? immediate.confirmedAt ?? Infinity : endedSessions.get(sessionByToken.get(token)!)
   }
 
-  #isRevoked({ revocations, sessions }: Job): boolean {
-    return revocations.length > 0 || [...sessions].some((session) => this.#history.endedSessions.has(session))
+  /** Returns the session of the job's grant, unless the job has no grant or several locks. */
+  #sessionOf({ grant, options }: Job): string | undefined {
+    return grant && !options.also ? this.#history.sessionByToken.get(grant.token) : undefined
+  }
+
+  /** A client with one lock per session may also apply the notice for an undelivered grant of the same session. */
+  #isFreed(job: Job): boolean {
+    const session = this.#sessionOf(job)
+    return job.revocations.some(({ token }) =>
+      session === undefined || token === job.grant?.token || this.#history.sessionByNotice.get(token) === session
+    )
+  }
+
+  #isRevoked(job: Job): boolean {
+    const session = this.#sessionOf(job)
+    const sessions = session === undefined ? [...job.sessions] : [session]
+    return this.#isFreed(job) || sessions.some((each) => this.#history.endedSessions.has(each))
+  }
+
+  #isHealthy(from: number, to: number): boolean {
+    return this.#disruptions.healthyMillis(from, to) > to - from - 1
   }
 
   /** Whether a period was healthy, and so was the time before it in which the client had to recover. */
   #isUndisturbed(from: number, to: number): boolean {
-    return this.#disruptions.healthyMillis(from - reactionMillis, to) > to - from + reactionMillis - 1
+    return this.#isHealthy(from - reactionMillis, to)
   }
 
   /** Fails if the client has had enough healthy time since `dueAt` to do what the sample shows it has not done. */

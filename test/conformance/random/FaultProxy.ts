@@ -81,9 +81,12 @@ const record = (history: History, { fields, op, transport }: Request, label: str
     }
     for (const [index, item] of items.entries()) {
       if (status === 403 || (status === 404 && !response["type"])) {
-        history.forbiddenSessions.add(String(item["session"]))
+        history.forbiddenAt.set(String(item["session"]), nowMillis())
       }
       const result = (response["results"] as ReadonlyArray<Fields> | undefined)?.[index] ?? response
+      for (const { token } of Array.isArray(result["notices"]) ? result["notices"] as ReadonlyArray<Fields> : []) {
+        history.sessionByNotice.set(Number(token), String(item["session"]))
+      }
       history.log(subjectOf({ ...result, ...item }), `< ${label}: ${status} ${JSON.stringify(result, loggedFields)}`)
     }
   }

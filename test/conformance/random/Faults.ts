@@ -49,17 +49,29 @@ const rejection = (rng: Rng, { fields, op, transport }: Request): Effect.Effect<
 
 const delay = ({ disruptions, rng }: Context) => disruptions.fault(Effect.sleep(rng.between(300, 1_500)))
 
+const activate = ({ active }: FaultProxy, fault: RequestFault, millis: number) => {
+  active.add(fault)
+  return Effect.map(Effect.sleep(millis), () => active.delete(fault))
+}
+
 /** Applies a fault to some or all requests of some operations. */
 const onRequests = (operations: RegExp, make: (context: Context) => RequestFault): Fault => (context) => {
-  const { proxy: { active }, rng } = context
+  const { proxy, rng } = context
   const [share, { request, response }] = [rng.pick([0.4, 1, 1]), make(context)]
   const applies = ({ op }: Request) => operations.test(op) && rng.chance(share)
   const fault: RequestFault = {
     request: (sent, forward, via) => request && applies(sent) ? request(sent, forward, via) : forward,
     response: (sent, received) => response && applies(sent) ? response(sent, received) : Effect.succeed(received)
   }
-  active.add(fault)
-  return Effect.map(Effect.sleep(rng.between(700, 2_500)), () => active.delete(fault))
+  return activate(proxy, fault, rng.between(700, 2_500))
+}
+
+/** Applies a fault to every renewal, for long enough that it usually affects a long lease too. */
+const onAllRenewals = (make: (context: Context) => RequestFault): Fault => (context) => {
+  const { request } = make(context)
+  return activate(context.proxy, {
+    request: (sent, forward, via) => request && /renew/.test(sent.op) ? request(sent, forward, via) : forward
+  }, 2_500)
 }
 
 const lateResponses = (context: Context): RequestFault => ({
@@ -84,21 +96,43 @@ const lateCommits = (context: Context): RequestFault => ({
 })
 
 /** Rejects every renewal of some sessions, also within a batch, while the others succeed. */
+const renewOnly = (rng: Rng, passes: (item: Fields) => boolean): Required<Pick<RequestFault, "request">> => ({
+  request: Effect.fnUntraced(function*(request, forward, via) {
+    const items = itemsOf(request.fields)
+    if (!items.some(passes)) return yield* nodeResponse("no-leader")
+    if (items.every(passes)) return yield* forward
+    const response = yield* via.post("/v1/sessions/renew-many", { sessions: items.filter(passes) }, request)
+    if (response.status !== 200) return response
+    const renewed = fieldsOf(response.body)["results"] as Array<Fields>
+    const results = items.map((item) => passes(item) ? renewed.shift() : problem(rng.pick(retryable)))
+    const body = JSON.stringify({ results })
+    return { status: 200, headers: { ...response.headers, "content-length": String(Buffer.byteLength(body)) }, body }
+  })
+})
+
 const partialRenewals = ({ rng }: Context): RequestFault => {
   const position = rng.between(0, 15)
-  const passes = ({ session }: Fields) => String(session).charCodeAt(position) % 2 === 0
+  return renewOnly(rng, ({ session }) => String(session).charCodeAt(position) % 2 === 0)
+}
+
+/**
+ * Releases a member of a batch, and rejects the batch. In the retry, the later members have other positions and
+ * alternating results, so a client that assigns a result to the wrong member extends a lease that was not renewed.
+ */
+const shrinkingBatches = ({ history, rng }: Context): RequestFault => {
+  const passes = new Map<unknown, boolean>()
+  const retry = renewOnly(rng, ({ session }) => passes.get(session) ?? true)
   return {
-    request: Effect.fnUntraced(function*(request, forward, via) {
-      const items = itemsOf(request.fields)
-      if (!items.some(passes)) return yield* nodeResponse("no-leader")
-      if (items.every(passes)) return yield* forward
-      const response = yield* via.post("/v1/sessions/renew-many", { sessions: items.filter(passes) }, request)
-      if (response.status !== 200) return response
-      const renewed = fieldsOf(response.body)["results"] as Array<Fields>
-      const results = items.map((item) => passes(item) ? renewed.shift() : problem(rng.pick(retryable)))
-      const body = JSON.stringify({ results })
-      return { status: 200, headers: { ...response.headers, "content-length": String(Buffer.byteLength(body)) }, body }
-    })
+    request: (request, forward, via) => {
+      const members = itemsOf(request.fields).map(({ session }) => String(session))
+      const job = [...history.jobs.values()].find(({ grant, sessions, stoppedAt }) =>
+        grant && !stoppedAt && sessions.has(members[0]!)
+      )
+      if (!job || members.length < 3 || passes.has(members[0])) return retry.request(request, forward, via)
+      job.mustFinish = true
+      for (const [index, session] of members.entries()) passes.set(session, index % 2 === 0)
+      return Effect.delay(nodeResponse("outcome-unknown"), 150)
+    }
   }
 }
 
@@ -149,6 +183,7 @@ const faults: Readonly<Record<string, Fault>> = {
     /renew/,
     (context) => ({ ...partialRenewals(context), ...releasesDuringRenewals(context) })
   ),
+  "shrinking batches": onAllRenewals(shrinkingBatches),
   "reset connections": onConnections((relay) => relay.cut()),
   "stalled responses": onConnections((relay) => relay.hold("back")),
   "silent connections": (context) => {
@@ -166,7 +201,8 @@ const revokeDormant = ({ operator }: Context) =>
 /** The notice is lost with the connection, so the client must fetch it after reconnecting. */
 const missedNotice: Fault = Effect.fnUntraced(function*(context) {
   for (const relay of context.proxy.relays) relay.hold("back")
-  yield* revokeDormant(context)
+  // A regular renewal may happen to fetch one of the notices.
+  yield* Effect.replicateEffect(revokeDormant(context), 2)
   for (const relay of context.proxy.relays) {
     relay.cut()
     relay.heal()
@@ -179,8 +215,11 @@ const inject = Effect.fnUntraced(function*(context: Context, name: string, fault
   context.history.log(null, `end of fault: ${name}`)
 })
 
-/** Injects each fault once, in random order, and then lets the client recover. This takes about 25 seconds. */
-export const cycle = Effect.fnUntraced(function*(context: Context) {
+/**
+ * Injects each fault once, in random order, which takes about 20 seconds. Then waits for `calmMillis` of healthy time.
+ * Returns false if pauses have prevented that.
+ */
+export const cycle = Effect.fnUntraced(function*(context: Context, calmMillis: number) {
   const { rng } = context
   const [remaining, running] = [Object.entries(faults), [] as Array<Fiber.Fiber<void>>]
   while (remaining.length > 0) {
@@ -190,11 +229,11 @@ export const cycle = Effect.fnUntraced(function*(context: Context) {
   }
   yield* Fiber.joinAll(running)
   // The effects of these two faults are visible only in the healthy time that follows.
-  yield* inject(context, "forbidden renewals", onRequests(/renew/, forbiddenRenewals))
+  yield* inject(context, "forbidden renewals", onAllRenewals(forbiddenRenewals))
   yield* inject(context, "a missed notice", missedNotice)
   yield* Effect.delay(revokeDormant(context), 2_000)
   const calmAt = nowMillis()
-  yield* Effect.repeat(Effect.sleep(250), {
-    until: () => context.disruptions.healthyMillis(calmAt, nowMillis()) > 4_000 || nowMillis() > calmAt + 12_000
-  })
+  const isComplete = () => context.disruptions.healthyMillis(calmAt, nowMillis()) > calmMillis
+  yield* Effect.repeat(Effect.sleep(250), { until: () => isComplete() || nowMillis() > calmAt + calmMillis + 8_000 })
+  return isComplete()
 })

@@ -45,8 +45,10 @@ export class History {
   readonly sessionByToken = new Map<number, string>()
   /** The sessions that the operator has ended, with the time of the confirmation, or `Infinity` before it. */
   readonly endedSessions = new Map<string, number>()
-  /** The sessions for which the proxy has responded with a 4xx status of its own. */
-  readonly forbiddenSessions = new Set<string>()
+  /** When the proxy last responded with a 4xx status of its own, by session. */
+  readonly forbiddenAt = new Map<string, number>()
+  /** The session in which the client was sent a revocation notice, by token. */
+  readonly sessionByNotice = new Map<number, string>()
   readonly counts: Record<string, number> = {}
   /** When the client last sent a plain HTTP request. */
   httpAt = -Infinity

@@ -22,6 +22,8 @@ export interface Options {
   readonly transport: Adapter.Transport
   readonly seed: number
   readonly millis: number
+  /** The additional time in which a run with low counts starts further cycles of faults. */
+  readonly extensionMillis: number
   /** The prefix of the run's lock names, which no other run may use. */
   readonly prefix: string
 }
@@ -29,8 +31,10 @@ export interface Options {
 const sampleIntervalMillis = 200
 
 /** A run continues until it has these counts, so that it also tests something on a slow machine. */
-const countsMin = { "conclusive samples": 300, "released": 30, "cancelled": 1, "freed": 1 }
-const extensionMillisMax = 480_000
+const countsMin = { "conclusive samples": 300, "healthy seconds": 9, "released": 30, "cancelled": 1, "freed": 1 }
+
+/** A calm phase outlasts the reaction time. Until one has been long, each also outlasts a short lease after that. */
+const calmMillis = { short: 4_000, long: 9_000 }
 
 export const lowCounts = (counts: History["counts"]): ReadonlyArray<string> =>
   Object.entries(countsMin).filter(([name, min]) => (counts[name] ?? 0) < min).map(([name]) => name)
@@ -40,7 +44,7 @@ const drainMillis = 17_000
 
 /** Returns the counts of samples and results. A violation is a defect. */
 export const run = Effect.fnUntraced(
-  function*(testbed: Testbed, { millis, prefix, program, seed, transport }: Options) {
+  function*(testbed: Testbed, { extensionMillis, millis, prefix, program, seed, transport }: Options) {
     const [rng, history, disruptions] = [new Rng(seed), new History(), new Disruptions(testbed.pauses)]
     const proxy = yield* FaultProxy.make(testbed, history, rng.fork())
     const adapter = yield* Adapter.start({ ...program, env: Adapter.variablesOf(transport) })
@@ -56,10 +60,17 @@ export const run = Effect.fnUntraced(
     )
 
     const startedAt = nowMillis()
+    const countsAt = (time: number) => ({
+      ...history.counts,
+      "healthy seconds": Math.floor(disruptions.healthyMillis(startedAt, time) / 1_000)
+    })
+    // A probe in progress can still turn the latest moments into a pause.
+    const hasLowCounts = () => lowCounts(countsAt(nowMillis() - 500)).length > 0
     let isOver = false
     const faults = Effect.gen(function*() {
-      do yield* Faults.cycle(context)
-      while (nowMillis() < startedAt + millis + (lowCounts(history.counts).length > 0 ? extensionMillisMax : 0))
+      let calm = calmMillis.long
+      do if (yield* Faults.cycle(context, calm)) calm = calmMillis.short
+      while (nowMillis() < startedAt + millis + (hasLowCounts() ? extensionMillis : 0))
       isOver = true
     })
     const parties = Effect.all([
@@ -77,7 +88,7 @@ export const run = Effect.fnUntraced(
       }
     })
     yield* Effect.all([Effect.map(parties, () => (doneAt = nowMillis())), checks], { concurrency: 2 })
-    return { ...history.counts, "healthy seconds": Math.round(disruptions.healthyMillis(startedAt, doneAt) / 1_000) }
+    return countsAt(doneAt)
   },
   Effect.scoped
 )

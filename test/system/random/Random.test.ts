@@ -6,6 +6,7 @@ import * as Testbed from "../../conformance/random/Testbed.ts"
 import { subjects } from "../../conformance/Subjects.ts"
 import { pythonAdapter } from "../../support/adapters/Programs.ts"
 import { python } from "../../support/adapters/Toolchains.ts"
+import { nowMillis } from "../../support/Now.ts"
 import { canRunPart, has } from "../../support/Prerequisite.ts"
 import * as Options from "../Options.ts"
 
@@ -21,9 +22,31 @@ const selected = subjects
   .filter(({ library, mustFail }) => !mustFail && Options.string("client", library).split(",").includes(library))
   .filter(({ name, needs }) => canRunPart(`the random test of ${name}`, ...needs))
 
+/** The time that a run needs beyond its minimum duration, to finish its last cycle of faults and its jobs. */
+const overrunMillis = 50_000
+const reserveMillis = 300_000
+
+/**
+ * Returns a function that gives the next run its extension. All runs share one reserve, to which each adds the time
+ * that it has not used, so the suite has a time limit even if a slow machine runs one client at a time.
+ */
+const makeExtensions = () => {
+  let endsAt = nowMillis() + reserveMillis
+  return (): number => {
+    const left = endsAt - nowMillis()
+    endsAt += seconds * 1_000 + overrunMillis
+    return Math.max(0, Math.min(reserveMillis, left))
+  }
+}
+
+/** Replaces the timeout of the test, which would include the wait for admission. */
+const run = (testbed: Testbed.Testbed, options: RandomRun.Options) =>
+  Effect.timeout(RandomRun.run(testbed, options), options.millis + options.extensionMillis + 4 * overrunMillis)
+
 const setUp = Effect.all({
   programs: Effect.forEach(selected, ({ program }) => program, { concurrency: 2 }),
-  testbed: Testbed.make(nodes)
+  testbed: Testbed.make(nodes),
+  nextExtension: Effect.sync(makeExtensions)
 })
 
 class Fixture extends Context.Service<Fixture, Effect.Success<typeof setUp>>()("test/system/random/Fixture") {}
@@ -34,14 +57,14 @@ layer(Layer.effect(Fixture, setUp), { excludeTestServices: true })("Random test"
       for (const [index, { library, name }] of selected.entries()) {
         it.effect(`${name} violates no invariant under random faults`, () =>
           Effect.gen(function*() {
-            const { programs, testbed } = yield* Fixture
+            const { nextExtension, programs, testbed } = yield* Fixture
             yield* testbed.admit
             const prefix = `${seed}/${transport}/${library}/`
             const options = { millis: seconds * 1_000, prefix, program: programs[index]!, seed, transport }
-            const counts = yield* RandomRun.run(testbed, options)
+            const counts = yield* run(testbed, { ...options, extensionMillis: nextExtension() })
             console.log(prefix, Object.entries(counts).map((entry) => entry.join(": ")).toSorted().join(", "))
             assert.deepEqual(RandomRun.lowCounts(counts), [], "the run has tested too little")
-          }), { concurrent: true })
+          }), { concurrent: true, timeout: 0 })
       }
     })
   }
@@ -54,7 +77,7 @@ layer(Layer.effect(Fixture, setUp), { excludeTestServices: true })("Random test"
         const bug = { file: "_session.py", from: "_LOST_AFTER = 0.9", to: "_LOST_AFTER = 1.0" }
         const program = yield* pythonAdapter("threads", bug)
         const options = { millis: 1, prefix: "control/", program, seed: firstSeed, transport: "stream" } as const
-        const exit = yield* Effect.exit(RandomRun.run((yield* Fixture).testbed, options))
+        const exit = yield* Effect.exit(run((yield* Fixture).testbed, { ...options, extensionMillis: 60_000 }))
         assert.match(
           Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "no violation",
           /lease is longer|lease was extended|cluster does not|released while/
