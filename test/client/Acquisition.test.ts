@@ -297,3 +297,19 @@ describe("Acquires with the same owner", () => {
     assert.deepStrictEqual(owners.map(({ lock }) => lock), [null, null, null, null])
   })
 })
+
+describe("A grant that arrives with a deadline", () => {
+  it.each([[{}, "freed"], [{ params: { maxHoldMs: 2_000 } }, "max-hold"], [{ owner: "me" }, "max-hold"]])(
+    "a lock that was acquired with %j is lost with the reason %s",
+    (options, reason) => {
+      const client = makeManualEngine()
+      const acquire = client.acquire("a", options)
+      client.take().forEach(client.perform)
+      client.deliver()
+      const { id } = client.take().find(({ operation }) => operation._tag === "Acquire")!.operation
+      client.dispatcher.receive([{ _tag: "Granted", id, token: 1, expiresInMs: 2_000, holdEndsInMs: 2_000 }])
+      client.pass(1_800)
+      assert.strictEqual(acquire.lock?.loss?.reason, reason)
+    }
+  )
+})

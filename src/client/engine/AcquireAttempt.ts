@@ -265,7 +265,9 @@ export class AcquireAttempt implements Waiter {
       owner: this.#owner,
       claim: this.#claim,
       token,
-      holdLostAt
+      holdLostAt,
+      // With a claim, the limit may be the `maxHold` of the owner's earlier acquire.
+      isRevoked: left !== undefined && this.#request.params.maxHoldMs === undefined && this.#claim === null
     }
   }
 

@@ -30,8 +30,10 @@ export type LockState = "held" | "jeopardy" | "lost"
 
 export interface Grant extends GrantId {
   readonly session: ClientSession
-  /** The time on the lease clock at which `maxHold` ends the lock. `Infinity` if `maxHold` is not set. */
+  /** The time on the lease clock at which `maxHold` or an earlier force-release ends the lock, or `Infinity`. */
   readonly holdLostAt: number
+  /** Whether a force-release is known to have set `holdLostAt`. */
+  readonly isRevoked?: boolean
   /** Set if the caller specified the owner, in which case other handles may share the grant. */
   readonly claim: PerOwnerSerializer | null
 }
@@ -52,7 +54,7 @@ export class HeldLock implements Handle {
   #isReleasedByHolder = false
   /** The time at which `maxHold` or a force-release ends the lock, regardless of session renewals. */
   #expiresAt: number
-  #expiryReason: LossReason = "max-hold"
+  #expiryReason: LossReason
   #cancelTimer: () => void = () => {}
   /** The end of the minimum hold. */
   readonly #keepUntil: number
@@ -67,6 +69,7 @@ export class HeldLock implements Handle {
     session.addHandle(this)
     claim?.addHandle(this)
     this.#expiresAt = holdLostAt
+    this.#expiryReason = grant.isRevoked ? "freed" : "max-hold"
     const { atLeastMillis } = session.options
     this.#keepUntil = atLeastMillis === undefined ? -Infinity : session.dispatcher.now + atLeastMillis
     if (holdLostAt < Infinity) this.#startTimer()
