@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Array, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
+import type { NodeTooOld, Unreadable } from "../../../src/api/Problems.ts"
 import { answer, type LockQuery } from "../../../src/lock/LockQuery.ts"
 import { RequestFailed } from "../../../src/node/NodeErrors.ts"
 import type { RaftNode } from "../../../src/node/RaftNode.ts"
@@ -47,7 +48,7 @@ const page = { consistency: "linearizable", limit: 10 } as const
 
 const cases: Record<
   string,
-  [inFlight: number, (node: ReturnType<typeof makeNode>) => Effect.Effect<unknown, unknown>]
+  [inFlight: number, (node: ReturnType<typeof makeNode>) => Effect.Effect<unknown, NodeTooOld | Unreadable>]
 > = {
   "a lock with many holders": [2, ({ get }) => get("large", "linearizable")],
   "a lock with long values": [1, ({ get }) => get("values", "linearizable")],
