@@ -1,0 +1,36 @@
+/**
+ * The connection manager's record of one connection, from the start of its dial.
+ */
+import type { Address } from "./Address.ts"
+import { never } from "./Constants.ts"
+import type { Kind, NodeState } from "./Events.ts"
+
+export class Connection {
+  readonly id: number
+  readonly address: Address
+  readonly kind: Kind
+  readonly dialedAt: number
+  state: NodeState = { node: "", leader: "", isReady: true, idleMillis: never }
+  openedAt = never
+  respondedAt = -never
+  pingedAt = -never
+  awaitsPong = false
+  failedAt = -never
+  /** Whether the stream has been open for a while, and has responded to a request. */
+  isStable = false
+  isOutdated = false
+  isDrained = true
+  /** Whether the dial has hung for long enough to select HTTP. */
+  isHung = false
+
+  constructor(id: number, address: Address, kind: Kind, now: number) {
+    this.id = id
+    this.address = address
+    this.kind = kind
+    this.dialedAt = now
+  }
+
+  reaches(node: string): boolean {
+    return node !== "" && (node === this.state.node || node === this.address.name)
+  }
+}

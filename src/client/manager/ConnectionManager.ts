@@ -1,0 +1,450 @@
+/**
+ * Decides which connection carries a client's requests, and when to dial. It is a deterministic state machine without
+ * I/O, clocks or timers: `step` maps an event to actions, which a driver performs.
+ *
+ * `docs/reference/connections.md` is the specification. The Python, Go and Java packages contain ports of this folder,
+ * and all four replay the transcripts in `clients/transcripts`.
+ */
+import type { Address } from "./Address.ts"
+import { Backoff } from "./Backoff.ts"
+import type { Connection } from "./Connection.ts"
+import { clamp, constants, divide, never } from "./Constants.ts"
+import { Dialer } from "./Dialer.ts"
+import type { Action, Event, Failure, Load, NodeState, Options } from "./Events.ts"
+
+export const noLoad: Load = {
+  sessions: 0,
+  waits: 0,
+  requests: 0,
+  renewals: 0,
+  hasProgress: false,
+  hasNewWait: false,
+  oldestMillis: 0,
+  ttlMillis: never,
+  leaseMillis: never,
+  undrained: []
+}
+
+/** The faults of a connection. Their sum orders connections from best to worst. */
+const [slow, notReady, silent] = [1, 2, 4]
+
+export class ConnectionManager {
+  /** The interval at which the manager needs ticks, or `never`. */
+  tickMillis: number = never
+  readonly #options: Options
+  readonly #actions: Array<Action> = []
+  readonly #dialer: Dialer
+  readonly #connecting = new Backoff()
+  readonly #replacing = new Backoff()
+  readonly #following = new Backoff()
+  readonly #searching = new Backoff()
+  readonly #upgrading = new Backoff()
+  #active: Connection | null = null
+  #spare: Connection | null = null
+  #load = noLoad
+  #leader = ""
+
+  /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
+  #now = 0
+  #steppedAt = never
+  #tickedAt = 0
+  #usedAt = -never
+  #activity = 0
+  /** How long the active connection has left a request unanswered. */
+  #stalledMillis = 0
+  #raisedTimeoutMillis = 0
+  #raisedAt = 0
+  #switchedAt = -never
+  #resentAt = -never
+  #faultySince = never
+  #newWaitAt = -never
+  #unconfirmedSince = never
+
+  constructor(options: Options) {
+    this.#options = options
+    this.#dialer = new Dialer(options, this.#actions)
+    this.#searching.jitter = this.#upgrading.jitter = this.#dialer.random()
+  }
+
+  /** The interval of ticks while a request is pending. */
+  get requestTickMillis(): number {
+    return this.#isBusy ? constants.busyTickMillis : constants.tickMillis
+  }
+
+  /** `time` is a monotonic clock in whole milliseconds. */
+  step(time: number, event: Event): ReadonlyArray<Action> {
+    this.#now += clamp(time - this.#steppedAt, 0, this.tickMillis + constants.tickMillis)
+    this.#steppedAt = time
+    this.#dialer.followUp = null
+    this.#apply(event)
+    this.#dialer.expire(this.#now)
+    for (const connection of this.#open) this.#monitor(connection)
+    this.#selectActive()
+    this.#retry()
+    this.#closeSurplus()
+    this.#dial()
+    this.tickMillis = this.#nextTickMillis
+    return this.#actions.splice(0)
+  }
+
+  // Events
+
+  #apply(event: Event): void {
+    if (event.type === "addresses") return this.#dialer.setAddresses(event.addresses)
+    if (event.type === "tick") return this.#tick(event)
+    const connection = [...this.#open, ...this.#dialer.pending].find(({ id }) => id === event.id)
+    if (connection === undefined) return
+    if (event.type === "opened") this.#opened(connection, event)
+    else if (event.type === "node") connection.state = event
+    else if (event.type === "closed") this.#closed(connection, event.failure)
+    else if (event.type === "failing") this.#failing(connection)
+    else if (event.type === "outdated") connection.isOutdated = true
+    else {
+      connection.awaitsPong = false
+      connection.respondedAt = this.#now
+    }
+  }
+
+  #tick(load: Load): void {
+    const now = this.#now
+    const elapsed = now - this.#tickedAt
+    this.#tickedAt = now
+    this.#load = load
+    // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
+    const isAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
+    const counted = isAtRisk ? elapsed : Math.min(elapsed, this.requestTickMillis + constants.busyTickMillis)
+    this.#stalledMillis = Math.min(load.oldestMillis, this.#stalledMillis + counted)
+    const gain = load.hasProgress ? constants.activityMillis : 0
+    this.#activity = Math.min(Math.max(this.#activity - elapsed, 0) + gain, constants.activityMillisMax)
+    if (this.#hasWork || load.hasProgress) this.#usedAt = now
+    if (load.hasProgress && this.#active !== null) this.#active.respondedAt = now
+    if (load.hasProgress || load.waits === 0) this.#unconfirmedSince = never
+    if (load.hasNewWait && load.waits > 0) {
+      this.#newWaitAt = now
+      this.#unconfirmedSince = Math.min(this.#unconfirmedSince, now)
+    }
+    if (this.#spare !== null) this.#spare.isDrained = !load.undrained.includes(this.#spare.id)
+  }
+
+  /** A new connection starts as the spare. */
+  #opened(opened: Connection, state: NodeState): void {
+    this.#dialer.opened(this.#now, opened)
+    if (opened.kind === "probe") return
+    opened.state = state
+    opened.address.node = state.node
+    // A slow handshake predicts slow responses.
+    if (this.#active === null) this.#raiseTimeout(this.#now - opened.dialedAt)
+    const spare = this.#spare
+    const isWorse = spare !== null && this.#faultsOf(opened) > this.#faultsOf(spare)
+    if (isWorse || this.#isRedundant(opened)) return this.#discard(opened)
+    if (spare !== null) this.#discard(spare)
+    this.#spare = opened
+  }
+
+  #failing(connection: Connection): void {
+    // An election fails the renewals of every client, and must not move them all.
+    if (connection.kind === "http" || this.#hasCaller) connection.failedAt = this.#now
+  }
+
+  #closed(connection: Connection, failure: Failure): void {
+    this.#forget(connection)
+    const confirmMillis = Math.min(constants.fallbackMillis, divide(this.#load.leaseMillis, 2))
+    this.#dialer.closed(this.#now, connection, failure, confirmMillis)
+  }
+
+  // Derived state
+
+  get #open(): ReadonlyArray<Connection> {
+    return [this.#active, this.#spare].filter((connection) => connection !== null)
+  }
+
+  get #hasWork(): boolean {
+    return this.#load.sessions + this.#load.waits + this.#load.requests > 0
+  }
+
+  get #isBusy(): boolean {
+    return this.#activity >= constants.busyMillis
+  }
+
+  /** Whether the application awaits a response. Otherwise only the leases limit how long a response may take. */
+  get #hasCaller(): boolean {
+    const { renewals, requests, waits } = this.#load
+    return requests > renewals || waits > 0 || this.#isBusy
+  }
+
+  /** Limits a timeout to a fraction of the TTL, and adds the time that resending all pending requests would take. */
+  #scaled(millis: number, ttlDivisor: number): number {
+    const { requests, ttlMillis, waits } = this.#load
+    const millisMax = Math.min(constants.timeoutMillisMax, divide(ttlMillis, ttlDivisor))
+    const backlog = requests + waits * (this.#active?.kind === "http" ? constants.httpWaitMillis : 1)
+    return Math.min(millis, millisMax) + Math.min(backlog, divide(ttlMillis, 6))
+  }
+
+  get #decayedTimeoutMillis(): number {
+    const halvings = divide(this.#now - this.#raisedAt, constants.timeoutHalfLifeMillis)
+    return this.#raisedTimeoutMillis >> Math.min(halvings, 30)
+  }
+
+  get #baseTimeoutMillis(): number {
+    return Math.max(this.#isBusy ? constants.busyTimeoutMillis : constants.timeoutMillis, this.#decayedTimeoutMillis)
+  }
+
+  get #timeoutMillis(): number {
+    return this.#scaled(this.#hasCaller ? this.#baseTimeoutMillis : never, 6)
+  }
+
+  #raiseTimeout(millis: number): void {
+    this.#raisedTimeoutMillis = clamp(millis, this.#decayedTimeoutMillis, constants.timeoutMillisMax)
+    this.#raisedAt = this.#now
+  }
+
+  #faultsOf(connection: Connection): number {
+    const isOverdue = connection === this.#active ? this.#stalledMillis > this.#timeoutMillis : !connection.isDrained
+    const pongMillis = Math.max(this.#timeoutMillis, this.#scaled(constants.pingMillis, 6))
+    const isSilent = connection.awaitsPong && this.#silentMillisOf(connection) > pongMillis
+    const isFailing = this.#now - connection.failedAt < constants.failingMillis
+    return (isOverdue || isFailing ? slow : 0) + (connection.state.isReady ? 0 : notReady) + (isSilent ? silent : 0)
+  }
+
+  #silentMillisOf({ openedAt, pingedAt, respondedAt }: Connection): number {
+    return this.#now - Math.max(openedAt, pingedAt, respondedAt)
+  }
+
+  /** A second connection to the active node is useful only if the first may be broken. */
+  #isRedundant({ state }: Connection): boolean {
+    const active = this.#active
+    return state.node !== "" && active?.state.node === state.node && !active.awaitsPong && !active.isOutdated
+  }
+
+  get #needsLeader(): boolean {
+    return this.#isBusy && this.#leader !== "" && this.#active?.reaches(this.#leader) === false
+  }
+
+  get #mayFollowLeader(): boolean {
+    return this.#needsLeader && this.#now - this.#following.since >= this.#following.delay(1, constants.leaderMillis)
+  }
+
+  get #hasGoodSpare(): boolean {
+    return this.#spare !== null && this.#faultsOf(this.#spare) < notReady
+  }
+
+  get #nextTickMillis(): number {
+    const { hasProgress, requests } = this.#load
+    const isUnsettled = this.#active === null
+      ? this.#hasWork
+      : this.#active.awaitsPong || this.#unconfirmedSince !== never
+    if (requests > 0 || isUnsettled || (hasProgress && this.#isBusy)) return this.requestTickMillis
+    return this.#open.length + this.#dialer.pending.length > 0 ? constants.quietTickMillis : never
+  }
+
+  // Decisions, in the order of a step
+
+  #monitor(connection: Connection): void {
+    if (connection.kind !== "stream") return
+    const { id, openedAt, pingedAt, respondedAt } = connection
+    const silentMillis = this.#silentMillisOf(connection)
+    if (connection.awaitsPong) {
+      if (silentMillis < constants.silentMillisMax + this.#timeoutMillis) return
+      this.#actions.push({ type: "close", id })
+      return this.#closed(connection, "failed")
+    }
+    if (!connection.isStable && respondedAt >= openedAt && this.#now - openedAt >= constants.stableMillis) {
+      connection.isStable = true
+      connection.address.clearEvidence()
+    }
+    let intervalMillis = divide(2 * connection.state.idleMillis, 3)
+    if (connection === this.#active && this.#load.waits > 0) {
+      const waitPingMillis = divide(this.#now - this.#newWaitAt, 4)
+      intervalMillis = Math.min(
+        intervalMillis,
+        clamp(waitPingMillis, constants.pingMillis, constants.waitPingMillisMax)
+      )
+    }
+    // Before a switch is due, pings show which connections work at all.
+    const isInDoubt = 2 * this.#stalledMillis > this.#timeoutMillis && this.#active !== null &&
+      this.#now - pingedAt >= constants.pingMillis && (connection === this.#active || this.#now > openedAt)
+    if (!isInDoubt && silentMillis < intervalMillis) return
+    connection.awaitsPong = true
+    connection.pingedAt = this.#now
+    this.#actions.push({ type: "ping", id })
+  }
+
+  #selectActive(): void {
+    const [active, spare] = [this.#active, this.#spare]
+    if (active === null) return spare === null ? undefined : this.#activate(spare, "switch")
+    if (active.state.leader !== this.#leader) this.#following.attempts = 0
+    this.#leader = active.state.leader
+    const faults = this.#faultsOf(active)
+    if (faults > 0) this.#faultySince = Math.min(this.#faultySince, this.#now)
+    else if (this.#load.requests === 0 || (this.#load.hasProgress && this.#tickedAt > this.#switchedAt)) {
+      this.#faultySince = never
+    }
+    if (spare === null || spare.awaitsPong || spare.isOutdated) return
+    const spareFaults = this.#faultsOf(spare)
+    // The backoff of dials already limits the switches to new connections.
+    const isNew = spare.openedAt === this.#now
+    const maySwitch = isNew || this.#now - this.#switchedAt >= this.#scaled(this.#baseTimeoutMillis, 6)
+    if (spareFaults < faults && maySwitch) {
+      this.#raiseTimeout(2 * this.#baseTimeoutMillis)
+      this.#switchedAt = this.#now
+      if (active.reaches(this.#leader)) this.#following.record(this.#now, this.#dialer.random())
+      this.#activate(spare, "switch")
+    } else if (spareFaults <= faults && (active.isOutdated || (active.kind === "http" && spare.kind === "stream"))) {
+      this.#activate(spare, faults > 0 ? "switch" : "move")
+    } else if (spareFaults + faults === 0 && this.#needsLeader && spare.reaches(this.#leader)) {
+      if (!isNew && !this.#mayFollowLeader) return
+      this.#following.record(this.#now, this.#dialer.random())
+      this.#activate(spare, "move")
+    }
+  }
+
+  #activate(next: Connection, type: "switch" | "move"): void {
+    const old = this.#active
+    this.#active = next
+    this.#spare = old
+    this.#stalledMillis = 0
+    this.#actions.push({ type, id: next.id })
+    if (old === null) return
+    old.isDrained = false
+    this.#dialer.demote(old.address)
+    if (old.kind === "http" || !this.#options.keepsSpare) this.#discard(old)
+  }
+
+  #retry(): void {
+    if (this.#active === null) return
+    const resendMillis = this.#scaled(never, 4)
+    if (Math.min(this.#stalledMillis, this.#now - this.#resentAt) > resendMillis) {
+      this.#resentAt = this.#now
+      this.#actions.push({ type: "resend", ageMillis: divide(resendMillis, 2) })
+    }
+    // A slow node looks like a held lock. Only a request with a prompt response distinguishes them.
+    if (this.#now - this.#unconfirmedSince >= constants.confirmWaitMillis) {
+      this.#unconfirmedSince = never
+      if (this.#load.requests === 0) this.#actions.push({ type: "renew" })
+    }
+  }
+
+  #closeSurplus(): void {
+    const [active, spare] = [this.#active, this.#spare]
+    const idleMillis = this.#now - this.#usedAt
+    const isIdle = idleMillis >= constants.spareIdleMillis
+    const isHealthy = active !== null && this.#faultySince === never && !active.isOutdated
+    if (spare !== null) {
+      const isTemporary = spare.kind === "http" || !this.#options.keepsSpare
+      if (isIdle || spare.isOutdated || this.#isRedundant(spare) || (isTemporary && isHealthy)) this.#discard(spare)
+    }
+    if (active !== null && idleMillis >= constants.idleMillis) this.#discard(active)
+    if (!isHealthy) return
+    const isComplete = active.kind === "stream" && !this.#needsLeader &&
+      (this.#hasGoodSpare || !this.#options.keepsSpare)
+    for (const dial of this.#dialer.pending) if (isComplete || dial.kind !== "stream") this.#dialer.cancel(dial)
+  }
+
+  #discard(connection: Connection): void {
+    this.#forget(connection)
+    this.#actions.push({ type: "drain", id: connection.id })
+  }
+
+  #forget(connection: Connection): void {
+    if (connection === this.#active) this.#active = null
+    if (connection === this.#spare) this.#spare = null
+  }
+
+  /** Starts at most one dial, for the most urgent reason. */
+  #dial(): void {
+    const [now, active] = [this.#now, this.#active]
+    const { backoffResetMillis, connectMillisMax } = constants
+    const needsReplacement = active !== null && this.#hasWork && (this.#faultySince !== never || active.isOutdated)
+    const needsSearch = active !== null && this.#needsSearch(active)
+    this.#connecting.update(now, active === null && this.#hasWork, connectMillisMax)
+    this.#replacing.update(now, needsReplacement, backoffResetMillis)
+    this.#following.update(now, this.#needsLeader, backoffResetMillis)
+    this.#searching.updateDeferred(now, needsSearch && active.kind === "stream")
+    this.#upgrading.updateDeferred(now, needsSearch && active.kind === "http")
+    if (active === null) {
+      if (this.#hasWork) this.#dialUrgently(this.#connecting, this.#connectDelay)
+    } else if (needsReplacement) this.#dialUrgently(this.#replacing, this.#replaceDelay(active))
+    else if (!this.#dialLeader() && needsSearch) this.#search(active)
+  }
+
+  #needsSearch(active: Connection): boolean {
+    if (active.kind === "http") return this.#options.canStream && this.#now - this.#usedAt < constants.spareIdleMillis
+    return this.#options.keepsSpare && !this.#hasGoodSpare && (this.#load.sessions > 0 || this.#isBusy)
+  }
+
+  /** The longest delay of a dial that a request depends on. */
+  get #urgentMillis(): number {
+    return clamp(divide(this.#load.leaseMillis, 2), constants.replaceMillis, constants.laterDialMillis)
+  }
+
+  get #connectDelay(): number {
+    const { connectMillis, connectMillisMax, quickDialsMax, secondDialMillis, sessionConnectMillisMax } = constants
+    const { leaseMillis, sessions } = this.#load
+    const sessionMillisMax = clamp(divide(leaseMillis, 4), secondDialMillis, sessionConnectMillisMax)
+    const quickDials = clamp(this.#dialer.addresses.length, 2, quickDialsMax)
+    return this.#connecting.delay(quickDials, connectMillis, sessions > 0 ? sessionMillisMax : connectMillisMax)
+  }
+
+  /** Null if a dial would not help now. */
+  #replaceDelay(active: Connection): number | null {
+    const faults = this.#faultsOf(active)
+    const spareFaults = this.#spare === null ? silent : this.#faultsOf(this.#spare)
+    if (spareFaults >= silent || (spareFaults >= notReady && faults < notReady)) {
+      if (faults === 0 && !active.isOutdated) return null
+      const millisMax = faults === notReady ? constants.backoffMillisMax : this.#urgentMillis
+      return this.#replacing.delay(1, constants.replaceMillis, millisMax)
+    }
+    // A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
+    const millis = this.#scaled(never, 4)
+    const firstMillis = Math.min(millis + divide(millis * this.#searching.jitter, 2_000), this.#load.leaseMillis)
+    return this.#now - this.#faultySince < firstMillis ? null : this.#replacing.delay(0, millis)
+  }
+
+  #dialUrgently(backoff: Backoff, delayMillis: number | null): void {
+    if (delayMillis === null) return
+    const [now, dialer] = [this.#now, this.#dialer]
+    let address = dialer.followUp
+    if (address === null) {
+      if (now - backoff.since < delayMillis || !dialer.isSpaced(now, this.#urgentMillis)) return
+      // After one round, the addresses in use get their turn: only their connections may be broken.
+      const avoided = backoff.attempts < dialer.addresses.length - 1 ? [...this.#open, ...dialer.pending] : []
+      address = dialer.select(now, dialer.addresses, avoided)
+      if (address === null) return
+      backoff.record(now, dialer.random())
+    }
+    dialer.dial(now, address, dialer.kindAt(now, address))
+  }
+
+  #dialLeader(): boolean {
+    const leader = this.#leader
+    if (!this.#mayFollowLeader || this.#spare?.reaches(leader) === true) return false
+    const taken = [...this.#open, ...this.#dialer.pending].map(({ address }) => address)
+    const { addresses } = this.#dialer
+    const known = addresses.filter(({ name, node }) => name === leader || node === leader)
+    const candidates = known.length > 0 ? known : addresses.filter(({ node }) => node === "")
+    return this.#dialStream(this.#following, candidates.filter((address) => !taken.includes(address)))
+  }
+
+  /** Looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet. */
+  #search(active: Connection): void {
+    const { fallbackMillis, laterDialMillis, searchMillis, searchSpreadMillisMax } = constants
+    const [now, isUpgrade] = [this.#now, active.kind === "http"]
+    const backoff = isUpgrade ? this.#upgrading : this.#searching
+    const spread = isUpgrade ? fallbackMillis : Math.min(searchSpreadMillisMax, divide(2 * this.#load.ttlMillis, 3))
+    if (now - backoff.since < backoff.delay(0, searchMillis) + divide(spread * backoff.jitter, 1_000)) return
+    if (this.#dialer.pending.some(({ dialedAt }) => now - dialedAt < laterDialMillis)) return
+    // Without node IDs, only another address is known to reach another node.
+    const mayShare = isUpgrade || active.state.node !== ""
+    this.#dialStream(backoff, this.#dialer.addresses.filter((address) => mayShare || address !== active.address))
+  }
+
+  #dialStream(backoff: Backoff, candidates: ReadonlyArray<Address>): boolean {
+    const [now, dialer] = [this.#now, this.#dialer]
+    const streams = [...this.#open, ...dialer.pending].filter(({ kind }) => kind === "stream")
+    const address = dialer.select(now, candidates, streams)
+    if (address === null || !dialer.isSpaced(now, never)) return false
+    backoff.record(now, dialer.random())
+    dialer.dial(now, address, "stream")
+    return true
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * The constants of the connection manager. `docs/reference/connections.md` explains each.
+ */
+export const constants = {
+  busyTickMillis: 50,
+  tickMillis: 100,
+  quietTickMillis: 500,
+  activityMillis: 500,
+  busyMillis: 4_000,
+  activityMillisMax: 10_000,
+  busyTimeoutMillis: 100,
+  timeoutMillis: 500,
+  timeoutMillisMax: 4_000,
+  timeoutHalfLifeMillis: 10_000,
+  httpWaitMillis: 5,
+  failingMillis: 1_000,
+  confirmWaitMillis: 500,
+  pingMillis: 1_000,
+  waitPingMillisMax: 4_500,
+  silentMillisMax: 10_000,
+  spareIdleMillis: 20_000,
+  idleMillis: 60_000,
+  dialMillisMax: 20_000,
+  dialsMax: 8,
+  secondDialMillis: 250,
+  thirdDialMillis: 1_500,
+  laterDialMillis: 4_000,
+  quickDialsMax: 5,
+  connectMillis: 100,
+  sessionConnectMillisMax: 1_000,
+  connectMillisMax: 2_000,
+  replaceMillis: 500,
+  leaderMillis: 100,
+  searchMillis: 1_000,
+  searchSpreadMillisMax: 10_000,
+  backoffMillisMax: 60_000,
+  backoffResetMillis: 15_000,
+  stableMillis: 1_000,
+  fallbackMillis: 2_000,
+  httpMillisMax: 120_000
+} as const
+
+/** Stands for an unlimited duration. All quantities are integers, so that every language computes the same results. */
+export const never = 1_000_000_000_000
+
+export const divide = (millis: number, by: number): number => Math.floor(millis / by)
+
+export const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(value, max))

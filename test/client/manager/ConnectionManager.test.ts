@@ -1,0 +1,314 @@
+/**
+ * Each scenario runs with many seeds, and the first run must equal its transcript in `clients/transcripts`, which the
+ * other languages replay. `npx vitest run test/client/manager --update` rewrites the transcripts.
+ */
+import { readFileSync } from "node:fs"
+import { describe, expect, it } from "vitest"
+import { constants, never } from "../../../src/client/manager/Constants.ts"
+import { frozen, healthy, type Setup, World } from "./World.ts"
+
+const seeds = Array.from({ length: 25 }, (_, at) => 1 + 7_919 * at)
+
+const scenario = async (file: string, setup: Setup, run: (world: World, seed: number) => void) => {
+  const worlds = seeds.map((seed) => new World({ ...setup, seed }))
+  worlds.forEach((world, at) => run(world, seeds[at]!))
+  await expect(`${worlds[0]!.transcript.join("\n")}\n`).toMatchFileSnapshot(
+    `../../../clients/transcripts/${file}.jsonl`
+  )
+}
+
+/** Holds a lock until the client has a spare, and returns the active node. */
+const establish = (world: World, ttlMillis = 15_000) => {
+  world.hold(ttlMillis)
+  world.run(Math.min(ttlMillis, 12_000) + 1_000)
+  return world.active!.node
+}
+
+describe("a healthy cluster", () => {
+  it("a single request dials at once, and opens one connection", () =>
+    scenario("short-lived", {}, (world) => {
+      world.request()
+      world.run(0)
+      expect(world.actions).toMatchObject([{ type: "dial", kind: "stream" }])
+      world.run(15_000)
+      expect([world.completed, world.count("dial")]).toEqual([1, 0])
+    }))
+
+  it("a holder opens a spare to another node, and closes both when idle", () =>
+    scenario("idle", {}, (world) => {
+      establish(world)
+      expect([world.count("dial"), new Set(world.connected).size]).toEqual([2, 2])
+      world.release()
+      for (const [millis, open] of [[19_000, 2], [2_000, 1], [38_000, 1], [2_000, 0]] as const) {
+        world.run(millis)
+        expect(world.connected).toHaveLength(open)
+      }
+    }))
+
+  it("quiet clients spread over the nodes", () => {
+    const nodes = Array.from({ length: 90 }, (_, at) => establish(new World({ seed: 1 + 104_729 * at })).id)
+    for (const id of ["a", "b", "c"]) expect(nodes.filter((node) => node === id).length).toBeGreaterThan(18)
+  })
+
+  for (const keepsSpare of [true, false]) {
+    const file = keepsSpare ? "busy" : "busy-without-spare"
+    it(`a busy client moves to each new leader (spare: ${keepsSpare})`, () =>
+      scenario(file, { keepsSpare }, (world) => {
+        world.beBusy(6_000)
+        for (const leader of ["a", "b", "c"]) {
+          world.leader = leader
+          world.change([], {})
+          world.run(2_000)
+          expect(world.active?.node.id).toBe(leader)
+        }
+        expect(world.connected).toHaveLength(keepsSpare ? 2 : 1)
+      }))
+  }
+
+  it("the search for a spare that does not exist backs off", () =>
+    scenario("single-node", { nodes: 1 }, (world) => {
+      world.hold(600_000)
+      world.run(130_000)
+      world.run(60_000)
+      expect(world.count("dial")).toBeOneOf([1, 2])
+      expect(world.connected).toHaveLength(1)
+    }))
+
+  it("a wait is confirmed by a renewal, and pings less as it ages", () =>
+    scenario("long-wait", { nodes: 1 }, (world) => {
+      establish(world, 600_000)
+      world.wait()
+      world.run(5_500)
+      expect([world.count("renew"), world.count("ping")]).toEqual([1, 5])
+      world.run(15_000)
+      world.run(20_000)
+      expect(world.count("ping")).toBe(4)
+    }))
+
+  it("a pause of the process causes no switch", () =>
+    scenario("pause", {}, (world) => {
+      establish(world)
+      world.request()
+      world.pause(3_000)
+      world.run(1_000)
+      expect(world.count("switch")).toBe(0)
+    }))
+
+  it("a connection with outdated credentials is replaced first", () =>
+    scenario("outdated", { nodes: 1 }, (world) => {
+      establish(world)
+      world.step({ type: "outdated", id: world.active!.id })
+      world.run(400)
+      expect(world.actions.map(({ type }) => type).slice(0, 3)).toEqual(["dial", "move", "drain"])
+    }))
+
+  it("a new list of addresses applies to the next dial", () =>
+    scenario("addresses", {}, (world) => {
+      const { id } = establish(world)
+      const other = id === "a" ? "b" : "a"
+      world.step({ type: "addresses", addresses: [other] })
+      expect(world.active?.node.id).toBe(id)
+      world.cut()
+      world.run(100)
+      expect(world.active?.node.id).toBe(other)
+    }))
+})
+
+describe("a faulty node", () => {
+  it("a closed connection is replaced by the spare without a timer or a dial", () =>
+    scenario("killed", {}, (world) => {
+      world.change([establish(world)], { isUp: false })
+      world.run(0)
+      expect(world.actions).toMatchObject([{ type: "switch" }])
+      world.run(13_000)
+      expect([world.count("dial"), world.connected.length]).toEqual([1, 2])
+    }))
+
+  const faults = { frozen, slow: { responseMillis: never }, failing: { isFailing: true }, unready: { isReady: false } }
+  const setups = {
+    direct: {},
+    balanced: { isBalanced: true },
+    alone: { keepsSpare: false },
+    http: { canStream: false }
+  }
+  for (const [fault, change] of Object.entries(faults)) {
+    for (const [name, setup] of Object.entries(setups)) {
+      if (fault === "unready" && name === "http") continue
+      it(`a holder leaves a node that is ${fault} (${name})`, () =>
+        scenario(`${fault}-${name}`, setup, (world) => {
+          const node = establish(world, 3_000)
+          world.change([node], change)
+          world.run(5_000)
+          expect([world.isLost, world.active?.node === node, world.count("switch")]).toEqual([false, false, 1])
+          expect(world.count("dial")).toBeLessThanOrEqual(1)
+        }))
+    }
+  }
+
+  it("a waiter leaves a frozen node, and later closes the connection", () =>
+    scenario("frozen-wait", {}, (world) => {
+      const node = establish(world, 600_000)
+      world.wait()
+      world.run(1_000)
+      world.change([node], frozen)
+      world.run(2_500)
+      expect(world.active?.node).not.toBe(node)
+      world.run(12_000)
+      expect(world.connected).not.toContain(node)
+    }))
+
+  it("a busy client returns to a slow leader less and less often", () =>
+    scenario("slow-leader", {}, (world) => {
+      world.beBusy(20_000)
+      world.run(2_000)
+      world.change([world.active!.node], { responseMillis: 1_500 })
+      world.run(18_000)
+      expect(world.count("move")).toBeLessThanOrEqual(4)
+      expect(world.active?.node.id).not.toBe("a")
+    }))
+
+  it("a client whose connections are all silent dials once", () =>
+    scenario("dead-connections", {}, (world) => {
+      establish(world)
+      for (const socket of world.sockets.values()) socket.isDead = true
+      const { completed } = world
+      world.request()
+      world.run(1_600)
+      expect(world.completed).toBeGreaterThan(completed)
+      expect(world.count("dial")).toBe(1)
+    }))
+
+  it("a holder whose two nodes have no quorum finds a third", () =>
+    scenario("minority", { nodes: 5 }, (world) => {
+      establish(world)
+      world.change(world.connected, { isFailing: true })
+      world.run(15_000)
+      expect([world.isLost, world.count("dial")]).toEqual([false, 1])
+    }))
+})
+
+describe("a faulty cluster", () => {
+  it("a holder neither switches nor dials during an election", () =>
+    scenario("election", {}, (world) => {
+      establish(world)
+      world.run(1_900)
+      world.change(world.nodes, { isFailing: true })
+      world.run(1_500)
+      expect(world.count("dial") + world.count("switch")).toBe(0)
+    }))
+
+  it("a holder keeps its lock without a dial while all nodes are slow", () =>
+    scenario("all-slow", {}, (world) => {
+      establish(world)
+      world.change(world.nodes, { responseMillis: 3_500, pongMillis: 1_000 })
+      world.run(20_000)
+      expect([world.isLost, world.count("dial")]).toEqual([false, 0])
+    }))
+
+  it("a slow handshake is not abandoned, and causes no fallback", () =>
+    scenario("slow-handshakes", {}, (world) => {
+      world.change(world.nodes, { handshakeMillis: 5_000, responseMillis: 2_000 })
+      world.request()
+      world.run(8_000)
+      expect([world.completed, world.active?.id, world.count("dial"), world.count("fallback")]).toEqual([1, 1, 3, 0])
+    }))
+
+  const outages = [["down", { isUp: false }, 33], ["frozen", frozen, 8], ["failing", { isFailing: true }, 3]] as const
+  for (const [name, change, dialsMax] of outages) {
+    it(`while all nodes are ${name}, dials and resends are limited`, () =>
+      scenario(`all-${name}`, {}, (world) => {
+        establish(world, 600_000)
+        world.change(world.nodes, change)
+        world.request()
+        world.run(20_000)
+        expect(world.count("dial")).toBeLessThanOrEqual(dialsMax)
+        expect(world.count("switch") + world.count("resend")).toBeLessThanOrEqual(12)
+        const { completed } = world
+        world.change(world.nodes, healthy)
+        world.run(6_500)
+        expect(world.completed).toBeGreaterThan(completed)
+        expect(world.active?.kind).toBe("stream")
+      }))
+  }
+
+  it("a client recovers from any sequence of faults", () =>
+    scenario("random", { nodes: 3 }, (world, seed) => {
+      let state = seed
+      const pick = <A>(items: ReadonlyArray<A>): A => items[(state = state * 16_807 % 2_147_483_647) % items.length]!
+      const upgrades = (["hang", "drop", "refused", "failed", "unauthenticated"] as const).map((each) => ({
+        upgrades: each
+      }))
+      const changes = [healthy, healthy, frozen, { isUp: false }, { isReady: false }, { isFailing: true }, ...upgrades]
+      world.hold(15_000)
+      for (let round = 0; round < 60; round += 1) {
+        world.leader = pick(["a", "a", "b", ""])
+        world.change(pick([world.nodes, world.connected, [pick(world.nodes)]]), { ...healthy, ...pick(changes) })
+        pick([() => world.cut(), () => world.wait(), () => world.beBusy(1_200), () => world.pause(700), () => {}])()
+        world.run(pick([30, 400, 1_500, 4_000]))
+        expect(world.connected.length).toBeLessThanOrEqual(2)
+      }
+      world.change(world.nodes, healthy)
+      world.run(80_000)
+      const { completed } = world
+      world.request()
+      world.run(10)
+      expect([world.completed > completed, world.active?.kind]).toEqual([true, "stream"])
+    }))
+})
+
+describe("plain HTTP", () => {
+  const cases = [["refused", 50], ["unauthenticated", 50], ["failed", 300], ["drop", 4_500], ["hang", 4_000]] as const
+  for (const [upgrades, millis] of cases) {
+    it(`a client uses HTTP only while upgrades fail (${upgrades})`, () =>
+      scenario(`upgrades-${upgrades}`, {}, (world) => {
+        world.change(world.nodes, { upgrades })
+        world.hold(60_000)
+        world.run(millis)
+        expect([world.completed > 0, world.active?.kind]).toEqual([true, "http"])
+        expect(world.count("fallback")).toBe(upgrades === "unauthenticated" ? 0 : 1)
+        if (upgrades === "refused") expect(world.active?.node.id).toBe("a")
+        world.change(world.nodes, healthy)
+        world.run(7_000)
+        expect(world.active?.kind).toBe("stream")
+      }))
+  }
+
+  it("an address that has streamed falls back only if refusals last", () =>
+    scenario("brief-refusal", { nodes: 1 }, (world) => {
+      establish(world)
+      for (const [millis, kind] of [[1_000, undefined], [3_500, "http"]] as const) {
+        world.change(world.nodes, { upgrades: "refused" })
+        world.cut()
+        world.run(millis)
+        expect(world.active?.kind).toBe(kind)
+        world.change(world.nodes, healthy)
+        world.run(20_000)
+        expect(world.active?.kind).toBe("stream")
+      }
+    }))
+
+  it("a client without streams uses the addresses in order", () =>
+    scenario("http-order", { canStream: false }, (world) => {
+      for (const node of world.nodes) {
+        world.request()
+        world.run(10)
+        expect(world.active?.node).toBe(node)
+        node.isUp = false
+      }
+    }))
+
+  it("a transport without HTTP dials only streams", () =>
+    scenario("no-fallback", { canFallBack: false }, (world) => {
+      world.change(world.nodes, { upgrades: "refused" })
+      world.request()
+      world.run(3_000)
+      expect(new Set(world.actions.map((action) => "kind" in action && action.kind))).toEqual(new Set(["stream"]))
+    }))
+})
+
+it("the reference page lists every constant with its value", () => {
+  const page = readFileSync(new URL("../../../docs/reference/connections.md", import.meta.url), "utf8")
+  const rows = [...page.matchAll(/^\| `(\w+)` \| ([\d,]+) \|/gm)]
+  const listed = Object.fromEntries(rows.map(([, name, value]) => [name, Number(value!.replaceAll(",", ""))]))
+  expect(listed).toMatchObject(constants)
+})
