@@ -418,11 +418,11 @@ export class ConnectionManager {
   #dialLeader(): boolean {
     const leader = this.#leader
     if (!this.#mayFollowLeader || this.#spare?.reaches(leader) === true) return false
-    const taken = [...this.#open, ...this.#dialer.pending].map(({ address }) => address)
+    const taken = new Set([...this.#open, ...this.#dialer.pending].map(({ address }) => address))
     const { addresses } = this.#dialer
     const known = addresses.filter(({ name, node }) => name === leader || node === leader)
     const candidates = known.length > 0 ? known : addresses.filter(({ node }) => node === "")
-    return this.#dialStream(this.#following, candidates.filter((address) => !taken.includes(address)))
+    return this.#dialStream(this.#following, candidates.filter((address) => !taken.has(address)))
   }
 
   /** Looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet. */

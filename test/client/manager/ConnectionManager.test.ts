@@ -266,7 +266,7 @@ describe("plain HTTP", () => {
         world.run(millis)
         expect([world.completed > 0, world.active?.kind]).toEqual([true, "http"])
         expect(world.count("fallback")).toBe(upgrades === "unauthenticated" ? 0 : 1)
-        if (upgrades === "refused") expect(world.active?.node.id).toBe("a")
+        expect(world.active?.node.id).toMatch(upgrades === "refused" ? /a/ : /[abc]/)
         world.change(world.nodes, healthy)
         world.run(7_000)
         expect(world.active?.kind).toBe("stream")
