@@ -251,6 +251,7 @@ export class ConnectionManager {
     if (!connection.isStable && respondedAt >= openedAt && this.#now - openedAt >= constants.stableMillis) {
       connection.isStable = true
       connection.address.clearEvidence()
+      for (const address of this.#dialer.addresses) address.probeId = 0
     }
     let intervalMillis = divide(2 * connection.state.idleMillis, 3)
     if (connection === this.#active && this.#load.waits > 0) {
@@ -284,7 +285,8 @@ export class ConnectionManager {
     // The backoff of dials already limits the switches to new connections.
     const isNew = spare.openedAt === this.#now
     const maySwitch = isNew || this.#now - this.#switchedAt >= this.#scaled(this.#baseTimeoutMillis, 6)
-    if (spareFaults < faults && maySwitch) {
+    const isReplacement = isNew && spareFaults === 0 && this.#faultySince !== never
+    if ((spareFaults < faults && maySwitch) || isReplacement) {
       this.#raiseTimeout(2 * this.#baseTimeoutMillis)
       this.#switchedAt = this.#now
       if (active.reaches(this.#leader)) this.#following.record(this.#now, this.#dialer.random())
@@ -304,6 +306,8 @@ export class ConnectionManager {
     this.#spare = old
     this.#stalledMillis = 0
     this.#actions.push({ type, id: next.id })
+    // An HTTP connection opens without a response from its node.
+    if (next.kind === "http" && this.#load.waits > 0) this.#unconfirmedSince = this.#now
     if (old === null) return
     old.isDrained = false
     this.#dialer.demote(old.address)
@@ -374,15 +378,17 @@ export class ConnectionManager {
 
   /** The longest delay of a dial that a request depends on. */
   get #urgentMillis(): number {
-    return clamp(divide(this.#load.leaseMillis, 2), constants.replaceMillis, constants.laterDialMillis)
+    return clamp(divide(this.#load.leaseMillis, 2), constants.secondDialMillis, constants.laterDialMillis)
   }
 
   get #connectDelay(): number {
     const { connectMillis, connectMillisMax, quickDialsMax, secondDialMillis, sessionConnectMillisMax } = constants
-    const { leaseMillis, sessions } = this.#load
+    const { leaseMillis, sessions, waits } = this.#load
     const sessionMillisMax = clamp(divide(leaseMillis, 4), secondDialMillis, sessionConnectMillisMax)
     const quickDials = clamp(this.#dialer.addresses.length, 2, quickDialsMax)
-    return this.#connecting.delay(quickDials, connectMillis, sessions > 0 ? sessionMillisMax : connectMillisMax)
+    const isInGracePeriod = waits > 0 && this.#connecting.attempts < quickDials + constants.waiterDials
+    const millisMax = isInGracePeriod ? secondDialMillis : sessions > 0 ? sessionMillisMax : connectMillisMax
+    return this.#connecting.delay(quickDials, connectMillis, millisMax)
   }
 
   /** Null if a dial would not help now. */
@@ -397,7 +403,10 @@ export class ConnectionManager {
     // A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
     const millis = this.#scaled(never, 4)
     const firstMillis = Math.min(millis + divide(millis * this.#searching.jitter, 2_000), this.#load.leaseMillis)
-    return this.#now - this.#faultySince < firstMillis ? null : this.#replacing.delay(0, millis)
+    if (this.#now - this.#faultySince < firstMillis) return null
+    // An expired lease is no longer at risk.
+    const leaseMillis = this.#load.leaseMillis === 0 ? never : this.#load.leaseMillis
+    return this.#replacing.delay(0, millis, clamp(leaseMillis, millis, constants.backoffMillisMax))
   }
 
   #dialUrgently(backoff: Backoff, delayMillis: number | null): void {

@@ -26,6 +26,7 @@ export const constants = {
   thirdDialMillis: 1_500,
   laterDialMillis: 4_000,
   quickDialsMax: 5,
+  waiterDials: 9,
   connectMillis: 100,
   sessionConnectMillisMax: 1_000,
   connectMillisMax: 2_000,

@@ -188,6 +188,31 @@ describe("a faulty node", () => {
 })
 
 describe("a faulty cluster", () => {
+  it("an earlier outage does not delay the dial that a short lease depends on", () =>
+    scenario("second-outage", { nodes: 5 }, (world) => {
+      establish(world, 3_000)
+      world.change(world.nodes, { isFailing: true })
+      world.run(14_000)
+      world.change(world.nodes, healthy)
+      world.run(2_000)
+      world.isLost = false
+      world.change(world.connected, { isFailing: true })
+      world.run(4_000)
+      expect(world.isLost).toBe(false)
+    }))
+
+  it("a waiter reconnects within the grace period after a brief outage", () =>
+    scenario("grace-period", { isBalanced: true }, (world) => {
+      establish(world)
+      world.wait()
+      world.run(1_000)
+      world.change(world.nodes, { isUp: false })
+      world.run(1_500)
+      world.change(world.nodes, healthy)
+      world.run(400)
+      expect(world.active).not.toBeNull()
+    }))
+
   it("a holder neither switches nor dials during an election", () =>
     scenario("election", {}, (world) => {
       establish(world)
@@ -257,6 +282,30 @@ describe("a faulty cluster", () => {
 })
 
 describe("plain HTTP", () => {
+  it("a probe from an earlier stall is no evidence against a slow handshake", () =>
+    scenario("old-probe", {}, (world) => {
+      world.change(world.nodes, { handshakeMillis: 2_900 })
+      world.hold(600_000)
+      world.run(1_000)
+      world.change(world.nodes, { handshakeMillis: 200, upgrades: "hang" })
+      world.run(10_000)
+      world.change(world.nodes, { ...healthy, handshakeMillis: 6_000 })
+      world.cut()
+      world.run(7_000)
+      expect(world.actions).not.toContainEqual(expect.objectContaining({ kind: "http" }))
+    }))
+
+  it("a waiter that has switched to a frozen address switches again", () =>
+    scenario("http-wait", { canStream: false }, (world) => {
+      establish(world, 600_000)
+      world.wait()
+      world.run(1_000)
+      world.change([world.nodes[1]!], frozen)
+      world.cut()
+      world.run(1_500)
+      expect(world.active?.node.id).toBe("c")
+    }))
+
   const cases = [["refused", 50], ["unauthenticated", 50], ["failed", 300], ["drop", 4_500], ["hang", 4_000]] as const
   for (const [upgrades, millis] of cases) {
     it(`a client uses HTTP only while upgrades fail (${upgrades})`, () =>
