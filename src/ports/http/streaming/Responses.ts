@@ -2,6 +2,7 @@
  * Encodes the responses and events of the streaming API as JSON, and joins them into messages.
  */
 import { Redacted, Schema } from "effect"
+import { Buffer } from "node:buffer"
 import { LockView } from "../../../api/LockEndpoints.ts"
 import { Problem } from "../../../api/rpc/StreamProtocol.ts"
 import type { Encoding, StreamResult } from "../../../server/streams/ClientStream.ts"
@@ -52,18 +53,23 @@ export const encoding: Encoding<string> = {
 export const closingEvent = (problem: Problem): string =>
   JSON.stringify({ event: "closing", ...encodeProblem(problem) })
 
-/** Only a message with a single item is longer. */
-const messageLengthMax = 256 * 1024
+/** Some gateways reject a frame of 32 KiB. Only a message with a single item exceeds this limit. */
+const joinedBytesMax = 32_000
 
 export const joinMessages = (items: ReadonlyArray<string>, send: (message: string) => void): void => {
+  if (items.length === 1) return send(`[${items[0]}]`)
   let joined = ""
+  let bytes = 1
   for (const item of items) {
-    if (joined === "") joined = item
-    else if (joined.length + item.length < messageLengthMax) joined += `,${item}`
-    else {
+    // Each item is followed by a comma or by the closing bracket.
+    const itemBytes = Buffer.byteLength(item) + 1
+    if (joined !== "" && bytes + itemBytes > joinedBytesMax) {
       send(`[${joined}]`)
-      joined = item
+      joined = ""
+      bytes = 1
     }
+    joined += joined === "" ? item : `,${item}`
+    bytes += itemBytes
   }
   if (joined !== "") send(`[${joined}]`)
 }

@@ -2,14 +2,20 @@
 import { assert, it } from "@effect/vitest"
 import { encodeResponse, joinMessages } from "../../../../src/ports/http/streaming/Responses.ts"
 
-it("responses beyond 256 KiB continue in the next message, and a longer response has a message of its own", () => {
-  const items = [100, 100, 100, 300, 1, 1].map((kib, id) => JSON.stringify({ id, value: "x".repeat(kib * 1024) }))
+it("responses beyond 32 KB continue in the next message, and a longer response has a message of its own", () => {
+  const items = [12, 12, 12, 40, 1, 1].map((kib, id) => JSON.stringify({ id, value: "x".repeat(kib * 1024) }))
   const messages: Array<ReadonlyArray<{ readonly id: number }>> = []
   joinMessages(items, (message) => messages.push(JSON.parse(message)))
   assert.deepStrictEqual(messages.map((responses) => responses.map(({ id }) => id)), [[0, 1], [2], [3], [4, 5]])
 })
 
-it.each([[[], 0], [[1, 262_142], 1], [[1, 262_143], 2]])(
+it("the limit of a message counts UTF-8 bytes, not characters", () => {
+  const messages: Array<string> = []
+  joinMessages(["鍵".repeat(6_000), "鍵".repeat(6_000)], (message) => messages.push(message))
+  assert.lengthOf(messages, 2)
+})
+
+it.each([[[], 0], [[1, 31_996], 1], [[1, 31_997], 2]])(
   "items of the lengths %j take %d messages",
   (lengths, count) => {
     const messages: Array<string> = []
