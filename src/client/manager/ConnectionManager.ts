@@ -189,8 +189,15 @@ export class ConnectionManager {
     return Math.max(this.#isBusy ? constants.busyTimeoutMillis : constants.timeoutMillis, this.#decayedTimeoutMillis)
   }
 
+  /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
+  get #renewalMillis(): number {
+    const { leaseMillis, renewals, requests, waits } = this.#load
+    const isOnlyRenewing = renewals > 0 && requests === renewals && waits === 0
+    return isOnlyRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
+  }
+
   get #timeoutMillis(): number {
-    return this.#scaled(this.#hasCaller ? this.#baseTimeoutMillis : never, 6)
+    return Math.max(this.#renewalMillis, this.#scaled(this.#hasCaller ? this.#baseTimeoutMillis : never, 6))
   }
 
   #raiseTimeout(millis: number): void {
@@ -316,7 +323,7 @@ export class ConnectionManager {
 
   #retry(): void {
     if (this.#active === null) return
-    const resendMillis = this.#scaled(never, 4)
+    const resendMillis = Math.max(this.#renewalMillis, this.#scaled(never, 4))
     if (Math.min(this.#stalledMillis, this.#now - this.#resentAt) > resendMillis) {
       this.#resentAt = this.#now
       this.#actions.push({ type: "resend", ageMillis: divide(resendMillis, 2) })

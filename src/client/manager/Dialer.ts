@@ -64,7 +64,8 @@ export class Dialer {
   /** The kind of dial with which a client that has no working connection continues at this address. */
   kindAt(now: number, address: Address): Kind {
     if (!this.#options.canStream || now < address.httpUntil) return "http"
-    const isSuspect = address.keepsFailing || this.pending.length >= 2
+    const isFirstHanging = !address.hasStreamed && this.pending.some((dial) => dial.address === address)
+    const isSuspect = address.keepsFailing || isFirstHanging || this.pending.length >= 2
     const mayProbe = this.#options.canFallBack && address.probeId === 0 && !address.wasProbedLast
     return isSuspect && mayProbe ? "probe" : "stream"
   }

@@ -188,6 +188,14 @@ describe("a faulty node", () => {
 })
 
 describe("a faulty cluster", () => {
+  it("slow renewals of a long lease are not duplicated", () =>
+    scenario("slow-renewals", {}, (world) => {
+      establish(world, 60_000)
+      world.change(world.nodes, { responseMillis: 10_000 })
+      world.run(20_000)
+      expect([world.completed, world.count("switch"), world.count("resend")]).toEqual([2, 0, 0])
+    }))
+
   it("an earlier outage does not delay the dial that a short lease depends on", () =>
     scenario("second-outage", { nodes: 5 }, (world) => {
       establish(world, 3_000)
@@ -282,6 +290,14 @@ describe("a faulty cluster", () => {
 })
 
 describe("plain HTTP", () => {
+  it("a new client whose only address ignores upgrades uses HTTP within 1.6 s", () =>
+    scenario("upgrades-hang-balanced", { isBalanced: true }, (world) => {
+      world.change(world.nodes, { upgrades: "hang" })
+      world.request()
+      world.run(1_600)
+      expect(world.completed).toBe(1)
+    }))
+
   it("a probe from an earlier stall is no evidence against a slow handshake", () =>
     scenario("old-probe", {}, (world) => {
       world.change(world.nodes, { handshakeMillis: 2_900 })
