@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +29,17 @@ type Client struct {
 	closed    chan struct{}
 }
 
+// A cluster has the parts that all sessions of a client share.
+type cluster struct {
+	nodes     *nodeList
+	transport *transport
+	driver    *driver
+	idle      *sessionPool
+	lifetime  *lifetime
+	now       clock
+	logf      func(format string, args ...any)
+}
+
 // New creates a client. It connects when it is first used.
 func New(config Config) (*Client, error) {
 	config, err := config.normalize()
@@ -51,20 +61,10 @@ func New(config Config) (*Client, error) {
 			return net.DefaultResolver.LookupHost(ctx, host)
 		}
 	}
-	cluster := &cluster{
-		nodes: nodes, transport: transport, lifetime: lifetime, now: leaseClock, logf: config.Logf,
-		opens:          make(limiter, maxConcurrentCalls),
-		streamOpens:    make(limiter, maxStreamOpens),
-		renewals:       make(limiter, maxConcurrentCalls),
-		surplusEnds:    make(limiter, maxSurplusEnds),
-		bypasses:       make(limiter, maxBypasses),
-		urgentBypasses: make(limiter, maxBypasses),
-		ends:           make(limiter, maxConcurrentCalls),
-	}
+	cluster := &cluster{nodes: nodes, transport: transport, lifetime: lifetime, now: leaseClock, logf: config.Logf}
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
-	streams := &streamPool{cluster: cluster, renewer: renewer, isDisabled: config.disablesStreaming()}
-	streams.ctx, streams.cancel = context.WithCancel(context.Background())
-	cluster.streams, cluster.idle = streams, &sessionPool{cluster: cluster, byTTL: map[time.Duration][]idleSession{}}
+	cluster.idle = &sessionPool{cluster: cluster, byTTL: map[time.Duration][]idleSession{}}
+	cluster.driver = newDriver(cluster, renewer, !config.disablesStreaming())
 	return &Client{config: config, cluster: cluster, renewer: renewer, closed: lifetime.closed}, nil
 }
 
@@ -149,11 +149,9 @@ func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
 }
 
 func (c *Client) holders(ctx context.Context, name string, deadline time.Duration) ([]Holder, error) {
-	req := request{path: "/v1/lock?name=" + url.QueryEscape(name), isGet: true, succeeded: hasHolders}
-	if utf8.ValidString(name) { // JSON would change any other name.
-		req.op, req.body = "get", fields{"name": name}
-	}
-	resp, err := c.read(ctx, req, deadline)
+	get := c.cluster.driver.newCall(ctx, opGet, fields{"name": name}, forever, deadline)
+	get.needsHTTP = !utf8.ValidString(name) // JSON would change such a name.
+	resp, err := c.read(get)
 	if err != nil {
 		return nil, err
 	}
@@ -167,18 +165,13 @@ func (c *Client) Check(ctx context.Context, name string, token int64) (bool, err
 		return false, invalidRequest("the name must be valid UTF-8")
 	}
 	body := fields{"name": name, "token": token}
-	req := request{path: "/v1/locks/check", op: "check", body: body, succeeded: hasValidity}
-	resp, err := c.read(ctx, req, c.cluster.now()+requestTimeout)
+	resp, err := c.read(c.cluster.driver.newCall(ctx, opCheck, body, forever, c.cluster.now()+requestTimeout))
 	return err == nil && *resp.Valid, err
 }
 
-func (c *Client) read(ctx context.Context, req request, deadline time.Duration) (*response, error) {
-	if isClosed(c.closed) {
-		return nil, ErrClosed
-	}
-	ctx, cancel := until(ctx, c.closed)
-	defer cancel()
-	resp, err := c.cluster.newCall(req, maxHedgeDelay, deadline).do(ctx)
+func (c *Client) read(query *call) (*response, error) {
+	query.abort = c.closed
+	resp, err := query.do()
 	if err != nil && isClosed(c.closed) {
 		return nil, ErrClosed
 	}
@@ -189,10 +182,7 @@ func (c *Client) read(ctx context.Context, req request, deadline time.Duration) 
 // Programs do not have to call it.
 func (c *Client) Refresh(ctx context.Context) error {
 	for _, s := range c.renewer.all() {
-		ctx, cancel := until(ctx, s.ctx.Done())
-		err := s.renew(ctx)
-		cancel()
-		if err != nil && s.ctx.Err() == nil {
+		if err := s.renew(ctx); err != nil && s.ctx.Err() == nil {
 			return err
 		}
 	}
@@ -207,8 +197,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 func (c *Client) Close(ctx context.Context) error {
 	c.closeOnce.Do(func() { close(c.closed) })
 	c.renewer.close()
-	defer c.cluster.closeIdleConnections()
-	defer c.cluster.streams.close()
+	defer c.cluster.driver.close(ctx)
 	c.cluster.idle.sweep()
 	sessions := c.renewer.all()
 	for _, s := range sessions {
@@ -236,7 +225,7 @@ func (c *Client) acquireInSession(
 	if err == nil && s.isLeaseInDoubt(grant) {
 		err = s.confirmLease(ctx, deadline)
 	}
-	if _, reason := s.status(); reason != "" && ctx.Err() == nil {
+	if s.hasStopped() && ctx.Err() == nil {
 		err = errSessionExpired
 	} else if err == nil {
 		err = ctx.Err()
@@ -288,16 +277,14 @@ func (c *Client) startSession(
 		return nil, ErrClosed
 	}
 	if isReused && now-idle.renewedAt > claim.ttl/50 {
-		s.renewWithAcquire(idle.stream, now)
+		s.renewsOn = idle.stream
 	}
 	return s, nil
 }
 
 func (c *Client) openSession(ctx context.Context, ttl, deadline time.Duration) (*response, error) {
 	body := fields{"ttlMs": millis(ttl), "label": c.config.Label, "notices": true}
-	req := request{path: "/v1/sessions", op: "open", body: body, succeeded: hasLease}
-	open := c.cluster.newCall(req, attemptTimeout(ttl), deadline)
-	open.limiter, open.streamLimiter = c.cluster.opens, c.cluster.streamOpens
-	open.undo, open.abort = c.cluster.endSurplus, c.closed
-	return open.do(ctx)
+	open := c.cluster.driver.newCall(ctx, opOpen, body, ttl, deadline)
+	open.abort = c.closed
+	return open.do()
 }

@@ -31,3 +31,9 @@ func latest(a, b time.Duration) time.Duration {
 
 // millis rounds up, so that a short duration does not become 0, which the API treats as absent.
 func millis(d time.Duration) int64 { return (d + time.Millisecond - 1).Milliseconds() }
+
+func stopTimer(timer *time.Timer) {
+	if timer != nil {
+		timer.Stop()
+	}
+}

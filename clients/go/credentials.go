@@ -20,7 +20,7 @@ import (
 
 const (
 	systemCA      = "default"
-	dialTimeout   = 10 * time.Second
+	dialTimeout   = 20 * time.Second
 	maxTokenBytes = 16384
 )
 

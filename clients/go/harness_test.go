@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/manager"
 	"holdfast/internal/memory"
 )
 
@@ -64,10 +65,30 @@ func (h *harness) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (h *harness) setClock(now time.Duration) { h.clock.Store(int64(now)) }
 
+// prefer makes the node with this index active, by failing any other active connection.
 func (h *harness) prefer(index int) {
-	current, _ := h.cluster.nodes.preference()
-	h.cluster.nodes.failOver(current, h.cluster.nodes.all()[index])
+	d := h.cluster.driver
+	wanted, isActive := d.nodes.all()[index], false
+	h.eventually("the client switches", func() bool {
+		d.locked(func() {
+			if isActive = d.active != nil && d.active.node == wanted; isActive {
+				d.reportAddresses()
+				return
+			}
+			d.step(manager.Event{Type: manager.Addresses, Addresses: []string{wanted.String()}})
+			if d.active != nil {
+				d.active.fail(errNoResponse)
+			}
+			load := d.load()
+			load.Sessions++ // An idle client would not dial.
+			d.step(manager.Event{Type: manager.Tick, Load: load})
+		})
+		return isActive
+	})
 }
+
+// streamInOrder restarts the manager with a seed for which it dials the first three addresses in their given order.
+func (c *Client) streamInOrder() { c.cluster.driver.locked(func() { c.cluster.driver.reset(true, 4) }) }
 
 // inject sets the fault of each node in the string. A nil fault restores normal service.
 func (h *harness) inject(nodes string, f fault) {

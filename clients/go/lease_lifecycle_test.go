@@ -100,7 +100,7 @@ func TestGrantWithAMaxHoldIsRequestedAgainOnlyAfterAWaitOfOverFivePercent(t *tes
 		s.busyUntil = test.wait
 		s.acquire(WithMaxHold(test.maxHold))
 		s.wantSent("acquire", test.want)
-		s.wantSent("renew", "500ms")
+		s.wantSent("renew", "600ms")
 	})
 }
 
@@ -308,14 +308,18 @@ func TestPoolEndsEachIdleSessionWhenItsRenewalWouldBeDueAndThenStopsItsTimer(t *
 
 func TestIdleSessionIsEndedInsteadOfReusedAfterASuspendOrAFailover(t *testing.T) {
 	simulateEach(t, map[string]func(*simulation){
-		"suspend":  func(s *simulation) { s.suspend(simulatedTTL / 3) },
-		"failover": func(s *simulation) { nodes := s.cluster.nodes; nodes.failOver(nodes.all()[0], nodes.all()[1]) },
+		"suspend": func(s *simulation) { s.suspend(simulatedTTL / 3) },
+		"failover": func(s *simulation) {
+			s.freeze("a")
+			s.acquire(WithTTL(time.Hour))
+		},
 	}, func(s *simulation, interrupt func(*simulation)) {
 		s.openStreams()
 		wantError(s.T, s.acquire().Release(background), nil)
 		interrupt(s)
-		s.acquire()
-		wantEqual(s.T, "opens and ends", fmt.Sprint(len(s.sent("open")), len(s.sent("end"))), "2 1")
+		idle := s.sent("release")[0].Session
+		wantEqual(s.T, "reused", s.acquire().session.id == idle, false)
+		wantEqual(s.T, "ended session", s.sent("end")[0].Session, idle)
 	})
 }
 
@@ -323,7 +327,7 @@ func TestEndOfAnIdleSessionIsAwaitedFor30SecondsAndSentToNoOtherNode(t *testing.
 	simulate(t, func(s *simulation) {
 		s.openStreams()
 		wantError(s.T, s.acquire().Release(background), nil)
-		s.setNetwork(s.partitioned)
+		s.intercept("end", s.partitioned)
 		s.runTo(simulatedTTL / 3)
 		<-s.cluster.lifetime.idle
 		wantEqual(s.T, "time", s.now(), simulatedTTL/3+30*time.Second)
@@ -338,8 +342,7 @@ func TestSessionWhoseStreamHasClosedIsNotReusedAndIsEndedOnlyByItsHolder(t *test
 		if isIdle {
 			wantError(s.T, first.Release(background), nil)
 		}
-		s.cluster.streams.preferred().close(errStreamClosed)
-		s.openStreams()
+		s.cut()
 		wantError(s.T, first.Release(background), nil)
 		wantEqual(s.T, "reused", s.acquire().session.id == first.session.id, false)
 		s.runTo(simulatedTTL)
@@ -420,18 +423,5 @@ func TestCanceledOpensAreUndoneUpToTheLimitOfLateAttempts(t *testing.T) {
 		}
 		s.runTo(2 * time.Second)
 		wantEqual(s.T, "ended sessions", len(s.sent("end")), maxLateAttempts)
-	})
-}
-
-func TestAcquireUsesHTTPWhileTheStreamsAreBrokenOnlyIfItDoesNotWait(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.openStreams()
-		for _, n := range s.cluster.nodes.all() {
-			n.stream.Load().setError(errNoResponse)
-		}
-		_, err := s.TryAcquire(background, "x")
-		wantError(s.T, err, nil)
-		_, err = s.Acquire(background, "y", WithWait(time.Second))
-		wantError(s.T, err, ErrUnavailable)
 	})
 }

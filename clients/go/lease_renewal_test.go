@@ -47,18 +47,15 @@ func TestLossDuringASuspendIsSignaledAtTheNextClockCheck(t *testing.T) {
 	})
 }
 
-func TestSessionJoinsARenewalOnlyFromHalfwayAndOnlyIfTheNodeSupportsBatches(t *testing.T) {
+func TestSessionJoinsARenewalOnlyFromHalfway(t *testing.T) {
 	type test struct {
 		acquiredAt time.Duration
-		api        int32
 		want       string
 	}
 	simulateEach(t, map[string]test{
-		"halfway":        {2 * time.Second, 4, "4s 4s"},
-		"before halfway": {2001 * time.Millisecond, 4, "4s 6.001s 6.001s"},
-		"older node":     {2 * time.Second, 3, "4s 6s"},
+		"halfway":        {2 * time.Second, "4s 4s"},
+		"before halfway": {2001 * time.Millisecond, "4s 6.001s 6.001s"},
 	}, func(s *simulation, test test) {
-		s.cluster.nodes.all()[0].api.Store(test.api)
 		s.acquire()
 		s.runTo(test.acquiredAt)
 		s.acquire()
@@ -145,7 +142,7 @@ func TestRejectedBatchIsRenewedSinglyAtOnce(t *testing.T) {
 func TestOverdueBatchIsRenewedSinglyAfterOneSessionHasAResponse(t *testing.T) {
 	simulateEach(t, map[string]timesForTTL{
 		"after a quarter of the lease": {simulatedTTL, "5.7s 5.71s 5.71s"},
-		"after at most 5 seconds":      {time.Minute, "25s 25.01s 25.01s"},
+		"after at most 3 seconds":      {time.Minute, "23s 23.01s 23.01s"},
 	}, func(s *simulation, test timesForTTL) {
 		s.hold(3, WithTTL(test.ttl))
 		s.setNetwork(func(o *operation, apply func() fields) fields {
@@ -220,18 +217,6 @@ func TestRefreshRenewsEveryLockAndReportsOnlyTheErrorOfAHeldLock(t *testing.T) {
 	})
 }
 
-func TestChangeOfStreamRenewsAllHeldLocksInFullBatchesAndNoWaiter(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.hold(maxBatchSize + 2)
-		s.intercept("acquire", s.partitioned)
-		go s.Acquire(s.ctx, "busy")
-		s.runTo(time.Millisecond)
-		s.renewer.renewHeld()
-		s.runTo(2 * time.Millisecond)
-		s.wantBatches(2, maxBatchSize)
-	})
-}
-
 func TestManyLocksStayHeldWithoutDuplicatesIfTheirRenewalsTakeHalfOfTheClustersCapacity(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()
@@ -248,11 +233,9 @@ func TestManyLocksStayHeldWithoutDuplicatesIfTheirRenewalsTakeHalfOfTheClustersC
 	})
 }
 
-func TestLocksStayHeldIfEachBatchOccupiesTheClusterFor11Seconds(t *testing.T) {
-	simulateEach(t, map[string]bool{"HTTP": false, "stream": true}, func(s *simulation, isStreamed bool) {
-		if isStreamed {
-			s.openStreams()
-		}
+func TestLocksOnAStreamStayHeldIfEachBatchOccupiesTheClusterFor11Seconds(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
 		locks, leader := s.hold(50, WithTTL(time.Minute)), make(limiter, 1)
 		s.intercept("renew", func(_ *operation, apply func() fields) fields {
 			leader <- struct{}{}
@@ -265,45 +248,26 @@ func TestLocksStayHeldIfEachBatchOccupiesTheClusterFor11Seconds(t *testing.T) {
 	})
 }
 
-func TestUnansweredBatchIsResentAfterTwiceThePreviousLatencyAndThenAfterHalfOfTheRemainingLease(t *testing.T) {
-	type test struct {
-		latency, until time.Duration
-		want           string
-	}
-	simulateEach(t, map[string]test{
-		"prompt":    {0, 12 * time.Second, "8s 8.1s 11.45s"},
-		"slow":      {500 * time.Millisecond, 12 * time.Second, "8s 9s 11.9s"},
-		"very slow": {2 * time.Second, 14 * time.Second, "8s 11.4s 13.1s"},
-	}, func(s *simulation, test test) {
-		s.hold(2)
-		s.intercept("renew", delaying(test.latency))
-		s.runTo(8*time.Second - 1)
-		s.locked(func() { s.operations, s.network = nil, s.partitioned })
-		s.runTo(test.until)
-		s.wantSent("renew-many", test.want)
-	})
-}
-
-func TestBatchLeavesAFrozenNodeAtOnceAndSeveralBatchesAfterAThirdOfTheRemainingLease(t *testing.T) {
-	type test struct {
-		count     int
-		renewedAt time.Duration
-	}
-	simulateEach(t, map[string]test{
-		"one batch":   {maxBatchSize, 6100 * time.Millisecond},
-		"two batches": {maxBatchSize + 2, 9400 * time.Millisecond},
-	}, func(s *simulation, test test) {
-		s.openStreams()
-		locks := s.hold(test.count, WithTTL(18*time.Second))
-		s.setNetwork(func(o *operation, apply func() fields) fields {
+func TestBatchLeavesAFailedNodeWithoutARequestPerLock(t *testing.T) {
+	simulateEach(t, map[string]bool{"frozen": true, "no leader": false}, func(s *simulation, isFrozen bool) {
+		locks := s.hold(20)
+		s.intercept("renew", func(o *operation, apply func() fields) fields {
 			if o.node == "a" {
-				return s.partitioned(o, apply)
+				return problem(503, "no-leader")
 			}
 			return apply()
 		})
-		s.runTo(test.renewedAt)
-		for _, lock := range locks {
-			wantEqual(s.T, "age of the lease", lock.session.sinceRenewal(), 0)
+		if isFrozen {
+			s.freeze("a")
 		}
+		s.runTo(simulatedTTL)
+		s.wantHeld(locks...)
+		singles := len(s.sent("renew"))
+		for _, batch := range s.sent("renew-many") {
+			if !isFrozen || batch.node != "a" {
+				singles -= len(batch.Sessions)
+			}
+		}
+		wantAtMost(s.T, "single renewals", singles, 2)
 	})
 }

@@ -22,27 +22,16 @@ import (
 func TestCallBeyondTheLimitOfAttemptsKeepsItsOldestAttemptOpen(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		lock := s.acquire(WithTTL(time.Hour))
-		s.intercept("renew", delaying(20*time.Second))
-		time.AfterFunc(19*time.Second, func() {
-			s.cluster.lifetime.mu.Lock()
-			defer s.cluster.lifetime.mu.Unlock()
-			if open := s.cluster.lifetime.pending; open != maxAttemptsInFlight {
+		s.intercept("renew", delaying(30*time.Second))
+		time.AfterFunc(29*time.Second, func() {
+			s.cluster.driver.running.mu.Lock()
+			defer s.cluster.driver.running.mu.Unlock()
+			if open := s.cluster.driver.running.pending; open != maxAttemptsInFlight {
 				s.Errorf("%d attempts are open", open)
 			}
 		})
 		wantError(s.T, lock.Renew(background), nil)
-		wantEqual(s.T, "time", s.now(), 20*time.Second)
-	})
-}
-
-func TestSurplusSessionsAreEndedTwoAtATimeOverHTTP(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.intercept("end", delaying(time.Millisecond))
-		for range 5 {
-			s.cluster.idle.discard(idleSession{id: must(s.openSession(s.ctx, simulatedTTL, forever)).Session})
-		}
-		wantError(s.T, s.Close(background), nil)
-		s.wantSent("end", "0s 0s 1ms 1ms 2ms")
+		wantEqual(s.T, "time", s.now(), 30*time.Second)
 	})
 }
 

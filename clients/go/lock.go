@@ -58,8 +58,6 @@ func (l *Lock) Beat() { l.session.beat() }
 // Renew sends a renewal now and waits for it. It returns nil only if the cluster has confirmed this renewal and the lock
 // is still held. The client renews in the background, so only a program that needs this confirmation has to call it.
 func (l *Lock) Renew(ctx context.Context) error {
-	ctx, cancel := until(ctx, l.session.ctx.Done())
-	defer cancel()
 	err := l.Err()
 	if err == nil {
 		err = l.session.renew(ctx)

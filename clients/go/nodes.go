@@ -16,14 +16,14 @@ const (
 	lookupTimeout   = 10 * time.Second
 )
 
-// A node is one address of one URL, with its own connections. A sole address can have two nodes; see addSpare.
+// A node is one address of one URL, with its own HTTP sockets.
 type node struct {
-	link
 	url     string
 	address string       // The IP address to dial. Empty unless the URL's host name has several.
 	api     atomic.Int32 // The API version in the latest response, or 0 before the first.
 	isHTTP2 atomic.Bool  // Whether the latest response used HTTP/2, which only Config.Transport can select.
-	leftAt  time.Time    // When the client last failed over from this node. The mutex of the nodeList guards it.
+	wasUsed atomic.Bool  // Whether an HTTP request was sent.
+	failure failure      // The mutex of the driver guards it.
 
 	mu          sync.Mutex
 	pool        *httpPool
@@ -36,15 +36,6 @@ func (n *node) String() string {
 		return n.url
 	}
 	return n.url + " at " + n.address
-}
-
-func (n *node) hasAddressOf(other *node) bool {
-	return n.url == other.url && n.address == other.address
-}
-
-func (n *node) predatesStreams() bool {
-	version := n.api.Load()
-	return version != 0 && version < streamAPIVersion
 }
 
 // An httpPool has separate connections for long polls and watches, which therefore never take those of renewals and
@@ -126,17 +117,16 @@ func (n *node) closeIdleConnections() {
 	}
 }
 
-// A nodeList holds the nodes of the cluster, and the one that receives each request first.
+// A nodeList holds the nodes of the cluster.
 //
 // Host names are resolved in the background, so that no request waits for DNS on behalf of another node.
 type nodeList struct {
-	lookup func(ctx context.Context, host string) ([]string, error) // Nil if Config.Transport selects the addresses.
-	now    clock
+	lookup   func(ctx context.Context, host string) ([]string, error) // Nil if Config.Transport selects the addresses.
+	now      clock
+	onChange func() // Called after each lookup.
 
-	mu        sync.Mutex
-	groups    []*nodeGroup
-	preferred *node
-	changed   chan struct{} // Closed when preferred changes.
+	mu     sync.Mutex
+	groups []*nodeGroup
 }
 
 // A nodeGroup is the nodes of one URL.
@@ -148,13 +138,12 @@ type nodeGroup struct {
 }
 
 func newNodeList(urls []string, now clock) *nodeList {
-	list := &nodeList{now: now, changed: make(chan struct{})}
+	list := &nodeList{now: now}
 	for _, base := range urls {
 		parsed, _ := url.Parse(base) // Config.normalize has validated it.
 		group := &nodeGroup{url: base, host: parsed.Hostname(), nodes: []*node{{url: base}}, resolvedAt: -forever}
 		list.groups = append(list.groups, group)
 	}
-	list.preferred = list.groups[0].nodes[0]
 	return list
 }
 
@@ -167,58 +156,30 @@ func (l *nodeList) all() (nodes []*node) {
 	return nodes
 }
 
-// after returns the node to try after n, and the number of nodes.
-func (l *nodeList) after(n *node) (next *node, count int) {
-	nodes := l.all()
-	for i := range nodes {
-		if nodes[i] == n {
-			return nodes[(i+1)%len(nodes)], len(nodes)
-		}
+// names returns the addresses for the manager. A sole URL has none until it is resolved: a dial would wait for DNS too,
+// and would not spread clients over the addresses.
+func (l *nodeList) names() (names []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lookup != nil && len(l.groups) == 1 && l.groups[0].resolvedAt == -forever {
+		return nil
 	}
-	return nodes[0], len(nodes)
-}
-
-func (l *nodeList) preference() (preferred *node, changed <-chan struct{}) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.preferred, l.changed
-}
-
-// failOver prefers the node that has responded, unless another call has already left the failed node.
-func (l *nodeList) failOver(from, to *node) { l.move(from, to, true) }
-
-func (l *nodeList) move(from, to *node, hasFailed bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for _, group := range l.groups {
-		if l.preferred == from && from != to && group.contains(to) {
-			l.preferLocked(to)
-			if hasFailed {
-				from.leftAt = time.Now()
-			}
+		for _, n := range group.nodes {
+			names = append(names, n.String())
 		}
 	}
+	return names
 }
 
-func (l *nodeList) isAvoided(n *node) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return time.Since(n.leftAt) < avoidFor
-}
-
-// addSpare lists a sole address twice, because it may be a load balancer. The two streams reach different node IDs if
-// possible, so calls hedge and fail over between them as between two addresses.
-func (l *nodeList) addSpare() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if group := l.groups[0]; len(l.groups) == 1 && len(group.nodes) == 1 {
-		group.nodes = append(group.nodes, &node{url: group.url, address: group.nodes[0].address})
+func (l *nodeList) named(name string) *node {
+	for _, n := range l.all() {
+		if n.String() == name {
+			return n
+		}
 	}
-}
-
-func (l *nodeList) preferLocked(n *node) {
-	close(l.changed)
-	l.preferred, l.changed = n, make(chan struct{})
+	base, address, _ := strings.Cut(name, " at ") // DNS has just removed the address.
+	return &node{url: base, address: address}
 }
 
 // refresh starts to resolve the host names whose addresses are older than maxAge.
@@ -241,13 +202,14 @@ func (l *nodeList) resolve(group *nodeGroup) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	addresses, err := l.lookup(ctx, group.host)
+	defer l.onChange()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	group.resolvedAt, group.isResolving = l.now(), false
 	if err != nil || len(addresses) == 0 {
 		return // The known addresses may still work.
 	}
-	if (isOneHost(addresses) && group.find("") != nil) || group.isOnly(addresses) {
+	if isOneHost(addresses) && group.find("") != nil {
 		return
 	}
 	previous := *group
@@ -261,34 +223,12 @@ func (l *nodeList) resolve(group *nodeGroup) {
 			group.nodes = append(group.nodes, n)
 		}
 	}
-	for _, n := range previous.nodes {
-		if !group.contains(n) {
-			n.discardConnections(time.Now())
-			if n == l.preferred {
-				l.preferLocked(group.nodes[0])
-			}
-		}
-	}
 }
 
 // isOneHost reports whether there is at most one address per IP version, as for localhost. Dialing the name tries both.
 func isOneHost(addresses []string) bool {
 	return len(addresses) == 1 ||
 		(len(addresses) == 2 && strings.Contains(addresses[0], ":") != strings.Contains(addresses[1], ":"))
-}
-
-// isOnly reports whether there is one address, and all nodes of the group have it.
-func (g *nodeGroup) isOnly(addresses []string) bool {
-	return len(addresses) == 1 && g.nodes[0].address == addresses[0] && g.nodes[len(g.nodes)-1].address == addresses[0]
-}
-
-func (g *nodeGroup) contains(wanted *node) bool {
-	for _, n := range g.nodes {
-		if n == wanted {
-			return true
-		}
-	}
-	return false
 }
 
 func (g *nodeGroup) find(address string) *node {

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 )
 
 type connectionKey struct{}
@@ -43,30 +42,30 @@ func newServer(t *testing.T, before func(connection int32, w http.ResponseWriter
 func TestRequestAfterSilenceUsesANewConnection(t *testing.T) {
 	clearEnvironment(t)
 	const idle = 16
-	var arrived sync.WaitGroup
-	arrived.Add(idle)
+	var arrived atomic.Int32
+	allArrived := make(chan struct{})
 	var isDead atomic.Bool
 	var wasted atomic.Int32
 	server := serveHolders(t, func(connection int32) bool {
 		if !isDead.Load() {
-			arrived.Done()
-			arrived.Wait()
+			if arrived.Add(1) == idle {
+				close(allArrived)
+			}
+			<-allArrived
 			return false
 		}
 		return connection <= idle && wasted.Add(1) > 0
 	})
-	client := must(New(Config{Nodes: []string{server.URL}, Logf: func(string, ...any) {}}))
-	read := func(timeout time.Duration) {
-		must(client.cluster.newCall(request{path: "/v1/lock", succeeded: hasHolders}, timeout, forever).do(background))
-	}
+	client := must(New(Config{Nodes: []string{server.URL}, DisableStreaming: true, Logf: func(string, ...any) {}}))
+	read := func() { must(client.Holders(background, "x")) }
 	var readers sync.WaitGroup
 	for i := 0; i < idle; i++ {
 		readers.Add(1)
-		go func() { defer readers.Done(); read(time.Hour) }()
+		go func() { defer readers.Done(); read() }()
 	}
 	readers.Wait()
 	isDead.Store(true)
-	read(minHedgeDelay)
+	read()
 	if got := wasted.Load(); got > 1 {
 		t.Fatalf("the client tried %d dead connections", got)
 	}
@@ -82,7 +81,7 @@ func TestConnectionIsNotReusedAfterStatus503Or504(t *testing.T) {
 		}
 	})
 	server.Start()
-	_, err := must(New(Config{Nodes: []string{server.URL}})).Holders(background, "x")
+	_, err := must(New(Config{Nodes: []string{server.URL}, DisableStreaming: true})).Holders(background, "x")
 	if err != nil || failures.Load() > 2 {
 		t.Fatalf("got %v after %d failures", err, failures.Load())
 	}
@@ -120,6 +119,7 @@ func TestAddressOfAHostNameIsDialedAsItsOwnNode(t *testing.T) {
 
 func TestNodesFollowDNSAndSurviveAFailedLookup(t *testing.T) {
 	list := newNodeList([]string{"http://locks"}, leaseClock)
+	list.onChange = func() {}
 	resolve := func(want string, addresses ...string) {
 		t.Helper()
 		list.lookup = func(context.Context, string) ([]string, error) {
@@ -129,18 +129,17 @@ func TestNodesFollowDNSAndSurviveAFailedLookup(t *testing.T) {
 			return addresses, nil
 		}
 		list.resolve(list.groups[0])
-		preferred, _ := list.preference()
 		var got []string
-		for _, n := range append(list.all(), preferred) {
+		for _, n := range list.all() {
 			got = append(got, n.address)
 		}
 		if fmt.Sprint(got) != want {
-			t.Fatalf("the addresses and the preferred one are %v, want %s", got, want)
+			t.Fatalf("the addresses are %v, want %s", got, want)
 		}
 	}
-	resolve("[ ]", "::1", "127.0.0.1")
-	resolve("[a b a]", "a", "b")
-	resolve("[c b a a]", "c", "b", "a")
-	resolve("[c b a a]")
-	resolve("[b c b]", "b", "c")
+	resolve("[]", "::1", "127.0.0.1")
+	resolve("[a b]", "a", "b")
+	resolve("[c b a]", "c", "b", "a")
+	resolve("[c b a]")
+	resolve("[b c]", "b", "c")
 }

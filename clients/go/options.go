@@ -142,7 +142,7 @@ func (c *claim) request(body *lockRequest, waited, left time.Duration, isStreame
 	} else if isStreamed {
 		poll = resumeInterval
 	}
-	req := request{path: "/v1/locks/acquire", op: "acquire", body: body, succeeded: hasLease}
+	req := request{method: opAcquire, body: body}
 	switch {
 	case c.wait == 0:
 	case left <= poll:

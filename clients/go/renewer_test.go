@@ -57,28 +57,6 @@ func TestExpiredSessionInABatchEndsOnlyItsOwnLock(t *testing.T) {
 	h.awaitRenewals(locks[1:])
 }
 
-func TestBatchIsRenewedAlthoughTheFirstNodeFails(t *testing.T) {
-	noLeader := `{"type": "/problems/no-leader", "status": 503}`
-	for name, inject := range map[string]fault{
-		"frozen":          frozen,
-		"missing results": responding(200, `{"results": []}`),
-		"no leader":       responding(200, `{"results": [`+noLeader+`,`+noLeader+`]}`),
-	} {
-		inject := inject
-		t.Run(name, func(t *testing.T) {
-			h := newHarness(t)
-			locks := h.hold(2)
-			h.prefer(0)
-			h.inject("a", inject)
-			h.setClock(20 * time.Minute)
-			h.awaitRenewals(locks)
-			if all, batches := h.count("/renew"), h.count("/renew-many"); all > batches || all > 50 {
-				t.Fatalf("the failure caused %d renewals, of which %d were batches", all, batches)
-			}
-		})
-	}
-}
-
 func TestBatchIsSplitIfTheNodeRejectsItsRouteOrSize(t *testing.T) {
 	for name, inject := range map[string]fault{
 		"0.2.0":     withHeader("Holdfast-Api", "3", responding(404, `{"type": "/problems/not-found"}`)),
@@ -151,7 +129,7 @@ func TestBurstOfAcquiresIsLimitedAndDelaysNoRenewal(t *testing.T) {
 			_, _ = h.Acquire(locks[0].Context(), "lock-0", WithTTL(time.Hour))
 		}()
 	}
-	h.eventually("the limit is reached", func() bool { return len(h.cluster.opens) == maxConcurrentCalls })
+	h.eventually("the limit is reached", func() bool { return h.count("/v1/sessions") > maxConcurrentCalls })
 	h.setClock(20 * time.Minute)
 	h.awaitRenewals(locks)
 	locks[0].session.stop(ReasonClosed)

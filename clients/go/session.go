@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,10 +40,10 @@ type session struct {
 	isSingleUse atomic.Bool // Whether the session must end with its lock.
 
 	// Only the acquire and then the release use these fields.
-	seq            int64     // The latest sequence number.
-	earlyRenewal   *exchange // See renewWithAcquire.
-	earlyRenewalAt time.Duration
-	grantedOn      *stream // A later stream may have missed a revocation of the session.
+	seq          int64   // The latest sequence number.
+	renewsOn     *stream // See renewWithAcquire.
+	earlyRenewal chan *response
+	grantedOn    *stream // A later stream may have missed a revocation of the session.
 
 	mu         sync.Mutex
 	token      int64
@@ -69,6 +68,11 @@ func (s *session) status() (left time.Duration, reason LossReason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.statusLocked()
+}
+
+func (s *session) hasStopped() bool {
+	_, reason := s.status()
+	return reason != ""
 }
 
 func (s *session) statusLocked() (time.Duration, LossReason) {
@@ -173,7 +177,7 @@ func (s *session) beat() {
 
 // granted records the token, and starts the maximum hold.
 func (s *session) granted(grant *response) {
-	s.grantedOn = s.streams.preferred()
+	s.grantedOn = s.driver.activeStream.Load()
 	s.mu.Lock()
 	s.token = grant.Token
 	s.mu.Unlock()
@@ -190,7 +194,10 @@ func (s *session) endByLocked(at time.Duration, reason LossReason) {
 }
 
 func (s *session) renew(ctx context.Context) error {
-	resp, err := s.sendRenewal(ctx, fields{}, forever)
+	return s.applyRenewal(s.newRenewal(ctx, fields{}, forever).do())
+}
+
+func (s *session) applyRenewal(resp *response, err error) error {
 	switch {
 	case err == nil:
 		s.extend(resp)
@@ -214,9 +221,7 @@ func (s *session) isLeaseInDoubt(grant *response) bool {
 
 // confirmLease waits for a new renewal. Unlike renew, it returns every rejection to the acquire.
 func (s *session) confirmLease(ctx context.Context, deadline time.Duration) error {
-	ctx, cancel := until(ctx, s.ctx.Done())
-	defer cancel()
-	resp, err := s.sendRenewal(ctx, fields{}, deadline)
+	resp, err := s.newRenewal(ctx, fields{}, deadline).do()
 	if err == nil {
 		s.extend(resp)
 	}
@@ -225,25 +230,27 @@ func (s *session) confirmLease(ctx context.Context, deadline time.Duration) erro
 
 // renewWithAcquire adds a renewal to the message of the acquire, so that a lock in a reused session starts with a full
 // lease. The regular renewal stays scheduled, so this one needs no retry.
-func (s *session) renewWithAcquire(on *stream, now time.Duration) {
-	s.earlyRenewal, s.earlyRenewalAt = on.enqueue("renew", fields{"session": s.id}), now
+func (s *session) renewWithAcquire() {
+	if s.renewsOn != nil && s.earlyRenewal == nil {
+		s.earlyRenewal = make(chan *response, 1)
+		s.renewsOn.post(opRenew, fields{"session": s.id}, func(resp *response) { s.earlyRenewal <- resp })
+	}
 }
 
 // applyEarlyRenewal is called after the grant. Both responses normally arrive in one message, with the renewal first.
 func (s *session) applyEarlyRenewal() {
-	e := s.earlyRenewal
-	if e == nil {
-		return
-	}
 	apply := func() {
-		if <-e.done; e.err == nil && e.resp.status == http.StatusOK && hasLease(e.resp) {
-			e.resp.sentAt = s.earlyRenewalAt
-			s.extend(e.resp)
+		select {
+		case resp := <-s.earlyRenewal:
+			if opRenew.isSuccess(resp) {
+				s.extend(resp)
+			}
+		case <-s.ctx.Done():
 		}
 	}
-	if isClosed(e.done) {
+	if len(s.earlyRenewal) > 0 {
 		apply()
-	} else {
+	} else if s.earlyRenewal != nil {
 		go apply()
 	}
 }
@@ -279,9 +286,8 @@ func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Dur
 	s.seq++
 	startedAt := s.now()
 	for wasGranted := false; ; {
-		isNumbered := s.streams.isSupported.Load()
-		resp, err := s.sendAcquire(ctx, isNumbered, startedAt, waitUntil, deadline)
-		if isNumbered && s.claim.wait > 0 && errors.Is(err, ErrLockHeld) {
+		resp, err := s.sendAcquire(ctx, startedAt, waitUntil, deadline)
+		if s.claim.wait > 0 && errors.Is(err, ErrLockHeld) {
 			// The waiter has left the queue, because its connection closed.
 			if s.now() >= deadline {
 				return nil, errSessionExpired
@@ -296,52 +302,43 @@ func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Dur
 		if err != nil {
 			return nil, err
 		}
-		isGranted := resp.status != http.StatusAccepted
-		if isGranted && isNumbered && *resp.ExpiresInMs == 0 {
+		if *resp.ExpiresInMs == 0 {
 			return nil, errSessionExpired // A retry has returned a grant that has already ended.
 		}
 		// The maximum hold counts from the request. After a long wait, repeating the request gives a tighter bound.
-		if isGranted && (wasGranted || resp.HoldEndsInMs == nil || s.now()-resp.sentAt <= s.claim.holdMargin()/2) {
+		if wasGranted || resp.HoldEndsInMs == nil || s.now()-resp.sentAt <= s.claim.holdMargin()/2 {
 			return resp, nil
 		}
-		wasGranted = isGranted
+		wasGranted = true
 	}
 }
 
 // checkMinimumHold fails now, and not after the work, if the cluster would not keep the lock. The node validates the TTL
 // but does not apply it, because the sequence number is marked as done.
 func (s *session) checkMinimumHold(ctx context.Context, deadline time.Duration) error {
-	ctx, cancel := until(ctx, s.ctx.Done())
-	defer cancel()
 	s.isSingleUse.Store(true)
 	s.seq++
 	probe := fields{"ttlMs": millis(latest(s.claim.atLeast, s.claim.ttl)), "seq": s.seq, "seqDone": s.seq}
-	_, err := s.sendRenewal(ctx, probe, deadline)
+	_, err := s.newRenewal(ctx, probe, deadline).do()
 	return err
 }
 
-// sendAcquire makes one call. Only a request with a sequence number can use a stream, or leave the session reusable.
-func (s *session) sendAcquire(
-	ctx context.Context, isNumbered bool, startedAt, waitUntil, deadline time.Duration,
-) (*response, error) {
-	if !isNumbered {
-		s.isSingleUse.Store(true)
+func (s *session) sendAcquire(ctx context.Context, startedAt, waitUntil, deadline time.Duration) (*response, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
-	acquire := &call{
-		cluster: s.cluster, timeout: attemptTimeout(s.claim.ttl), deadline: deadline, abort: s.ctx.Done(),
-		needsHTTP: !isNumbered,
+	acquire := s.newCall(ctx, opAcquire, nil, deadline)
+	acquire.isWait = s.claim.wait > 0
+	acquire.build = func(isStreamed bool) request {
+		body := &lockRequest{Name: s.claim.name, Session: s.id, Seq: s.seq, SeqDone: s.seq - 1, Holding: s.holding()}
+		now := s.now()
+		return s.claim.request(body, now-startedAt, waitUntil-now, isStreamed)
 	}
-	if s.claim.wait > 0 {
-		acquire.probe = s.renewEarly
-	}
-	acquire.request = func() request {
-		body, now := &lockRequest{Name: s.claim.name, Session: s.id, Holding: s.holding()}, s.now()
-		if isNumbered {
-			body.Seq, body.SeqDone = s.seq, s.seq-1
-		}
-		return s.claim.request(body, now-startedAt, waitUntil-now, acquire.stream != nil)
-	}
-	return acquire.do(ctx)
+	s.driver.locked(func() {
+		s.renewWithAcquire()
+		acquire.start()
+	})
+	return acquire.await()
 }
 
 // holding lists the locks that the caller still holds on this client's cluster.
@@ -396,10 +393,9 @@ func (s *session) releaseForReuse(deadline time.Duration) bool {
 		return false
 	}
 	body := &lockRequest{Name: s.claim.name, Session: s.id, Token: s.token, Seq: s.seq + 1, SeqDone: s.seq}
-	req := request{path: "/v1/locks/release", op: "release", body: body, succeeded: hasReleased}
-	release := s.newCall(req, attemptTimeout(s.claim.ttl), deadline)
-	release.limiter, release.abort = s.ends, s.lifetime.closed
-	resp, err := release.do(context.Background())
+	release := s.driver.newCall(context.Background(), opRelease, body, s.claim.ttl, deadline)
+	release.abort = s.lifetime.closed
+	resp, err := release.do()
 	if err != nil || !*resp.Released || s.isSingleUse.Load() {
 		return false
 	}
@@ -422,34 +418,18 @@ func (s *session) sendEnd(ctx context.Context, keepUntil, deadline time.Duration
 		}
 		// The lock is being revoked, so release it instead of keeping it.
 	}
-	return s.endSession(ctx, s.id, s.ends, attemptTimeout(s.claim.ttl), deadline)
+	_, err := s.driver.newCall(ctx, opEnd, fields{"session": s.id}, s.claim.ttl, deadline).do()
+	return err
 }
 
 // sendLeave makes the cluster keep the lock without this client. Each attempt sends the time that is left.
 func (s *session) sendLeave(ctx context.Context, keepUntil, shortestTTL, deadline time.Duration) (*response, error) {
-	leave := call{
-		cluster: s.cluster, timeout: attemptTimeout(s.claim.ttl), deadline: deadline, limiter: s.renewals, isUrgent: true,
+	leave := s.driver.newCall(ctx, opRenew, nil, s.claim.ttl, deadline)
+	leave.build = func(bool) request {
+		ttl := latest(keepUntil-s.now(), shortestTTL)
+		return request{method: opRenew, body: fields{"session": s.id, "ttlMs": millis(ttl), "leaves": true}}
 	}
-	leave.request = func() request {
-		return s.renewal(fields{"ttlMs": millis(latest(keepUntil-s.now(), shortestTTL)), "leaves": true})
-	}
-	return leave.do(ctx)
-}
-
-func (c *cluster) endSession(ctx context.Context, id string, limit limiter, timeout, deadline time.Duration) error {
-	req := request{path: "/v1/sessions/end", op: "end", body: fields{"session": id}, succeeded: hasNoContent}
-	end := c.newCall(req, timeout, deadline)
-	end.limiter = limit
-	_, err := end.do(ctx)
-	return err
-}
-
-// endSurplus ends a session that a duplicate or canceled request has opened.
-func (c *cluster) endSurplus(opened *response) {
-	ctx, cancel := c.lifetime.withGrace(context.Background(), surplusGrace)
-	defer cancel()
-	// After a failure, the session expires by itself, and it holds no lock.
-	_ = c.endSession(ctx, opened.Session, c.surplusEnds, maxAttemptTimeout, c.now()+surplusTimeout)
+	return leave.do()
 }
 
 func (s *session) unconfirmedEnd() error {
@@ -487,14 +467,16 @@ func (s *session) drain(ctx context.Context) error {
 	return nil
 }
 
-func (s *session) renewal(body fields) request {
-	body["session"] = s.id
-	return request{path: "/v1/sessions/renew", op: "renew", body: body, succeeded: hasLease}
+// newCall returns a call that ends when the session stops.
+func (s *session) newCall(ctx context.Context, m method, body any, deadline time.Duration) *call {
+	c := s.driver.newCall(ctx, m, body, s.claim.ttl, deadline)
+	c.session, c.abort = s, s.ctx.Done()
+	return c
 }
 
-func (s *session) sendRenewal(ctx context.Context, body fields, deadline time.Duration) (*response, error) {
-	renewal := s.newCall(s.renewal(body), attemptTimeout(s.claim.ttl), deadline)
-	renewal.limiter, renewal.streamLimiter, renewal.isUrgent = s.renewals, s.renewals, true
+func (s *session) newRenewal(ctx context.Context, body fields, deadline time.Duration) *call {
+	body["session"] = s.id
+	renewal := s.newCall(ctx, opRenew, body, deadline)
 	_, renewal.expiresAt = s.schedule()
-	return renewal.do(ctx)
+	return renewal
 }

@@ -34,10 +34,10 @@ type sessionPool struct {
 	sweeper *time.Timer // Nil unless a sweep is scheduled.
 }
 
-// reusableStream returns the preferred stream, or nil if sessions with this TTL must not be kept idle.
+// reusableStream returns the active stream, or nil if sessions with this TTL must not be kept idle.
 func (p *sessionPool) reusableStream(ttl time.Duration) *stream {
-	s := p.streams.preferred()
-	if ttl > maxIdleTTL || !s.isOpen() || s.state.Load().Limits.Sessions != nil || isClosed(p.lifetime.closed) {
+	s := p.driver.activeStream.Load()
+	if ttl > maxIdleTTL || s == nil || s.state.Load().Limits.Sessions != nil || isClosed(p.lifetime.closed) {
 		return nil
 	}
 	return s
@@ -107,17 +107,18 @@ func (p *sessionPool) sweepWith(ids map[string]bool) {
 
 // discard ends a session in the background. After a failure, the session expires by itself.
 func (p *sessionPool) discard(s idleSession) {
-	p.lifetime.begin()
-	go func() {
-		defer p.lifetime.done()
-		if s.stream == nil { // The session has just been opened.
-			p.endSurplus(&response{Session: s.id})
+	p.lifetime.spawn(func() {
+		body, parent := fields{"session": s.id}, context.Background()
+		if s.stream != nil {
+			parent = s.stream.ctx
+		}
+		ctx, cancel := p.lifetime.withGrace(parent, surplusGrace)
+		defer cancel()
+		if s.stream == nil { // The session has just been opened, so any connection may end it.
+			_, _ = p.driver.newCall(ctx, opEnd, body, forever, p.now()+surplusTimeout).do()
 			return
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), surplusTimeout)
-		defer cancel()
-		ctx, cancelGrace := p.lifetime.withGrace(ctx, surplusGrace)
-		defer cancelGrace()
-		_, _ = s.stream.await(ctx, s.stream.send("end", fields{"session": s.id}))
-	}()
+		p.driver.locked(func() { s.stream.post(opEnd, body, func(*response) { cancel() }) })
+		sleep(ctx, surplusTimeout)
+	})
 }

@@ -89,7 +89,7 @@ func TestSessionBeyondThePoolLimitIsEnded(t *testing.T) {
 	s := newScript(t).start("a")
 	s.cycle("x")
 	for i := 1; i <= maxIdleSessions; i++ {
-		s.cluster.idle.put(time.Minute, idleSession{id: fmt.Sprint("idle-", i), stream: s.cluster.streams.preferred()})
+		s.cluster.idle.put(time.Minute, idleSession{id: fmt.Sprint("idle-", i), stream: s.cluster.driver.activeStream.Load()})
 	}
 	s.await("end", func(r *received) bool { return r.Session == fmt.Sprint("idle-", maxIdleSessions) })
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"holdfast/internal/manager"
 	"holdfast/internal/memory"
 )
 
@@ -35,6 +37,7 @@ type simulation struct {
 
 	mu         sync.Mutex
 	network    network
+	dials      network       // Replaces network for handshakes.
 	busyUntil  time.Duration // Until this time, acquires wait as if other clients held all locks.
 	operations []*operation
 	logs       []string
@@ -43,6 +46,8 @@ type simulation struct {
 // An operation is a request, or one renewal of a batch.
 type operation struct {
 	lockRequest
+	ID       int64
+	Op       string
 	TTLMs    int64
 	Leaves   bool
 	Sessions []*operation
@@ -69,9 +74,6 @@ func simulate(t *testing.T, test func(s *simulation)) {
 			},
 		}))
 		s.cluster.now = func() time.Duration { return 1000*time.Hour + s.now() }
-		// Virtual time is earlier than the start of the process.
-		s.cluster.probes.nextAt.Store(int64(-forever))
-		s.cluster.duplicates.nextAt.Store(int64(-forever))
 		defer func() {
 			cancel()
 			_ = s.Close(ctx)
@@ -126,6 +128,23 @@ func (s *simulation) intercept(op string, n network) {
 func (s *simulation) partitioned(*operation, func() fields) fields {
 	<-s.ctx.Done()
 	return problem(503, "no-leader")
+}
+
+// freeze makes one node leave all requests unanswered.
+func (s *simulation) freeze(node string) {
+	s.setNetwork(func(o *operation, apply func() fields) fields {
+		if o.node == node {
+			return s.partitioned(o, apply)
+		}
+		return apply()
+	})
+}
+
+// cut fails the active connection.
+func (s *simulation) cut() {
+	d := s.cluster.driver
+	d.locked(func() { d.active.fail(errStreamClosed) })
+	synctest.Wait()
 }
 
 func delaying(d time.Duration) network {
@@ -207,42 +226,65 @@ func (s *simulation) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// openStreams gives each node a stream without a socket, because a socket would stop virtual time.
+// openStreams makes the client dial streams. They have no socket, because a socket would stop virtual time.
 func (s *simulation) openStreams() {
-	s.cluster.streams.isSupported.Store(true)
-	for _, n := range s.cluster.nodes.all() {
-		on := newStream(s.cluster.streams.ctx, n)
-		on.state.Store(&nodeState{Ready: true})
-		n.stream.Store(on)
-		go s.serveStream(on)
+	s.streamInOrder()
+	s.cluster.driver.upgrade = func(ctx context.Context, n *node) (*socket, error) {
+		pipe := &simulatedSocket{simulation: s, node: path.Base(n.url), closed: ctx.Done(), messages: make(chan []byte)}
+		go pipe.serveRequest(&operation{Op: "dial"})
+		if items, err := readItems(pipe); err != nil || items[0].Status != http.StatusNoContent {
+			return nil, dialError{errStreamClosed, manager.Unreachable}
+		}
+		state := &nodeState{NodeID: pipe.node, Ready: true}
+		state.Limits.MessageBytes, state.Limits.MessageRequests, state.Limits.IdleMs = 1<<20, 1024, 30000
+		return &socket{messageConn: pipe, state: state, close: func() {}}, nil
 	}
 }
 
-func (s *simulation) serveStream(on *stream) {
-	for {
-		select {
-		case <-on.wake:
-		case <-on.ctx.Done():
-			on.close(errStreamClosed)
-			return
-		}
-		exchanges, _ := on.dequeue(nil, 1<<30)
-		for _, e := range exchanges {
-			go func() {
-				body := s.serve(transcode(e.body, &operation{op: e.op, node: path.Base(on.node.url)}))
-				on.complete(e.id, transcode(body, &response{status: body["status"].(int)}), nil)
-			}()
-		}
+type simulatedSocket struct {
+	*simulation
+	node     string
+	closed   <-chan struct{}
+	messages chan []byte
+}
+
+func (s *simulatedSocket) ReadMessage() (int, []byte, error) {
+	select {
+	case data := <-s.messages:
+		return 0, data, nil
+	case <-s.closed:
+		return 0, nil, errStreamClosed
 	}
 }
 
-func transcode[T any](from any, to *T) *T {
-	return must(to, json.Unmarshal(must(json.Marshal(from)), to))
+func (s *simulatedSocket) WriteMessage(_ int, data []byte) error {
+	var requests []*operation
+	if err := json.Unmarshal(data, &requests); err != nil || len(data) >= 32<<10 {
+		s.Errorf("invalid message with %d bytes: %v", len(data), err)
+	}
+	for _, o := range requests {
+		go s.serveRequest(o)
+	}
+	return nil
+}
+
+func (s *simulatedSocket) serveRequest(o *operation) {
+	o.op, o.node = o.Op, s.node
+	body := maps.Clone(s.serve(o))
+	body["id"] = o.ID
+	select {
+	case s.messages <- must(json.Marshal([]fields{body})):
+	case <-s.closed:
+	}
 }
 
 func (s *simulation) serve(o *operation) fields {
 	var through network
-	s.locked(func() { o.sentAt, s.operations, through = s.now(), append(s.operations, o), s.network })
+	s.locked(func() {
+		if o.sentAt, s.operations, through = s.now(), append(s.operations, o), s.network; o.op == "dial" {
+			through = s.dials
+		}
+	})
 	apply := func() fields {
 		if o.op == "renew-many" {
 			return s.serveBatch(o)
@@ -272,6 +314,9 @@ var pathsByOp = map[string]string{
 }
 
 func (s *simulation) apply(o *operation) fields {
+	if o.op == "dial" || o.op == "ping" || o.op == "readyz" {
+		return fields{"status": 204}
+	}
 	var busyFor time.Duration
 	if s.locked(func() { busyFor = s.busyUntil - s.now() }); o.op == "acquire" && busyFor > 0 {
 		limit, response := fromMillis(o.WaitMs), problem(409, "wait-timeout")

@@ -95,7 +95,9 @@ func (s *script) start(addresses ...string) *script {
 	s.Client = must(New(s.config))
 	s.cluster.now = func() time.Duration { return time.Duration(s.clock.Load()) }
 	s.cluster.transport.credentials.now = s.cluster.now
-	s.cluster.hedger.delay, s.cluster.hedger.hedgedAt = time.Hour, time.Now() // A busy machine must not cause duplicates.
+	if !s.config.DisableStreaming && s.config.Transport == nil {
+		s.streamInOrder()
+	}
 	s.t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(background)
 		cancel()
@@ -112,7 +114,9 @@ func (s *script) newServer(nodes string) *httptest.Server {
 			return
 		}
 		node := string(nodes[int(dials.Add(1)-1)%len(nodes)])
-		if s.record(&received{Op: "dial", node: node}); s.handshake == nil || !s.handshake(w, r, node) {
+		if s.record(&received{Op: "dial", node: node}); s.api != "5" {
+			http.NotFound(w, r)
+		} else if s.handshake == nil || !s.handshake(w, r, node) {
 			s.serveStream(w, r, node)
 		}
 	}))

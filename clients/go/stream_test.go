@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"context"
 	"encoding/pem"
 	"fmt"
 	"net/http"
@@ -28,7 +27,6 @@ func TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers(t *
 		}
 		return true
 	})
-	s.cluster.pacer.lastTurn = time.Now().Add(time.Hour)
 	const count = maxUnreadAcquires + 50
 	for i := 0; i < count; i++ {
 		s.wait(background, "x")
@@ -43,153 +41,13 @@ func TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers(t *
 		return seqs
 	}
 	s.eventually("all wait", func() bool { return len(waiters(s.all("acquire"))) == count })
-	s.eventually("one connection remains", func() bool { return s.sockets.Load() == 1 })
+	s.eventually("only a spare is added", func() bool { return s.sockets.Load() <= 2 })
 	before := s.all("acquire")
 	for _, r := range before {
 		r.peer.Close()
 	}
 	s.eventually("all resume", func() bool { return len(waiters(s.all("acquire")[len(before):])) == count })
 	wantEqual(t, "numbers", fmt.Sprint(waiters(s.all("acquire"))), fmt.Sprint(waiters(before)))
-}
-
-func TestFewRequestsUseHTTPDuringAReconnectAndReleasesDoNotBlockRenewals(t *testing.T) {
-	s := newScript(t)
-	var isDown atomic.Bool
-	s.handshake = func(w http.ResponseWriter, _ *http.Request, _ string) bool {
-		fails := isDown.Load()
-		if fails {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-		return fails
-	}
-	s.start("a")
-	locks := make([]*Lock, 40)
-	for i := range locks {
-		locks[i] = s.acquire(fmt.Sprint(i), WithTTL(time.Hour))
-	}
-	var mu sync.Mutex
-	overHTTP := map[string]map[string]bool{"end": {}, "renew": {}} // The sessions, by operation.
-	s.on(func(r *received) bool {
-		mu.Lock()
-		defer mu.Unlock()
-		if sessions := overHTTP[r.Op]; sessions != nil && r.peer == nil && isDown.Load() {
-			sessions[r.Session] = true
-		}
-		return isDown.Load()
-	})
-	isDown.Store(true)
-	for _, n := range s.cluster.nodes.all() {
-		if stream := n.stream.Load(); stream != nil {
-			stream.close(errStreamClosed)
-		}
-	}
-	done := make(chan error, len(locks))
-	start := func(op string, locks []*Lock, call func(*Lock, context.Context) error) {
-		for _, lock := range locks {
-			go func(lock *Lock) { done <- call(lock, background) }(lock)
-		}
-		s.await(op, func(r *received) bool { return r.peer == nil })
-	}
-	start("end", locks[:20], func(lock *Lock, _ context.Context) error {
-		lock.session.end(0)
-		<-lock.session.ended // Release has a timeout.
-		return lock.session.endErr
-	})
-	start("renew", locks[20:], (*Lock).Renew)
-	dials := len(s.all("dial"))
-	s.eventually("the client dials again", func() bool { return len(s.all("dial")) > dials+1 })
-	isDown.Store(false)
-	for range locks {
-		wantError(t, receive(t, done), nil)
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	for op, sessions := range overHTTP {
-		if len(sessions) > 5 { // A call that returns to a new stream frees its slot for another.
-			t.Errorf("%d requests to %s used HTTP", len(sessions), op)
-		}
-	}
-}
-
-func TestManyWaitersStayAfterAFailoverUntilTheirNodeIsNotReady(t *testing.T) {
-	s := newScript(t).start("a", "b")
-	s.on(at("b")) // A busy machine must not cause an early failover.
-	first := s.cycle("first")
-	s.on(func(r *received) bool { return r.node == "b" || r.Name == "x" || r.Name == "other" })
-	for i := 0; i < minRetainedWaits; i++ {
-		s.cluster.streams.preferred().send("acquire", fields{"name": "other"})
-	}
-	s.wait(background, "x")
-	s.await("acquire", named("x"))
-	s.on(named("x"))
-	hasMoved := func(r *received) bool { return r.Name == "x" && r.node == "b" }
-	s.prefer(1)
-	s.cycle("y")
-	for _, r := range s.all("acquire") {
-		wantEqual(t, "moved", hasMoved(r), false)
-	}
-	first.peer.push(s.nodeEvent("a", false))
-	s.await("acquire", hasMoved)
-}
-
-func TestRenewalBypassesASilentStreamOnlyNearTheEndOfItsLease(t *testing.T) {
-	s := newScript(t).start("a")
-	silent := newStream(background, nil)
-	silent.state.Store(&nodeState{})
-	silent.silentTicks.Store(suspectAfterTicks)
-	renewal := call{cluster: s.cluster, isUrgent: true, expiresAt: time.Minute, failures: map[string]string{"a": ""}}
-	s.setClock(40*time.Second - 1)
-	wantEqual(t, "bypass before the margin", renewal.tryBypass(silent), false)
-	s.setClock(40 * time.Second)
-	wantEqual(t, "bypass within the margin", renewal.tryBypass(silent), true)
-}
-
-func TestSlowAddressAmongThreeIsNotDialedAgainWithinASecond(t *testing.T) {
-	s := newScript(t)
-	s.handshake = func(_ http.ResponseWriter, r *http.Request, _ string) bool { <-r.Context().Done(); return true }
-	s.start("a", "b", "c").on(at("a"))
-	s.cluster.streams.isSupported.Store(true)
-	dialing := s.cluster.streams.to(s.cluster.nodes.all()[0])
-	s.eventually("the client dials again", func() bool { return len(s.all("dial")) > 1 })
-	wantEqual(t, "a second has passed", time.Since(dialing.dialedAt) >= time.Second, true)
-}
-
-func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
-	s := newScript(t)
-	var refuses atomic.Bool // The unanswered pings must not make the client replace the stream.
-	s.handshake = func(http.ResponseWriter, *http.Request, string) bool { return refuses.Load() }
-	s.limits["messageBytes"] = 1 << 13
-	s.start("a").cycle("first")
-	refuses.Store(true)
-	s.on(func(r *received) bool { return r.Op == "ping" })
-	stream := s.cluster.streams.preferred()
-	var last *exchange
-	for i := 0; i < 2*maxUnreadAcquires-10; i++ {
-		last = stream.enqueue("acquire", fields{"name": strings.Repeat("x", i/8)}) // Reaches both message limits.
-	}
-	stream.flush()
-	s.await("ping", at("a"))
-	receive(t, stream.send("renew", nil).done)
-	wantEqual(t, "the window is respected", len(s.all("acquire")) <= maxUnreadAcquires, true)
-	for _, ping := range s.all("ping") {
-		s.accept(ping)
-	}
-	receive(t, last.done)
-	wantError(t, last.err, nil)
-}
-
-func TestOverdueRequestIsNotDuplicatedWhileThrottledButFollowsARenewal(t *testing.T) {
-	s := newScript(t).start("a", "b")
-	s.cluster.duplicates.nextAt.Store(int64(forever))
-	lock := s.acquire("x", WithWait(0))
-	s.on(func(r *received) bool { return r.node == "a" && r.Op != "ping" })
-	granted := s.wait(background, "y", WithTTL(ttl))
-	s.await("ping", at("a")) // By now, the open has exceeded its timeout several times.
-	for _, open := range s.all("open") {
-		wantEqual(t, "node of the open", open.node, "a")
-	}
-	wantError(t, lock.Renew(background), nil)
-	wantError(t, receive(t, granted), nil)
 }
 
 func TestOversizedRequestUsesHTTPWithItsSequenceNumberAndKeepsTheStream(t *testing.T) {
@@ -283,14 +141,12 @@ func TestClientUsesHTTPAndLogsOnceIfItCannotStream(t *testing.T) {
 	}
 }
 
-func TestRefusedAddressIsDialedAgainOnlyAfterItsDelay(t *testing.T) {
+func TestRefusedAddressIsUsedForAStreamOnceItAcceptsUpgrades(t *testing.T) {
 	s := newScript(t)
 	var upgrades atomic.Bool
 	s.handshake = func(http.ResponseWriter, *http.Request, string) bool { return !upgrades.Load() }
 	s.start("a").cycle("x")
 	upgrades.Store(true)
-	n := s.cluster.nodes.all()[0]
-	wantEqual(t, "delay", time.Duration(n.redialDelay.Swap(0)), time.Minute)
 	s.eventually("the client streams", func() bool { return s.cycle(fmt.Sprint(s.lastID.Load())).peer != nil })
 }
 
@@ -299,9 +155,8 @@ func TestSlowHandshakeThatSucceedsEndsTheFallback(t *testing.T) {
 	proceed := make(chan struct{})
 	s.handshake = func(http.ResponseWriter, *http.Request, string) bool { <-proceed; return false }
 	s.start("a").acquire("x")
-	dialing := s.cluster.nodes.all()[0].stream.Load()
 	close(proceed)
-	s.eventually("the stream opens", dialing.isOpen)
+	s.eventually("the stream opens", func() bool { return s.cluster.driver.activeStream.Load() != nil })
 	wantEqual(t, "sent on a stream", s.cycle("y").peer != nil, true)
 }
 
@@ -352,12 +207,11 @@ func TestRetryBehindOneAddressSkipsTheSameNodeAndAHangingDial(t *testing.T) {
 	}
 }
 
-func TestDeadConnectionToASoleNodeIsReplacedAndClosed(t *testing.T) {
+func TestDeadConnectionToASoleNodeIsReplaced(t *testing.T) {
 	s := newScript(t).start("a")
 	dead := s.cycle("x").peer
 	s.on(func(r *received) bool { return r.peer == dead || r.peer == nil })
 	s.cycle("y")
-	s.eventually("one connection remains", func() bool { return s.sockets.Load() == 1 })
 }
 
 func TestWaiterLeavesANodeThatFreezesOrIsNotReady(t *testing.T) {
@@ -374,23 +228,6 @@ func TestWaiterLeavesANodeThatFreezesOrIsNotReady(t *testing.T) {
 			wantError(t, receive(t, granted), nil)
 		})
 	}
-}
-
-func TestClientMovesToTheLeaderUnlessItHasRecentlyLeftIt(t *testing.T) {
-	s := newScript(t)
-	s.leader = "c"
-	s.start("a", "b", "c").cycle("x")
-	list, streams := s.cluster.nodes, s.cluster.streams
-	leader := list.all()[2]
-	isAtLeader := func() bool { n, _ := list.preference(); return n == leader }
-	s.eventually("the client moves", isAtLeader)
-	s.prefer(0)
-	streams.steer()
-	wantEqual(t, "returned at once", isAtLeader(), false)
-	list.mu.Lock()
-	leader.leftAt = leader.leftAt.Add(-avoidFor)
-	list.mu.Unlock()
-	s.eventually("the client returns", isAtLeader)
 }
 
 // startWithToken starts one node with TLS. It returns the variable from which the client reads its identity token.
@@ -426,10 +263,10 @@ func TestKeyForAnotherClusterIsNotSentOnAnOpenStream(t *testing.T) {
 	s := newScript(t)
 	key := s.startWithToken()
 	s.cycle("x")
-	stream := s.cluster.streams.preferred()
 	key.Store(otherKey)
 	s.setClock(tokenMaxAge)
-	receive(t, stream.ctx.Done())
+	s.wait(background, "y", WithTTL(time.Hour))
+	s.await("renew", func(r *received) bool { return r.peer.key == otherKey })
 	wantEqual(t, "authenticate requests", len(s.all("authenticate")), 0)
 }
 

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -22,71 +21,7 @@ const maxResponseBytes = 64 << 20
 // maxDiscardDelay is how long a retry waits for Config.Transport to discard its connections.
 const maxDiscardDelay = 250 * time.Millisecond
 
-type fields map[string]any
-
-type request struct {
-	path      string
-	op        string               // The operation of the streaming API, if there is one.
-	body      any                  // Nil for a GET that has no operation.
-	isGet     bool                 // Whether the path has the parameters, so that only a stream sends the body.
-	succeeded func(*response) bool // Distinguishes a node's success from, say, a proxy's login page.
-	blocks    time.Duration        // The length of the long poll: how long the node may wait before it responds.
-	resumes   bool                 // Whether the wait continues after blocks without a response, and must then be sent again.
-	batch     []fields             // The items of a batch renewal, which the caller splits if it is unsupported or too large.
-	isWatch   bool                 // Whether a successful response has server-sent events.
-}
-
-// isDefinite reports whether a node accepted or rejected the request. A page from a proxy counts as neither.
-func (req request) isDefinite(resp *response) bool {
-	if resp.status/100 == 2 {
-		return req.succeeded(resp)
-	}
-	// An older node, or a proxy with a list of allowed paths, rejects the batch route in its own way.
-	return (resp.isProblem() || req.batch != nil) && resp.status/100 == 4 && resp.status != http.StatusTooManyRequests
-}
-
-// A response has the fields of all responses that this package reads.
-type response struct {
-	Session      string
-	Token        int64  `json:"token"`
-	ExpiresInMs  *int64 `json:"expiresInMs"`
-	Released     *bool  `json:"released"`
-	HoldEndsInMs *int64
-	Valid        *bool
-	Results      []response
-	Circle       []struct{ Name, Label *string }
-	Holders      []Holder
-	Notices      []struct {
-		By, Reason      string
-		Token, EndsInMs int64
-	}
-	Type, Detail string
-
-	status          int
-	hasFailedResult bool // Whether a renewal in a batch must be retried.
-	retryAfter      time.Duration
-	events          *eventStream
-	sentAt          time.Duration // When the successful attempt was sent. A renewed lease starts at this time.
-}
-
-func hasLease(r *response) bool     { return r.ExpiresInMs != nil }
-func hasHolders(r *response) bool   { return r.Holders != nil }
-func hasValidity(r *response) bool  { return r.Valid != nil }
-func hasReleased(r *response) bool  { return r.Released != nil }
-func hasEvents(r *response) bool    { return r.events != nil }
-func hasNoContent(r *response) bool { return r.status == http.StatusNoContent }
-
-func (r *response) isProblem() bool { return strings.HasPrefix(r.Type, "/problems/") }
-
-func (r *response) rejection() *RejectedError {
-	detail := r.Detail
-	for _, link := range r.Circle {
-		if link.Name != nil && link.Label != nil {
-			detail += fmt.Sprintf(" Lock %q is taken by %q.", *link.Name, *link.Label)
-		}
-	}
-	return &RejectedError{Type: strings.TrimPrefix(r.Type, "/problems/"), Detail: detail, Holders: r.Holders}
-}
+const maxRetryAfter = time.Minute
 
 // A transport sends one request to one node, with the current credentials.
 type transport struct {
@@ -166,16 +101,6 @@ func (t *transport) admitPlaintext(ctx context.Context, node *node) error {
 	return nil
 }
 
-// needsNewConnection reports whether a retry must avoid the existing connections. If one has failed, the idle ones have
-// probably failed too. Through a load balancer, only a new connection can reach another node.
-func needsNewConnection(resp *response, err error) bool {
-	if err == nil {
-		return resp.status >= 500 || resp.hasFailedResult
-	}
-	var failed *net.OpError
-	return !errors.As(err, &failed) || failed.Op != "dial"
-}
-
 // discardConnections is called when a request that was sent at this time has failed or has had no response.
 func (t *transport) discardConnections(ctx context.Context, node *node, sentAt time.Time) {
 	if !node.discardConnections(sentAt) || t.custom == nil {
@@ -201,7 +126,7 @@ func (t *transport) retireHTTP2Connection(ctx context.Context, node *node) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: cancel})
-	message, err := request{path: "/readyz"}.encode(ctx, node.url, "")
+	message, err := request{method: opReady}.encode(ctx, node.url, "")
 	if err != nil {
 		return
 	}
@@ -212,7 +137,7 @@ func (t *transport) retireHTTP2Connection(ctx context.Context, node *node) {
 }
 
 func (t *transport) exchange(ctx context.Context, node *node, req request, c credentials) (*response, error) {
-	if req.isWatch {
+	if req.is(opWatch) {
 		return t.openEvents(ctx, node, req, c)
 	}
 	raw, err := t.roundTrip(ctx, node, req, c)
@@ -252,6 +177,7 @@ func (t *transport) roundTrip(ctx context.Context, node *node, req request, c cr
 	if err != nil {
 		return nil, err
 	}
+	node.wasUsed.Store(true)
 	pool := t.custom
 	if pool == nil {
 		own := node.connections(c.trust)
@@ -261,7 +187,7 @@ func (t *transport) roundTrip(ctx context.Context, node *node, req request, c cr
 				own.closeIdle()
 			}
 		}()
-		if pool = own.short; req.blocks > 0 || req.isWatch {
+		if pool = own.short; req.blocks > 0 || req.is(opWatch) {
 			pool = own.long
 		}
 	}
@@ -299,15 +225,21 @@ func decode(raw *http.Response) (*response, error) {
 }
 
 func (req request) encode(ctx context.Context, node, key string) (*http.Request, error) {
-	method, body := http.MethodGet, io.Reader(http.NoBody)
-	if req.body != nil && !req.isGet {
+	method, target, body := http.MethodGet, node+req.path, io.Reader(http.NoBody)
+	if req.isGet {
+		query := url.Values{}
+		for name, value := range req.body.(fields) {
+			query.Set(name, fmt.Sprint(value))
+		}
+		target += "?" + query.Encode()
+	} else if req.body != nil {
 		data, err := json.Marshal(req.body)
 		if err != nil {
 			return nil, err
 		}
 		method, body = http.MethodPost, bytes.NewReader(data)
 	}
-	message, err := http.NewRequestWithContext(ctx, method, node+req.path, body)
+	message, err := http.NewRequestWithContext(ctx, method, target, body)
 	if err != nil {
 		return nil, err
 	}

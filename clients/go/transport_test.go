@@ -177,7 +177,7 @@ func TestPlaintextNodeIsRejectedWithATokenAndACAFile(t *testing.T) {
 
 	mixed := must(newTransport(Config{Nodes: []string{"http://a", "https://b"}, CAFile: systemCA}))
 	mixed.custom = &memory.Server{}
-	_, err = mixed.send(background, &node{url: "http://a"}, request{path: "/v1/lock"})
+	_, err = mixed.send(background, &node{url: "http://a"}, request{method: opReady})
 	wantError(t, err, errUnverified)
 }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 )
@@ -115,12 +114,11 @@ func (c *Client) watch(ctx context.Context, prefix string) (*watcher, error) {
 }
 
 func (w *watcher) connect(deadline time.Duration) error {
-	query := url.Values{"words": {"2"}, "prefix": {w.prefix}}
+	d, query := w.client.cluster.driver, fields{"words": 2, "prefix": w.prefix}
 	if w.lastID != "" {
-		query.Set("lastEventId", w.lastID)
+		query["lastEventId"] = w.lastID
 	}
-	req := request{path: "/v1/events?" + query.Encode(), succeeded: hasEvents, isWatch: true}
-	resp, err := w.client.cluster.newCall(req, maxHedgeDelay, deadline).do(w.ctx)
+	resp, err := d.newCall(w.ctx, opWatch, query, forever, deadline).do()
 	if err != nil {
 		return w.explain(err)
 	}
@@ -129,11 +127,12 @@ func (w *watcher) connect(deadline time.Duration) error {
 		w.lastID = w.stream.first.ID
 	}
 	// Another call detects a frozen node much sooner than the idle timeout does.
-	_, changed := w.client.cluster.nodes.preference()
+	var switched <-chan struct{}
+	d.locked(func() { switched = d.switched })
 	go func() {
 		defer resp.events.close()
 		select {
-		case <-changed:
+		case <-switched:
 		case <-w.ctx.Done():
 		case <-resp.events.done:
 		}
@@ -173,11 +172,10 @@ func (w *watcher) leaveIfNotReady(stream *eventStream) {
 	defer cancel()
 	cluster := w.client.cluster
 	sentAt := time.Now()
-	resp, err := cluster.transport.send(ctx, stream.node, request{path: "/readyz"})
+	resp, err := cluster.transport.send(ctx, stream.node, request{method: opReady})
 	if err == nil && resp.status == http.StatusServiceUnavailable {
 		cluster.transport.discardConnections(ctx, stream.node, sentAt)
-		next, _ := cluster.nodes.after(stream.node)
-		cluster.nodes.failOver(stream.node, next)
+		cluster.driver.locked(func() { cluster.driver.leave(stream.node) })
 		stream.close()
 	}
 }
@@ -196,6 +194,13 @@ type eventStream struct {
 	first *Event // The first message, until next has returned it.
 	done  <-chan struct{}
 	close context.CancelFunc
+}
+
+// closeEvents disposes of a response that no caller receives.
+func (r *response) closeEvents() {
+	if r != nil && r.events != nil {
+		r.events.close()
+	}
 }
 
 // openEventStream reads the first message, which shows that the node is serving the stream. Canceling ctx closes it.

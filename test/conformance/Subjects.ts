@@ -41,10 +41,10 @@ export const subjects: ReadonlyArray<Subject> = [
     mustFail: { scenario: Locking.shutdown, message: /released while the work was running/ }
   },
   {
-    name: "Go that forgets the working node",
+    name: "Go that ignores a switch",
     library: "go",
     needs: [go],
-    program: goAdapter({ file: "failover.go", from: "c.nodes.failOver(c.origin, r.node)", to: "" }),
+    program: goAdapter({ file: "driver.go", from: "d.active = conn", to: "if d.active == nil { d.active = conn }" }),
     mustFail: { scenario: Faults.frozenNode, message: /kept trying the frozen node/ }
   }
 ]

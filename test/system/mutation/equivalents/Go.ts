@@ -16,9 +16,9 @@ export const equivalents: ReadonlyArray<Equivalent> = [
   },
   {
     file: "renewer.go",
-    source: "if size > maxBatchSize",
-    change: "size > maxBatchSize -> size >= maxBatchSize",
-    reason: "The branch assigns the value that the size already has."
+    source: "s.claim.ttl < r.shortestTTL",
+    change: "s.claim.ttl < r.shortestTTL -> s.claim.ttl <= r.shortestTTL",
+    reason: "The branch assigns the value that the field already has."
   },
   {
     file: "renewer.go",

@@ -1,0 +1,229 @@
+package holdfast
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/manager"
+)
+
+// A driver sends a client's calls on the connection that the manager selects. It reports events to the manager, and
+// performs its actions, as docs/reference/connections.md specifies. No action reports an event synchronously.
+//
+// One mutex guards the driver with its calls and connections. Their methods require it, unless they block or lock it
+// themselves. It precedes the mutexes of the renewer and the sessions, and is never held during I/O or logging.
+type driver struct {
+	*cluster
+	renewer       *renewer
+	upgrade       func(context.Context, *node) (*socket, error)
+	epoch         time.Time
+	running       workGroup              // The goroutines that use the network.
+	activeStream  atomic.Pointer[stream] // Nil unless the active connection is a stream.
+	mustLogCustom atomic.Bool            // Whether Config.Transport has disabled streaming, and that was not yet logged.
+
+	mu          sync.Mutex
+	manager     *manager.Manager
+	connections map[int]*connection
+	active      *connection
+	switched    chan struct{} // Closed at the next switch.
+	timer       *time.Timer
+	tickAt      time.Duration
+	isClosed    bool
+
+	requests, waits map[*call]struct{}
+	newCalls        []*call       // Started since the previous tick.
+	lastID          int64         // Of a call or an attempt.
+	respondedAt     time.Duration // When a call last had a definite response.
+	renewedAt       time.Duration // The same for a renewal on the active connection.
+
+	hasProgress, hasNewWait, hasWarned bool
+}
+
+func newDriver(c *cluster, r *renewer, wantsStream bool) *driver {
+	d := &driver{
+		cluster: c, renewer: r, upgrade: c.transport.upgrade, epoch: time.Now(), switched: make(chan struct{}),
+		connections: map[int]*connection{}, requests: map[*call]struct{}{}, waits: map[*call]struct{}{},
+	}
+	c.nodes.onChange = func() { d.locked(d.reportAddresses) }
+	d.mustLogCustom.Store(wantsStream && c.transport.custom != nil)
+	d.reset(wantsStream && c.transport.custom == nil, randomSeed())
+	return d
+}
+
+func randomSeed() int64 { return 1 + int64(jitter(math.MaxInt32-2)) }
+
+// reset closes all connections, and starts a new manager.
+func (d *driver) reset(canStream bool, seed int64) {
+	for _, conn := range d.connections {
+		conn.close(errStreamClosed)
+	}
+	stopTimer(d.timer)
+	d.tickAt = forever
+	d.manager = manager.New(manager.Options{CanStream: canStream, CanFallBack: true, KeepsSpare: canStream, Seed: seed})
+	d.reportAddresses()
+}
+
+// close makes the driver close its connections whenever no call is pending.
+func (d *driver) close(ctx context.Context) {
+	d.locked(func() {
+		d.isClosed = true
+		d.tick()
+	})
+	for _, n := range d.nodes.all() {
+		n.closeIdleConnections()
+	}
+	d.running.drain(ctx)
+}
+
+func (d *driver) locked(change func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	change()
+}
+
+// after runs a function under the mutex.
+func (d *driver) after(delay time.Duration, change func()) *time.Timer {
+	return time.AfterFunc(delay, func() { d.locked(change) })
+}
+
+// uptime is the clock for everything except leases and deadlines.
+func (d *driver) uptime() time.Duration { return time.Since(d.epoch) }
+
+func (d *driver) pending() int { return len(d.requests) + len(d.waits) }
+
+func (d *driver) reportAddresses() {
+	d.step(manager.Event{Type: manager.Addresses, Addresses: d.nodes.names()})
+}
+
+func (d *driver) step(event manager.Event) {
+	for _, action := range d.manager.Step(d.uptime().Milliseconds(), event) {
+		d.perform(action)
+	}
+	if d.manager.TickMillis != manager.Never {
+		d.tickWithin(d.manager.TickMillis)
+	}
+}
+
+func (d *driver) tickWithin(millis int64) {
+	delay := time.Duration(millis) * time.Millisecond
+	if at := d.uptime() + delay; at < d.tickAt {
+		stopTimer(d.timer)
+		d.tickAt, d.timer = at, d.after(delay, d.tick)
+	}
+}
+
+func (d *driver) tick() {
+	for _, c := range d.newCalls {
+		c.setTimer() // Most calls end before their first tick, and need no timer.
+	}
+	d.newCalls, d.tickAt = nil, forever
+	if d.isClosed && d.pending() == 0 {
+		d.reset(false, randomSeed()) // Work that ends later releases its lock over HTTP.
+		return
+	}
+	if d.pending() > 0 || d.hasProgress {
+		d.nodes.refresh(addressesMaxAge)
+	}
+	load := d.load()
+	d.hasProgress, d.hasNewWait = false, false
+	d.step(manager.Event{Type: manager.Tick, Load: load})
+	d.warnOfOutage()
+	for _, conn := range d.connections {
+		if conn.stream != nil {
+			conn.stream.refreshCredentials()
+		}
+	}
+}
+
+// load does not visit the waits, of which there may be thousands.
+func (d *driver) load() manager.Load {
+	const never = time.Duration(manager.Never) * time.Millisecond
+	load := manager.Load{Waits: int64(len(d.waits)), HasProgress: d.hasProgress, HasNewWait: d.hasNewWait}
+	sessions, ttl := d.renewer.summary()
+	now, firstSentAt, expiresAt := d.now(), forever, forever
+	for c := range d.requests {
+		if c.isThrottled {
+			continue
+		}
+		load.Requests++
+		firstSentAt, ttl = earliest(firstSentAt, c.unansweredSince(now)), earliest(ttl, c.ttl)
+		if c.is(opRenew) && c.session != nil {
+			load.Renewals++
+			expiresAt = earliest(expiresAt, c.expiresAt)
+		}
+	}
+	for id, conn := range d.connections {
+		if conn.unanswered > 0 {
+			load.Undrained = append(load.Undrained, id)
+		}
+	}
+	load.Sessions, load.TTLMillis = int64(sessions), earliest(ttl, never).Milliseconds()
+	load.OldestMillis = latest(d.uptime()-firstSentAt, 0).Milliseconds()
+	load.LeaseMillis = earliest(latest(expiresAt-now, 0), never).Milliseconds()
+	return load
+}
+
+func (d *driver) perform(action manager.Action) {
+	switch conn := d.connections[action.ID]; action.Type {
+	case manager.Dial:
+		d.dial(action.ID, d.nodes.named(action.Address), action.Kind)
+	case manager.Switch:
+		close(d.switched)
+		d.switched = make(chan struct{})
+		d.activate(conn, func(*call) bool { return true })
+	case manager.Move:
+		d.activate(conn, func(c *call) bool { return c.isWait || c.is(opRenew) || c.current == nil || c.queued != nil })
+	case manager.Resend:
+		sentBy := d.uptime() - time.Duration(action.AgeMillis)*time.Millisecond
+		resend(d.requests, func(c *call) bool { return c.queued == nil && c.current != nil && c.current.writtenAt <= sentBy })
+	case manager.Renew:
+		if c := d.anyWait(); c != nil {
+			c.session.renewEarly()
+		}
+	case manager.Ping:
+		conn.stream.post(opPing, nil, func(resp *response) {
+			if resp != nil {
+				conn.report(manager.Event{Type: manager.Pong})
+			}
+		})
+	case manager.Drain:
+		conn.drain()
+	case manager.Close:
+		conn.close(errNoResponse)
+	case manager.Fallback:
+		n := d.nodes.named(action.Address)
+		go d.logFallback(n, "the WebSocket upgrade failed ("+n.failure.String()+")")
+	}
+}
+
+func (d *driver) anyWait() *call {
+	for c := range d.waits {
+		return c
+	}
+	return nil
+}
+
+func (d *driver) activate(conn *connection, moves func(*call) bool) {
+	d.active = conn
+	d.activeStream.Store(conn.stream)
+	resend(d.requests, moves)
+	if conn.stream != nil {
+		// A node sends notices only for the sessions that the connection has used.
+		d.renewer.start(d.renewer.beginAll())
+	}
+	resend(d.waits, moves)
+}
+
+// leave is called when a watch has found that its node is not ready. A stream with sessions finds that out by itself.
+func (d *driver) leave(n *node) {
+	if conn := d.active; conn != nil && conn.node == n && (conn.stream == nil || d.renewer.size() == 0) {
+		conn.fail(errNotReady)
+	}
+}
+
+func (d *driver) logFallback(n *node, reason string) {
+	d.logf("holdfast: using HTTP instead of the streaming API for %v: %s", n, reason)
+}

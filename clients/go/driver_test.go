@@ -1,0 +1,197 @@
+//go:build go1.25
+
+// The safety rules of the driver, and the load that it causes during an outage.
+
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+)
+
+func wantAtMost(t *testing.T, what string, got, limit int) {
+	t.Helper()
+	if got > limit {
+		t.Fatalf("%s: got %d, want at most %d", what, got, limit)
+	}
+}
+
+func onBothTransports(t *testing.T, test func(*simulation)) {
+	simulateEach(t, map[string]bool{"HTTP": false, "stream": true}, func(s *simulation, isStreamed bool) {
+		if isStreamed {
+			s.openStreams()
+		}
+		test(s)
+	})
+}
+
+// startWaiters starts waits that the cluster does not grant.
+func (s *simulation) startWaiters(count int) {
+	s.locked(func() { s.busyUntil = time.Hour })
+	for range count {
+		go s.Acquire(s.ctx, "busy")
+	}
+	s.runTo(s.now() + time.Millisecond)
+}
+
+func TestHolderStaysWithinItsBudgetOfDialsAndResendsDuringAMinuteOfOutage(t *testing.T) {
+	type test struct {
+		begin           func(*simulation)
+		dials, renewals int
+	}
+	noLeader := returning(problem(503, "no-leader"))
+	simulateEach(t, map[string]test{
+		"down": {func(s *simulation) {
+			s.locked(func() { s.dials, s.network = noLeader, noLeader })
+			s.cut()
+			s.cut()
+		}, 95, 1},
+		"frozen":  {func(s *simulation) { s.locked(func() { s.dials, s.network = s.partitioned, s.partitioned }) }, 18, 15},
+		"slow":    {func(s *simulation) { s.intercept("renew", s.partitioned) }, 5, 21},
+		"failing": {func(s *simulation) { s.intercept("renew", noLeader) }, 5, 110},
+	}, func(s *simulation, test test) {
+		s.openStreams()
+		lock := s.acquire(WithTTL(3 * time.Minute))
+		s.runTo(time.Minute - time.Second)
+		wantEqual(s.T, "dials for a connection and a spare", len(s.sent("dial")), 2)
+		s.locked(func() { s.operations = nil })
+		test.begin(s)
+		s.runTo(2 * time.Minute)
+		wantAtMost(s.T, "dials", len(s.sent("dial"))+len(s.sent("readyz")), test.dials)
+		wantAtMost(s.T, "renewals", len(s.sent("renew")), test.renewals)
+		wantEqual(s.T, "warnings", s.logged("still trying"), 1)
+		s.locked(func() { s.dials, s.network = nil, nil })
+		s.runTo(3 * time.Minute)
+		s.wantHeld(lock)
+	})
+}
+
+func TestSwitchToTheSpareNeedsNoDialAndRenewsEverySessionAndKeepsTheSequenceNumber(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		s.acquire()
+		s.startWaiters(1)
+		s.runTo(11 * time.Second)
+		before := s.sent("acquire")[1]
+		s.locked(func() { s.operations = nil })
+		s.cut()
+		s.wantSent("dial", "")
+		s.wantSent("renew", "11s 11s")
+		after := s.sent("acquire")[0]
+		wantEqual(s.T, "resent wait", fmt.Sprint(after.node, after.Session, after.Seq), fmt.Sprint("b", before.Session, before.Seq))
+	})
+}
+
+func TestSuccessOfAnOlderAttemptStartsTheLeaseWhenThatAttemptWasSent(t *testing.T) {
+	onBothTransports(t, func(s *simulation) {
+		lock := s.acquire()
+		s.intercept("renew", delaying(2500*time.Millisecond))
+		s.runTo(7 * time.Second)
+		wantEqual(s.T, "attempts", len(s.sent("renew")), 2)
+		wantEqual(s.T, "start of the lease", s.now()+lock.Remaining()-simulatedLease, 4*time.Second)
+	})
+}
+
+func TestRejectionOrStatus202ForAnOlderAttemptHasNoEffect(t *testing.T) {
+	simulateEach(t, map[string]fields{
+		"rejection": problem(409, "wait-timeout"),
+		"202":       {"status": 202, "expiresInMs": 1},
+	}, func(s *simulation, response fields) {
+		s.intercept("acquire", func(o *operation, apply func() fields) fields {
+			if time.Sleep(2 * time.Second); o.node == "a" {
+				return response
+			}
+			return apply()
+		})
+		time.AfterFunc(time.Second, s.cut)
+		s.acquire()
+		s.wantSent("acquire", "0s 1s")
+	})
+}
+
+func TestSwitchRepeatsOnlyTheOpensInFlightAndEndsTheirSurplusSessions(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		s.intercept("open", func(o *operation, apply func() fields) fields {
+			if o.node == "a" {
+				time.Sleep(2 * time.Second)
+			}
+			return apply()
+		})
+		locks := s.hold(maxStreamOpens + 10)
+		s.runTo(3 * time.Second)
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), maxStreamOpens)
+		s.wantGranted(true, locks...)
+	})
+}
+
+func TestSwitchDoesNotResendTheRenewalOfALeaseThatEndedDuringASuspend(t *testing.T) {
+	onBothTransports(t, func(s *simulation) {
+		s.acquire()
+		s.freeze("a")
+		s.runTo(4100 * time.Millisecond)
+		s.suspend(simulatedTTL)
+		s.cut()
+		s.wantSent("renew", "4s")
+	})
+}
+
+func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		lock := s.acquire()
+		s.intercept("ping", delaying(10*time.Millisecond))
+		s.startWaiters(maxUnreadAcquires)
+		wantError(s.T, lock.Renew(background), nil)
+		wantEqual(s.T, "acquires before the pong", len(s.sent("acquire")), maxUnreadAcquires)
+		s.runTo(10 * time.Millisecond)
+		wantEqual(s.T, "acquires after the pong", len(s.sent("acquire")), maxUnreadAcquires+1)
+		s.cut() // The resent waits exceed the size of a message.
+	})
+}
+
+func TestWaitsAreResentOverHTTPInABurstAndThenAtAFixedRate(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.startWaiters(resendBurst + 2)
+		s.locked(func() { s.operations = nil })
+		s.cut()
+		s.runTo(time.Second)
+		s.locked(func() { s.operations = s.operations[resendBurst-1:] })
+		s.wantSent("acquire", "1ms 6ms 11ms")
+	})
+}
+
+func TestAccountLimitIsErrOverloadedAndIsNotRetriedBeforeRetryAfterOrElsewhere(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		s.intercept("open", returning(problem(http.StatusTooManyRequests, "overloaded")))
+		ctx, cancel := context.WithTimeout(background, 2900*time.Millisecond)
+		defer cancel()
+		_, err := s.Acquire(ctx, "x")
+		wantError(s.T, err, ErrOverloaded)
+		wantError(s.T, err, context.DeadlineExceeded)
+		wantEqual(s.T, "opens", len(s.sent("open")), 3)
+		_, err = s.TryAcquire(background, "x")
+		wantEqual(s.T, "overloaded and unavailable", errors.Is(err, ErrOverloaded) && errors.Is(err, ErrUnavailable), true)
+		s.wantSent("dial", "0s")
+	})
+}
+
+func TestIdleClientClosesAllConnectionsAndStopsItsTimer(t *testing.T) {
+	onBothTransports(t, func(s *simulation) {
+		s.freeze("a")
+		wantError(s.T, s.acquire().Release(background), nil)
+		s.runTo(2 * time.Minute)
+		d := s.cluster.driver
+		d.locked(func() {
+			wantEqual(s.T, "connections", len(d.connections), 0)
+			wantEqual(s.T, "next tick", d.tickAt, forever)
+		})
+		s.setNetwork(nil)
+		s.acquire()
+	})
+}

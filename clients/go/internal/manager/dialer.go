@@ -1,0 +1,141 @@
+package manager
+
+// A dialer selects the address and the kind of each dial, and spaces the dials while handshakes are unfinished. Every
+// dial of a client starts here.
+type dialer struct {
+	Options
+	emit      func(Action)
+	addresses []*address
+	pending   []*connection // The unfinished dials, oldest first.
+	followUp  *address      // Where the current step has produced evidence about HTTP. Its next dial needs no delay.
+	jitter    int64
+	lastID    int
+	uses      int
+	hasWarned bool
+}
+
+// random returns a number from 0 to 999, from the MINSTD generator.
+func (d *dialer) random() int64 {
+	d.Seed = d.Seed * 48_271 % 2_147_483_647
+	return d.Seed % 1_000
+}
+
+func (d *dialer) setAddresses(names []string) {
+	addresses := make([]*address, len(names))
+	for i, name := range names {
+		if known := filter(d.addresses, func(a *address) bool { return a.name == name }); known != nil {
+			addresses[i] = known[0]
+		} else {
+			addresses[i] = &address{name: name, rank: d.random(), httpUntil: -Never, failingSince: Never}
+		}
+	}
+	d.addresses = addresses
+}
+
+// demote puts an address last in the order of selection.
+func (d *dialer) demote(a *address) {
+	d.uses++
+	a.usedAt = d.uses
+}
+
+// isSpaced reports whether the latest unfinished dial has had its time, or millisMax.
+func (d *dialer) isSpaced(now, millisMax int64) bool {
+	count := len(d.pending)
+	if count == 0 {
+		return true
+	}
+	millis := min(millisMax, choose(count == 1, secondDialMillis, choose(count == 2, thirdDialMillis, laterDialMillis)))
+	return count < dialsMax && now-d.pending[count-1].dialedAt >= millis+millis*d.jitter/2_000
+}
+
+// selectAddress returns the least recently used candidate, and prefers those without one of the avoided connections.
+func (d *dialer) selectAddress(now int64, candidates []*address, avoided []*connection) (best *address) {
+	isOrdered := !d.CanStream || some(d.addresses, func(a *address) bool { return now < a.httpUntil })
+	if unused := filter(candidates, func(a *address) bool { return !a.isUsedBy(avoided) }); unused != nil {
+		candidates = unused
+	}
+	for _, a := range candidates {
+		if best == nil || a.usedAt < best.usedAt || (a.usedAt == best.usedAt && !isOrdered && a.rank < best.rank) {
+			best = a
+		}
+	}
+	return best
+}
+
+// kindAt returns the kind of dial with which a client that has no working connection continues at this address.
+func (d *dialer) kindAt(now int64, a *address) Kind {
+	switch isSuspect := a.keepsFailing() || len(d.pending) >= 2; {
+	case !d.CanStream || now < a.httpUntil:
+		return HTTP
+	case isSuspect && d.CanFallBack && a.probeID == 0 && !a.wasProbedLast:
+		return Probe
+	}
+	return Stream
+}
+
+func (d *dialer) dial(now int64, a *address, kind Kind) {
+	d.lastID++
+	d.pending = append(d.pending, &connection{
+		id: d.lastID, address: a, kind: kind, state: UnknownNode, isDrained: true,
+		dialedAt: now, openedAt: Never, respondedAt: -Never, pingedAt: -Never, failedAt: -Never,
+	})
+	d.jitter = d.random()
+	d.demote(a)
+	a.wasProbedLast = kind == Probe
+	d.emit(Action{Type: Dial, ID: d.lastID, Address: a.name, Kind: kind})
+}
+
+func (d *dialer) opened(now int64, dial *connection) {
+	d.remove(dial)
+	dial.openedAt = now
+	if a := dial.address; dial.kind == Stream {
+		a.hasStreamed = true
+	} else if dial.kind == Probe && a.probeID == 0 {
+		a.probeID, a.probeMillis, d.followUp = d.lastID, now-dial.dialedAt, a
+	}
+}
+
+// closed records a failed dial, or the end of an open connection.
+func (d *dialer) closed(now int64, c *connection, failure Failure, confirmMillis int64) {
+	d.remove(c)
+	d.demote(c.address)
+	if c.kind != Stream || c.isStable || !d.CanFallBack || !c.address.recordFailure(now, c.id, failure, confirmMillis) {
+		return
+	}
+	d.fallBack(now, c.address, failure != Unauthenticated)
+	// Plain HTTP starts at the first address.
+	if failure == Refused && len(d.addresses) > 0 && d.addresses[0].usedAt == 0 {
+		c.address.usedAt, d.followUp = 0, d.addresses[0]
+	}
+}
+
+// expire ends the dials that have timed out, and selects HTTP where a handshake takes much longer than a probe.
+func (d *dialer) expire(now int64) {
+	for _, dial := range d.pending {
+		if now-dial.dialedAt >= dialMillisMax {
+			d.cancel(dial)
+		} else if dial.kind == Stream && !dial.isHung && dial.address.servedHTTPBefore(dial.id) {
+			if dial.isHung = now-dial.dialedAt >= stableMillis+4*dial.address.probeMillis; dial.isHung {
+				d.fallBack(now, dial.address, true)
+			}
+		}
+	}
+}
+
+func (d *dialer) cancel(dial *connection) {
+	d.remove(dial)
+	d.emit(Action{Type: Close, ID: dial.id})
+}
+
+func (d *dialer) remove(dial *connection) {
+	d.pending = filter(d.pending, func(other *connection) bool { return other != dial })
+}
+
+func (d *dialer) fallBack(now int64, a *address, shouldWarn bool) {
+	a.useHTTP(now)
+	d.followUp = a
+	if shouldWarn && !d.hasWarned {
+		d.hasWarned = true
+		d.emit(Action{Type: Fallback, Address: a.name})
+	}
+}

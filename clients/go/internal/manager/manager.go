@@ -1,0 +1,493 @@
+// Package manager decides which connection carries a client's requests, and when to dial. It is a port of
+// src/client/manager, and docs/reference/connections.md is the specification.
+package manager
+
+// The faults of a connection. Their sum orders connections from best to worst.
+const slow, notReady, silent = 1, 2, 4
+
+// A Manager is a deterministic state machine without I/O, clocks or timers.
+type Manager struct {
+	TickMillis int64 // The interval at which the manager needs ticks, or Never.
+
+	options       Options
+	actions       []Action
+	dialer        dialer
+	active, spare *connection
+	load          Load
+	leader        string
+
+	connecting, replacing, following, searching, upgrading backoff
+
+	now                 int64 // Excludes pauses of the process, which would otherwise look like a slow node.
+	activity            int64
+	stalledMillis       int64 // How long the active connection has left a request unanswered.
+	raisedTimeoutMillis int64
+
+	steppedAt, tickedAt, usedAt, raisedAt, switchedAt, resentAt, newWaitAt, faultySince, unconfirmedSince int64
+}
+
+// New returns a manager without addresses.
+func New(options Options) *Manager {
+	unused := backoff{since: -Never, neededAt: -Never}
+	m := &Manager{
+		TickMillis: Never, options: options, load: Load{TTLMillis: Never, LeaseMillis: Never},
+		connecting: unused, replacing: unused, following: unused, searching: unused,
+		usedAt: -Never, switchedAt: -Never, resentAt: -Never, newWaitAt: -Never,
+		steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
+	}
+	m.dialer = dialer{Options: options, emit: m.emit}
+	m.searching.jitter = m.dialer.random()
+	m.upgrading = m.searching
+	return m
+}
+
+// RequestTickMillis returns the interval of ticks while a request is pending.
+func (m *Manager) RequestTickMillis() int64 { return choose(m.isBusy(), busyTickMillis, tickMillis) }
+
+// Step maps an event to the actions that the driver must perform. The time is a monotonic clock in milliseconds.
+func (m *Manager) Step(time int64, event Event) []Action {
+	m.now += clamp(time-m.steppedAt, 0, m.TickMillis+tickMillis)
+	m.steppedAt, m.actions, m.dialer.followUp = time, nil, nil
+	m.apply(event)
+	m.dialer.expire(m.now)
+	m.monitor(m.active)
+	m.monitor(m.spare)
+	m.selectActive()
+	m.retry()
+	m.closeSurplus()
+	m.dial()
+	m.TickMillis = m.nextTickMillis()
+	return m.actions
+}
+
+func (m *Manager) emit(action Action) { m.actions = append(m.actions, action) }
+
+// Events
+
+func (m *Manager) apply(event Event) {
+	switch event.Type {
+	case Addresses:
+		m.dialer.setAddresses(event.Addresses)
+	case Tick:
+		m.tick(event.Load)
+	default:
+		for _, c := range m.connections() {
+			if c.id == event.ID {
+				m.applyTo(c, event)
+			}
+		}
+	}
+}
+
+func (m *Manager) applyTo(c *connection, event Event) {
+	switch event.Type {
+	case Opened:
+		m.opened(c, event.NodeState)
+	case Node:
+		c.state = event.NodeState
+	case Closed:
+		m.closed(c, event.Failure)
+	case Failing:
+		// An election fails the renewals of every client, and must not move them all.
+		if c.kind == HTTP || m.hasCaller() {
+			c.failedAt = m.now
+		}
+	case Outdated:
+		c.isOutdated = true
+	case Pong:
+		c.awaitsPong, c.respondedAt = false, m.now
+	}
+}
+
+func (m *Manager) tick(load Load) {
+	elapsed := m.now - m.tickedAt
+	m.tickedAt, m.load = m.now, load
+	// A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
+	isAtRisk := load.LeaseMillis < load.TTLMillis/3
+	counted := choose(isAtRisk, elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
+	m.stalledMillis = min(load.OldestMillis, m.stalledMillis+counted)
+	m.activity = min(max(m.activity-elapsed, 0)+choose(load.HasProgress, activityMillis, 0), activityMillisMax)
+	if m.hasWork() || load.HasProgress {
+		m.usedAt = m.now
+	}
+	if load.HasProgress && m.active != nil {
+		m.active.respondedAt = m.now
+	}
+	if load.HasProgress || load.Waits == 0 {
+		m.unconfirmedSince = Never
+	}
+	if load.HasNewWait && load.Waits > 0 {
+		m.newWaitAt, m.unconfirmedSince = m.now, min(m.unconfirmedSince, m.now)
+	}
+	if m.spare != nil {
+		m.spare.isDrained = !some(load.Undrained, func(id int) bool { return id == m.spare.id })
+	}
+}
+
+// opened makes a new connection the spare.
+func (m *Manager) opened(c *connection, state NodeState) {
+	m.dialer.opened(m.now, c)
+	if c.kind == Probe {
+		return
+	}
+	c.state, c.address.node = state, state.Node
+	if m.active == nil {
+		m.raiseTimeout(m.now - c.dialedAt) // A slow handshake predicts slow responses.
+	}
+	if (m.spare != nil && m.faultsOf(c) > m.faultsOf(m.spare)) || m.isRedundant(c) {
+		m.discard(c)
+		return
+	}
+	if m.spare != nil {
+		m.discard(m.spare)
+	}
+	m.spare = c
+}
+
+func (m *Manager) closed(c *connection, failure Failure) {
+	m.forget(c)
+	m.dialer.closed(m.now, c, failure, min(fallbackMillis, m.load.LeaseMillis/2))
+}
+
+// Derived state
+
+// connections returns the open connections and the unfinished dials.
+func (m *Manager) connections() []*connection {
+	open := filter([]*connection{m.active, m.spare}, func(c *connection) bool { return c != nil })
+	return append(open, m.dialer.pending...)
+}
+
+func (m *Manager) hasWork() bool { return m.load.Sessions+m.load.Waits+m.load.Requests > 0 }
+func (m *Manager) isBusy() bool  { return m.activity >= busyMillis }
+
+// hasCaller reports whether the application awaits a response. Otherwise only the leases limit how long one may take.
+func (m *Manager) hasCaller() bool {
+	return m.load.Requests > m.load.Renewals || m.load.Waits > 0 || m.isBusy()
+}
+
+// scaled limits a timeout to a fraction of the TTL, and adds the time that resending all pending requests would take.
+func (m *Manager) scaled(millis, ttlDivisor int64) int64 {
+	millisMax := min(timeoutMillisMax, m.load.TTLMillis/ttlDivisor)
+	backlog := m.load.Requests + m.load.Waits*choose(m.active != nil && m.active.kind == HTTP, httpWaitMillis, 1)
+	return min(millis, millisMax) + min(backlog, m.load.TTLMillis/6)
+}
+
+func (m *Manager) decayedTimeoutMillis() int64 {
+	return m.raisedTimeoutMillis >> ((m.now - m.raisedAt) / timeoutHalfLifeMillis)
+}
+
+func (m *Manager) baseTimeoutMillis() int64 {
+	return max(choose(m.isBusy(), busyTimeoutMillis, timeoutMillis), m.decayedTimeoutMillis())
+}
+
+func (m *Manager) timeoutMillis() int64 {
+	return m.scaled(choose(m.hasCaller(), m.baseTimeoutMillis(), Never), 6)
+}
+
+func (m *Manager) raiseTimeout(millis int64) {
+	m.raisedTimeoutMillis, m.raisedAt = clamp(millis, m.decayedTimeoutMillis(), timeoutMillisMax), m.now
+}
+
+func (m *Manager) faultsOf(c *connection) int64 {
+	isOverdue := !c.isDrained
+	if c == m.active {
+		isOverdue = m.stalledMillis > m.timeoutMillis()
+	}
+	isSilent := c.awaitsPong && m.silentMillisOf(c) > max(m.timeoutMillis(), m.scaled(pingMillis, 6))
+	isFailing := m.now-c.failedAt < failingMillis
+	return choose(isOverdue || isFailing, slow, 0) + choose(c.state.IsReady, 0, notReady) + choose(isSilent, silent, 0)
+}
+
+func (m *Manager) silentMillisOf(c *connection) int64 {
+	return m.now - max(c.openedAt, max(c.pingedAt, c.respondedAt))
+}
+
+// isRedundant reports whether c is a second connection to the active node, although the first is not in doubt.
+func (m *Manager) isRedundant(c *connection) bool {
+	active, node := m.active, c.state.Node
+	return node != "" && active != nil && active.state.Node == node && !active.awaitsPong && !active.isOutdated
+}
+
+func (m *Manager) needsLeader() bool {
+	return m.isBusy() && m.leader != "" && m.active != nil && !m.active.reaches(m.leader)
+}
+
+func (m *Manager) mayFollowLeader() bool {
+	return m.needsLeader() && m.now-m.following.since >= m.following.delay(1, leaderMillis, backoffMillisMax)
+}
+
+func (m *Manager) hasGoodSpare() bool { return m.spare != nil && m.faultsOf(m.spare) < notReady }
+
+func (m *Manager) nextTickMillis() int64 {
+	isUnsettled := m.hasWork()
+	if m.active != nil {
+		isUnsettled = m.active.awaitsPong || m.unconfirmedSince != Never
+	}
+	if m.load.Requests > 0 || isUnsettled || (m.load.HasProgress && m.isBusy()) {
+		return m.RequestTickMillis()
+	}
+	return choose(len(m.connections()) > 0, quietTickMillis, Never)
+}
+
+// Decisions, in the order of a step
+
+func (m *Manager) monitor(c *connection) {
+	if c == nil || c.kind != Stream {
+		return
+	}
+	silentMillis := m.silentMillisOf(c)
+	if c.awaitsPong {
+		if silentMillis >= silentMillisMax+m.timeoutMillis() {
+			m.emit(Action{Type: Close, ID: c.id})
+			m.closed(c, Failed)
+		}
+		return
+	}
+	if !c.isStable && c.respondedAt >= c.openedAt && m.now-c.openedAt >= stableMillis {
+		c.isStable = true
+		c.address.clearEvidence()
+		for _, a := range m.dialer.addresses {
+			a.probeID = 0
+		}
+	}
+	intervalMillis := 2 * c.state.IdleMillis / 3
+	if c == m.active && m.load.Waits > 0 {
+		intervalMillis = min(intervalMillis, clamp((m.now-m.newWaitAt)/4, pingMillis, waitPingMillisMax))
+	}
+	// Before a switch is due, pings show which connections work at all.
+	isInDoubt := 2*m.stalledMillis > m.timeoutMillis() && m.active != nil &&
+		m.now-c.pingedAt >= pingMillis && (c == m.active || m.now > c.openedAt)
+	if isInDoubt || silentMillis >= intervalMillis {
+		c.awaitsPong, c.pingedAt = true, m.now
+		m.emit(Action{Type: Ping, ID: c.id})
+	}
+}
+
+func (m *Manager) selectActive() {
+	active, spare := m.active, m.spare
+	if active == nil {
+		if spare != nil {
+			m.activate(spare, Switch)
+		}
+		return
+	}
+	if active.state.Leader != m.leader {
+		m.leader, m.following.attempts = active.state.Leader, 0
+	}
+	faults := m.faultsOf(active)
+	if faults > 0 {
+		m.faultySince = min(m.faultySince, m.now)
+	} else if m.load.Requests == 0 || (m.load.HasProgress && m.tickedAt > m.switchedAt) {
+		m.faultySince = Never
+	}
+	if spare == nil || spare.awaitsPong || spare.isOutdated {
+		return
+	}
+	spareFaults := m.faultsOf(spare)
+	isNew := spare.openedAt == m.now // The backoff of dials already limits the switches to new connections.
+	maySwitch := isNew || m.now-m.switchedAt >= m.scaled(m.baseTimeoutMillis(), 6)
+	isReplacement := isNew && spareFaults == 0 && m.faultySince != Never
+	isUpgrade := spareFaults <= faults && (active.isOutdated || (active.kind == HTTP && spare.kind == Stream))
+	switch {
+	case (spareFaults < faults && maySwitch) || isReplacement:
+		m.raiseTimeout(2 * m.baseTimeoutMillis())
+		m.switchedAt = m.now
+		if active.reaches(m.leader) {
+			m.following.record(m.now, m.dialer.random())
+		}
+		m.activate(spare, Switch)
+	case isUpgrade && faults > 0:
+		m.activate(spare, Switch)
+	case isUpgrade:
+		m.activate(spare, Move)
+	case spareFaults+faults == 0 && m.needsLeader() && spare.reaches(m.leader) && (isNew || m.mayFollowLeader()):
+		m.following.record(m.now, m.dialer.random())
+		m.activate(spare, Move)
+	}
+}
+
+func (m *Manager) activate(next *connection, how ActionType) {
+	old := m.active
+	m.active, m.spare, m.stalledMillis = next, old, 0
+	m.emit(Action{Type: how, ID: next.id})
+	if next.kind == HTTP && m.load.Waits > 0 {
+		m.unconfirmedSince = m.now // An HTTP connection opens without a response from its node.
+	}
+	if old == nil {
+		return
+	}
+	old.isDrained = false
+	m.dialer.demote(old.address)
+	if old.kind == HTTP || !m.options.KeepsSpare {
+		m.discard(old)
+	}
+}
+
+func (m *Manager) retry() {
+	if m.active == nil {
+		return
+	}
+	if resendMillis := m.scaled(Never, 4); min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
+		m.resentAt = m.now
+		m.emit(Action{Type: Resend, AgeMillis: resendMillis / 2})
+	}
+	// A slow node looks like a held lock. Only a request with a prompt response distinguishes them.
+	if m.now-m.unconfirmedSince >= confirmWaitMillis {
+		m.unconfirmedSince = Never
+		if m.load.Requests == 0 {
+			m.emit(Action{Type: Renew})
+		}
+	}
+}
+
+func (m *Manager) closeSurplus() {
+	active, spare, unusedMillis := m.active, m.spare, m.now-m.usedAt
+	isHealthy := active != nil && m.faultySince == Never && !active.isOutdated
+	if spare != nil {
+		isTemporary := spare.kind == HTTP || !m.options.KeepsSpare
+		if unusedMillis >= spareIdleMillis || spare.isOutdated || m.isRedundant(spare) || (isTemporary && isHealthy) {
+			m.discard(spare)
+		}
+	}
+	if active != nil && unusedMillis >= idleMillis {
+		m.discard(active)
+	}
+	if !isHealthy {
+		return
+	}
+	isComplete := active.kind == Stream && !m.needsLeader() && (m.hasGoodSpare() || !m.options.KeepsSpare)
+	for _, dial := range m.dialer.pending {
+		if isComplete || dial.kind != Stream {
+			m.dialer.cancel(dial)
+		}
+	}
+}
+
+func (m *Manager) discard(c *connection) {
+	m.forget(c)
+	m.emit(Action{Type: Drain, ID: c.id})
+}
+
+func (m *Manager) forget(c *connection) {
+	if c == m.active {
+		m.active = nil
+	} else if c == m.spare {
+		m.spare = nil
+	}
+}
+
+// dial starts at most one dial, for the most urgent reason.
+func (m *Manager) dial() {
+	active := m.active
+	needsConnection := active == nil && m.hasWork()
+	needsReplacement := active != nil && m.hasWork() && (m.faultySince != Never || active.isOutdated)
+	needsSearch := active != nil && m.needsSearch()
+	m.connecting.update(m.now, needsConnection, connectMillisMax)
+	m.replacing.update(m.now, needsReplacement, backoffResetMillis)
+	m.following.update(m.now, m.needsLeader(), backoffResetMillis)
+	m.searching.updateDeferred(m.now, needsSearch && active.kind == Stream)
+	m.upgrading.updateDeferred(m.now, needsSearch && active.kind == HTTP)
+	switch {
+	case needsConnection:
+		m.dialUrgently(&m.connecting, m.connectDelay())
+	case needsReplacement:
+		if delay, wouldHelp := m.replaceDelay(); wouldHelp {
+			m.dialUrgently(&m.replacing, delay)
+		}
+	case !m.dialLeader() && needsSearch:
+		m.search()
+	}
+}
+
+func (m *Manager) needsSearch() bool {
+	if m.active.kind == HTTP {
+		return m.options.CanStream && m.now-m.usedAt < spareIdleMillis
+	}
+	return m.options.KeepsSpare && !m.hasGoodSpare() && (m.load.Sessions > 0 || m.isBusy())
+}
+
+// urgentMillis returns the longest delay of a dial that a request depends on.
+func (m *Manager) urgentMillis() int64 {
+	return clamp(m.load.LeaseMillis/2, secondDialMillis, laterDialMillis)
+}
+
+func (m *Manager) connectDelay() int64 {
+	sessionMillisMax := clamp(m.load.LeaseMillis/4, secondDialMillis, sessionConnectMillisMax)
+	quickDials := clamp(int64(len(m.dialer.addresses)), 2, quickDialsMax)
+	if m.load.Waits > 0 && m.connecting.attempts < quickDials+waiterDials {
+		return m.connecting.delay(quickDials, connectMillis, secondDialMillis) // The waiters are in their grace period.
+	}
+	return m.connecting.delay(quickDials, connectMillis, choose(m.load.Sessions > 0, sessionMillisMax, connectMillisMax))
+}
+
+func (m *Manager) replaceDelay() (delayMillis int64, wouldHelp bool) {
+	faults, spareFaults := m.faultsOf(m.active), int64(silent)
+	if m.spare != nil {
+		spareFaults = m.faultsOf(m.spare)
+	}
+	if spareFaults >= silent || (spareFaults >= notReady && faults < notReady) {
+		millisMax := choose(faults == notReady, backoffMillisMax, m.urgentMillis())
+		return m.replacing.delay(1, replaceMillis, millisMax), faults > 0 || m.active.isOutdated
+	}
+	// A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
+	millis := m.scaled(Never, 4)
+	firstMillis := min(millis+millis*m.searching.jitter/2_000, m.load.LeaseMillis)
+	leaseMillis := choose(m.load.LeaseMillis == 0, Never, m.load.LeaseMillis) // An expired lease is no longer at risk.
+	return m.replacing.delay(0, millis, clamp(leaseMillis, millis, backoffMillisMax)), m.now-m.faultySince >= firstMillis
+}
+
+func (m *Manager) dialUrgently(b *backoff, delayMillis int64) {
+	a := m.dialer.followUp
+	if a == nil {
+		if m.now-b.since < delayMillis || !m.dialer.isSpaced(m.now, m.urgentMillis()) {
+			return
+		}
+		// After one round, the addresses in use get their turn: only their connections may be broken.
+		var avoided []*connection
+		if int(b.attempts) < len(m.dialer.addresses)-1 {
+			avoided = m.connections()
+		}
+		if a = m.dialer.selectAddress(m.now, m.dialer.addresses, avoided); a == nil {
+			return
+		}
+		b.record(m.now, m.dialer.random())
+	}
+	m.dialer.dial(m.now, a, m.dialer.kindAt(m.now, a))
+}
+
+func (m *Manager) dialLeader() bool {
+	if !m.mayFollowLeader() || (m.spare != nil && m.spare.reaches(m.leader)) {
+		return false
+	}
+	candidates := filter(m.dialer.addresses, func(a *address) bool { return a.name == m.leader || a.node == m.leader })
+	if candidates == nil {
+		candidates = filter(m.dialer.addresses, func(a *address) bool { return a.node == "" })
+	}
+	return m.dialStream(&m.following, filter(candidates, func(a *address) bool { return !a.isUsedBy(m.connections()) }))
+}
+
+// search looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet.
+func (m *Manager) search() {
+	b, spread := &m.searching, min(searchSpreadMillisMax, 2*m.load.TTLMillis/3)
+	if m.active.kind == HTTP {
+		b, spread = &m.upgrading, fallbackMillis
+	}
+	isDialing := some(m.dialer.pending, func(dial *connection) bool { return m.now-dial.dialedAt < laterDialMillis })
+	if isDialing || m.now-b.since < b.delay(0, searchMillis, backoffMillisMax)+spread*b.jitter/1_000 {
+		return
+	}
+	// Without node IDs, only another address is known to reach another node.
+	mayShare := m.active.kind == HTTP || m.active.state.Node != ""
+	m.dialStream(b, filter(m.dialer.addresses, func(a *address) bool { return mayShare || a != m.active.address }))
+}
+
+func (m *Manager) dialStream(b *backoff, candidates []*address) bool {
+	streams := filter(m.connections(), func(c *connection) bool { return c.kind == Stream })
+	a := m.dialer.selectAddress(m.now, candidates, streams)
+	if a == nil || !m.dialer.isSpaced(m.now, Never) {
+		return false
+	}
+	b.record(m.now, m.dialer.random())
+	m.dialer.dial(m.now, a, Stream)
+	return true
+}
