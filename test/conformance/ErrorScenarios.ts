@@ -4,8 +4,7 @@
 import { Duration, Effect } from "effect"
 import assert from "node:assert/strict"
 import * as Gateway from "./Gateway.ts"
-import * as Proxy from "./Proxy.ts"
-import { failure, finish, hold, type Scenario, unknownOutcomes } from "./Scenario.ts"
+import { failure, finish, hold, type Scenario, startingAt, unknownOutcomes } from "./Scenario.ts"
 
 /** Allows for requests at the start and the end, and for retries while the machine is stalled. */
 const assertAtMostOnePerSecond = (requests: number, elapsed: Duration.Duration): void => {
@@ -31,14 +30,14 @@ export const accountLimit: Scenario = {
 
 export const timeoutAfterFailover: Scenario = {
   title: "errors: a wait that times out after a failover is a timeout",
-  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+  run: Effect.fnUntraced(function*(context) {
+    const { cluster, name } = context
     const rival = yield* cluster.acquire(name)
     const waitThroughFailover = Effect.gen(function*() {
-      const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
-      const client = yield* adapter.open([proxy.url, cluster.urls()[1]!])
+      const { admitOthers, client, proxy } = yield* startingAt(context, 0)
       const run = yield* client.run({ name, ttlMs: 60_000, waitMs: 4_000 })
       const queued = cluster.waitFor(name, "the waiter is queued", ({ queueLength }) => queueLength > 0)
-      yield* Effect.forkScoped(Effect.all([queued, proxy.refuse(true), proxy.reset]))
+      yield* Effect.forkScoped(Effect.all([queued, admitOthers, proxy.refuse(true), proxy.reset]))
       return (yield* run.events.next("done")).error
     })
     // A stall can make the outcome unknown, but not every time.

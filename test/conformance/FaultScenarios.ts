@@ -21,7 +21,8 @@ import {
   rejectsImpostor,
   renewedTtlMs,
   type Scenario,
-  shortTtlMs
+  shortTtlMs,
+  startingAt
 } from "./Scenario.ts"
 
 export const partition: Scenario = {
@@ -126,17 +127,12 @@ export const frozenNode: Scenario = {
   fault: freezeFollower,
   prepare: Effect.fnUntraced(function*(context) {
     const { adapter, cluster, name } = context
-    const proxies = yield* Effect.forEach(cluster.nodes(), ({ httpPort }) => Proxy.faulty(httpPort))
-    const frozen = proxies[1]!
-    const healthy = proxies.filter((proxy) => proxy !== frozen)
-    // The healthy nodes refuse connections at first, so that every client selects the node that will freeze.
-    yield* Effect.forEach(healthy, ({ refuse }) => refuse(true))
-    const affected = yield* adapter.open([frozen, ...healthy].map(({ url }) => url))
+    const { admitOthers, client: affected, proxy: frozen } = yield* startingAt(context, 1)
     const unaffected = yield* adapter.open(cluster.urls().toSpliced(1, 1))
     const holder = yield* hold(affected, { name })
     const waiters = [yield* enqueue(cluster, affected, { name }), yield* enqueue(cluster, unaffected, { name })]
     const verify = Effect.gen(function*() {
-      yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
+      yield* admitOthers
       assert.ok(yield* avoidsNode(affected, name, frozen.activeAt), "the client kept trying the frozen node")
       yield* handOver(context, holder, waiters)
     })
@@ -148,10 +144,11 @@ export const killedLeader: Scenario = {
   title: "killed leader: the holder keeps the lock, and the waiters keep their order",
   fault: (cluster) => cluster.nodes()[0]!.kill("SIGKILL"),
   prepare: Effect.fnUntraced(function*(context) {
-    const { adapter, cluster, name } = context
-    const client = yield* adapter.open(cluster.urls()) // The leader is first in this list.
+    const { cluster, name } = context
+    const { admitOthers, client } = yield* startingAt(context, 0)
     const holder = yield* hold(client, { name })
     const waiters = yield* Effect.replicateEffect(enqueue(cluster, client, { name }), 2)
+    yield* admitOthers
     return { verify: handOver(context, holder, waiters) }
   })
 }

@@ -162,17 +162,19 @@ export const rejectedGroup: Scenario = {
 }
 
 export const surplusSessions: Scenario = {
-  title: "ownership: if a slow request to open a session is hedged, the surplus sessions are ended",
+  title: "ownership: if a slow request to open a session is resent, the surplus sessions are ended",
   run: Effect.fnUntraced(function*(context) {
     const { client, gateway, name } = yield* behindGateway(context)
     const open = new Set<unknown>()
+    let opened = 0
     yield* gateway.use(Effect.fnUntraced(function*({ fields, op }, forward) {
       const response = yield* forward
       if (response.status >= 300) return response
       if (op === "end") open.delete(fields["session"])
       if (op !== "open") return response
       open.add(fieldsOf(response.body)["session"])
-      return yield* Effect.as(Effect.sleep(2_000), response)
+      opened += 1
+      return yield* Effect.as(eventually("the client resends the request", () => opened > 1), response)
     }))
     const holder = yield* hold(client, { name, ttlMs })
     yield* eventually("only the holder's session is open", () => open.size === 1)

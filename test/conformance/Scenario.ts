@@ -116,10 +116,10 @@ export const queueReaches = (cluster: Cluster, name: string, length: number) =>
  */
 const warmUps = Semaphore.makeUnsafe(3)
 
-/** A client whose handshakes have timed out tries the stream again after a minute. */
+/** A client whose handshakes have timed out tries the stream again within a minute. */
 const warmUpMillisMax = 120_000
 
-/** A client may start on HTTP. This takes locks until the gateway receives an acquire on the expected transport. */
+/** Takes locks until the gateway receives an acquire on the expected transport, because a stall can select HTTP. */
 export const warmUp = ({ name, transport }: Context, client: Client, gateway: Gateway.Gateway) => {
   const isWarm = Effect.gen(function*() {
     yield* warmUps.withPermit(cycle(client, { name: `${name}/warm` }))
@@ -134,6 +134,18 @@ export const behindGateway = Effect.fnUntraced(function*(context: Context, optio
   const client = yield* context.adapter.open([gateway.url])
   yield* warmUp(context, client, gateway)
   return { ...context, client, gateway }
+})
+
+/**
+ * Returns a client of all nodes that can reach only the node at this position, until `admitOthers` has run. Otherwise a
+ * client selects a random node, and might never meet the fault of a scenario.
+ */
+export const startingAt = Effect.fnUntraced(function*({ adapter, cluster }: Context, position: number) {
+  const others = yield* Effect.forEach(cluster.nodes(), ({ httpPort }) => Proxy.faulty(httpPort))
+  const proxy = others.splice(position, 1)[0]!
+  yield* Effect.forEach(others, ({ refuse }) => refuse(true))
+  const client = yield* adapter.open([proxy, ...others].map(({ url }) => url))
+  return { client, proxy, admitOthers: Effect.forEach(others, ({ refuse }) => refuse(false)) }
 })
 
 /** Runs a scenario for all variants at once, each with its own lock name. */

@@ -37,7 +37,7 @@ export const twoCommits: Scenario = {
       yield* Effect.replicateEffect(cycle(client, { name, ttlMs: reusedTtlMs }), cycles)
       return (yield* commitIndex) - before
     })
-    // Renewals and hedged requests add commits to some rounds. A session for each lock adds them to all.
+    // Renewals and resent requests add commits to some rounds. A session for each lock adds them to all.
     const commits = yield* Effect.repeat(round, { while: (count) => count > commitsMax, times: 9 })
     assert.ok(commits <= commitsMax, `${cycles} cycles took ${commits} commits`)
   })
