@@ -22,15 +22,16 @@ const (
 // waiters: closing an HTTP request withdraws it, unless a newer attempt has taken over its place in the queue.
 type call struct {
 	method
-	driver    *driver
-	ctx       context.Context
-	body      any
-	build     func(isStreamed bool) request // Replaces body if that differs between attempts.
-	ttl       time.Duration
-	deadline  time.Duration
-	abort     <-chan struct{} // Cancels the call like its context, without the cost of deriving one. May be nil.
-	session   *session        // Set if the call is needed only until this session stops.
-	expiresAt time.Duration   // For a renewal: when the lease ends.
+	driver      *driver
+	ctx         context.Context
+	body        any
+	build       func(isStreamed bool) request // Replaces body if that differs between attempts.
+	ttl         time.Duration
+	deadline    time.Duration
+	abort       <-chan struct{} // Cancels the call like its context, without the cost of deriving one. May be nil.
+	session     *session        // Set if the call is needed only until this session stops.
+	expiresAt   time.Duration   // For a renewal: when the lease ends.
+	isScheduled bool            // Whether the call is a renewal that no caller awaits.
 
 	isWait, needsHTTP, mayBatch bool
 
@@ -57,7 +58,7 @@ type call struct {
 func (d *driver) newCall(ctx context.Context, m method, body any, ttl, deadline time.Duration) *call {
 	return &call{
 		method: m, driver: d, ctx: ctx, body: body, ttl: ttl, deadline: deadline, needsHTTP: m.op == "",
-		firstSentAt: forever, retryAt: forever, resumeAt: forever, done: make(chan struct{}),
+		expiresAt: forever, firstSentAt: forever, retryAt: forever, resumeAt: forever, done: make(chan struct{}),
 	}
 }
 
@@ -89,18 +90,15 @@ func (c *call) interruption() error {
 	return c.ctx.Err()
 }
 
-func (c *call) set() map[*call]struct{} {
-	if c.isWait {
-		return c.driver.waits
-	}
-	return c.driver.requests
-}
-
 func (c *call) start() {
 	d := c.driver
 	d.lastID++
 	c.id, c.startedAt = d.lastID, d.uptime()
-	c.set()[c], d.newCalls = struct{}{}, append(d.newCalls, c)
+	if d.newCalls = append(d.newCalls, c); c.isWait {
+		d.waits[c] = struct{}{}
+	} else {
+		d.requests[c] = struct{}{}
+	}
 	c.send(false)
 	if d.active == nil && d.pending() == 1 {
 		d.tick()
@@ -152,6 +150,7 @@ func (c *call) prepare(a *attempt) bool {
 		c.abandon(c.attempts[1]) // The oldest stays, so that a response can arrive however slow the nodes are.
 	}
 	if c.isWait {
+		delete(c.driver.requests, c)
 		c.driver.hasNewWait = c.driver.hasNewWait || a.isRetry || c.firstSentAt == forever
 		if c.resumeAt = a.writtenAt + a.blocks; !a.resumes {
 			c.resumeAt += c.responseTime()
@@ -173,7 +172,7 @@ func (c *call) responseTime() time.Duration {
 // unansweredSince lets a renewal wait while the node is completing others, unless its lease is at risk. Duplicates would
 // lengthen the node's backlog, and so cause more duplicates.
 func (c *call) unansweredSince(now time.Duration) time.Duration {
-	if renewedAt := c.driver.renewedAt; c.is(opRenew) && renewedAt > c.firstSentAt && c.expiresAt-now >= c.ttl/3 {
+	if renewedAt := c.driver.renewedAt; c.isScheduled && renewedAt > c.firstSentAt && c.expiresAt-now >= c.ttl/3 {
 		return renewedAt + c.responseTime()
 	}
 	return c.firstSentAt
@@ -193,6 +192,8 @@ func (c *call) onTimer() {
 	case isClosed(c.done):
 	case d.now() >= c.deadline:
 		c.finish(nil, c.explain(nil))
+	case now >= c.resumeAt && c.queued == nil && c.current != nil && !c.current.resumes:
+		d.requests[c], c.firstSentAt, c.resumeAt = struct{}{}, now, forever // The node should have responded by now.
 	case now >= c.resumeAt:
 		c.resumeAt = forever
 		c.send(false)
@@ -296,7 +297,8 @@ func (c *call) finish(resp *response, err error) {
 	if isClosed(c.done) {
 		return
 	}
-	delete(c.set(), c)
+	delete(c.driver.requests, c)
+	delete(c.driver.waits, c)
 	stopTimer(c.timer)
 	for len(c.attempts) > 0 {
 		c.abandon(c.attempts[0])

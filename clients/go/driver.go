@@ -33,11 +33,11 @@ type driver struct {
 	tickAt      time.Duration
 	isClosed    bool
 
-	requests, waits map[*call]struct{}
-	newCalls        []*call       // Started since the previous tick.
-	lastID          int64         // Of a call or an attempt.
-	respondedAt     time.Duration // When a call last had a definite response.
-	renewedAt       time.Duration // The same for a renewal on the active connection.
+	requests, waits map[*call]struct{} // An overdue wait is in both, until it is resent.
+	newCalls        []*call            // Started since the previous tick.
+	lastID          int64              // Of a call or an attempt.
+	respondedAt     time.Duration      // When a call last had a definite response.
+	renewedAt       time.Duration      // The same for a renewal on the active connection.
 
 	hasProgress, hasNewWait, hasWarned bool
 }
@@ -96,6 +96,11 @@ func (d *driver) pending() int { return len(d.requests) + len(d.waits) }
 
 func (d *driver) reportAddresses() {
 	d.step(manager.Event{Type: manager.Addresses, Addresses: d.nodes.names()})
+	for _, conn := range d.connections {
+		if d.nodes.find(conn.node.String()) == nil {
+			conn.report(manager.Event{Type: manager.Outdated})
+		}
+	}
 }
 
 func (d *driver) step(event manager.Event) {
@@ -150,9 +155,9 @@ func (d *driver) load() manager.Load {
 		}
 		load.Requests++
 		firstSentAt, ttl = earliest(firstSentAt, c.unansweredSince(now)), earliest(ttl, c.ttl)
-		if c.is(opRenew) && c.session != nil {
+		expiresAt = earliest(expiresAt, c.expiresAt)
+		if c.isScheduled {
 			load.Renewals++
-			expiresAt = earliest(expiresAt, c.expiresAt)
 		}
 	}
 	for id, conn := range d.connections {

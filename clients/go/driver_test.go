@@ -30,10 +30,10 @@ func onBothTransports(t *testing.T, test func(*simulation)) {
 }
 
 // startWaiters starts waits that the cluster does not grant.
-func (s *simulation) startWaiters(count int) {
+func (s *simulation) startWaiters(count int, options ...Option) {
 	s.locked(func() { s.busyUntil = time.Hour })
 	for range count {
-		go s.Acquire(s.ctx, "busy")
+		go s.Acquire(s.ctx, "busy", options...)
 	}
 	s.runTo(s.now() + time.Millisecond)
 }
@@ -162,6 +162,31 @@ func TestWaitsAreResentOverHTTPInABurstAndThenAtAFixedRate(t *testing.T) {
 		s.runTo(time.Second)
 		s.locked(func() { s.operations = s.operations[resendBurst-1:] })
 		s.wantSent("acquire", "1ms 6ms 11ms")
+	})
+}
+
+func TestOverduePollLeavesANodeThatStillRenews(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.intercept("acquire", func(o *operation, apply func() fields) fields {
+			if o.node == "a" {
+				return s.partitioned(o, apply)
+			}
+			return apply()
+		})
+		s.acquire()
+		wantEqual(s.T, "polls", len(s.sent("acquire")), 2)
+	})
+}
+
+func TestHolderLeavesAnAddressThatWasRemovedFromDNS(t *testing.T) {
+	onBothTransports(t, func(s *simulation) {
+		s.acquire()
+		s.runTo(time.Second)
+		d := s.cluster.driver
+		d.locked(func() { d.nodes.groups = d.nodes.groups[1:] })
+		d.nodes.onChange()
+		s.runTo(5 * time.Second)
+		wantEqual(s.T, "node", s.sent("renew")[0].node, "b")
 	})
 }
 

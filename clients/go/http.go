@@ -16,7 +16,7 @@ import (
 const (
 	maxConcurrentCalls = 64  // Renewals have as many sockets again, and waits use neither.
 	maxBatchSize       = 500 // This keeps the request and the response below maxMessageBytes.
-	maxFallbackDelay   = 3 * time.Second
+	maxFallbackDelay   = 5 * time.Second
 
 	batchAPIVersion, streamAPIVersion = 4, 5
 

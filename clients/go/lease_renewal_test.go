@@ -142,7 +142,7 @@ func TestRejectedBatchIsRenewedSinglyAtOnce(t *testing.T) {
 func TestOverdueBatchIsRenewedSinglyAfterOneSessionHasAResponse(t *testing.T) {
 	simulateEach(t, map[string]timesForTTL{
 		"after a quarter of the lease": {simulatedTTL, "5.7s 5.71s 5.71s"},
-		"after at most 3 seconds":      {time.Minute, "23s 23.01s 23.01s"},
+		"after at most 5 seconds":      {time.Minute, "25s 25.01s 25.01s"},
 	}, func(s *simulation, test timesForTTL) {
 		s.hold(3, WithTTL(test.ttl))
 		s.setNetwork(func(o *operation, apply func() fields) fields {
@@ -233,10 +233,18 @@ func TestManyLocksStayHeldWithoutDuplicatesIfTheirRenewalsTakeHalfOfTheClustersC
 	})
 }
 
-func TestLocksOnAStreamStayHeldIfEachBatchOccupiesTheClusterFor11Seconds(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.openStreams()
+func TestLocksStayHeldIfEachBatchOccupiesTheClusterFor11Seconds(t *testing.T) {
+	type test struct {
+		isStreamed bool
+		waiters    int
+	}
+	cases := map[string]test{"HTTP": {false, 0}, "stream": {true, 0}, "stream with a waiter": {true, 1}}
+	simulateEach(t, cases, func(s *simulation, test test) {
+		if test.isStreamed {
+			s.openStreams()
+		}
 		locks, leader := s.hold(50, WithTTL(time.Minute)), make(limiter, 1)
+		s.startWaiters(test.waiters, WithTTL(time.Minute))
 		s.intercept("renew", func(_ *operation, apply func() fields) fields {
 			leader <- struct{}{}
 			sleep(s.ctx, 11*time.Second/50)

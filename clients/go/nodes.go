@@ -172,11 +172,18 @@ func (l *nodeList) names() (names []string) {
 	return names
 }
 
-func (l *nodeList) named(name string) *node {
+func (l *nodeList) find(name string) *node {
 	for _, n := range l.all() {
 		if n.String() == name {
 			return n
 		}
+	}
+	return nil
+}
+
+func (l *nodeList) named(name string) *node {
+	if n := l.find(name); n != nil {
+		return n
 	}
 	base, address, _ := strings.Cut(name, " at ") // DNS has just removed the address.
 	return &node{url: base, address: address}

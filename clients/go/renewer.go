@@ -183,7 +183,7 @@ func (r *renewer) scanLocked(now time.Duration) {
 func (r *renewer) start(batch []*session) {
 	for _, s := range batch {
 		renewal := s.newRenewal(s.ctx, fields{}, forever)
-		renewal.mayBatch = true
+		renewal.isScheduled, renewal.mayBatch = true, true
 		renewal.start()
 		go func(s *session) { s.endRenewal(s.applyRenewal(renewal.await())) }(s)
 	}

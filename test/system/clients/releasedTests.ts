@@ -53,6 +53,34 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     // These two expect a reused session's grant to be returned without a renewal, although it reports a lease of 1 ms.
     ["lease_lifecycle_test.go", "TestReusedSessionIsRenewedWithItsAcquireAfterTwoPercentOfItsTTL"],
     ["session_pool_test.go", "TestLeaseOfAReusedSessionMovesOnlyWithTheResponseToItsRenewal"],
+    // These pin the hedging, the bypasses, the limiters and the delays that the connection manager has replaced.
+    ["stream_test.go", "TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers"],
+    ["stream_test.go", "TestFewRequestsUseHTTPDuringAReconnectAndReleasesDoNotBlockRenewals"],
+    ["stream_test.go", "TestManyWaitersStayAfterAFailoverUntilTheirNodeIsNotReady"],
+    ["stream_test.go", "TestRenewalBypassesASilentStreamOnlyNearTheEndOfItsLease"],
+    ["stream_test.go", "TestSlowAddressAmongThreeIsNotDialedAgainWithinASecond"],
+    ["stream_test.go", "TestOverdueRequestIsNotDuplicatedWhileThrottledButFollowsARenewal"],
+    ["stream_test.go", "TestClientMovesToTheLeaderUnlessItHasRecentlyLeftIt"],
+    ["stream_test.go", "TestRefusedAddressIsDialedAgainOnlyAfterItsDelay"],
+    ["stream_test.go", "TestRetryBehindOneAddressSkipsTheSameNodeAndAHangingDial"],
+    ["stream_test.go", "TestDeadConnectionToASoleNodeIsReplacedAndClosed"],
+    ["limits_test.go", "TestSurplusSessionsAreEndedTwoAtATimeOverHTTP"],
+    ["lease_renewal_test.go", "TestSessionJoinsARenewalOnlyFromHalfwayAndOnlyIfTheNodeSupportsBatches"],
+    ["lease_renewal_test.go", "TestChangeOfStreamRenewsAllHeldLocksInFullBatchesAndNoWaiter"],
+    [
+      "lease_renewal_test.go",
+      "TestUnansweredBatchIsResentAfterTwiceThePreviousLatencyAndThenAfterHalfOfTheRemainingLease"
+    ],
+    ["lease_renewal_test.go", "TestBatchLeavesAFrozenNodeAtOnceAndSeveralBatchesAfterAThirdOfTheRemainingLease"],
+    ["lease_lifecycle_test.go", "TestAcquireUsesHTTPWhileTheStreamsAreBrokenOnlyIfItDoesNotWait"],
+    ["lease_lifecycle_test.go", "TestGrantWithAMaxHoldIsRequestedAgainOnlyAfterAWaitOfOverFivePercent"],
+    // These use private code that the connection manager has replaced. The current tests include them.
+    ["stream_test.go", "TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead"],
+    ["stream_test.go", "TestSlowHandshakeThatSucceedsEndsTheFallback"],
+    ["stream_test.go", "TestKeyForAnotherClusterIsNotSentOnAnOpenStream"],
+    ["limits_test.go", "TestCallBeyondTheLimitOfAttemptsKeepsItsOldestAttemptOpen"],
+    ["lease_lifecycle_test.go", "TestIdleSessionIsEndedInsteadOfReusedAfterASuspendOrAFailover"],
+    ["session_pool_test.go", "TestSessionBeyondThePoolLimitIsEnded"],
     // An idle session whose stream has closed now expires, instead of being ended over HTTP.
     ["session_pool_test.go", "TestCloseEndsIdleSessionsAndConnectionsAndLaterWorkStillReleases"]
   ]
@@ -84,15 +112,24 @@ export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: stri
   }
 })
 
+/** A skipped test would still have to compile, and an unused import is an error. */
+const withoutGoTest = (source: string, test: string): string => {
+  const rest = source.replace(new RegExp(`^func ${test}\\(.*?^}`, "ms"), "")
+  return rest.replaceAll(/^\t"(?:.*\/)?(\w+)"\n/gm, (line, name) => rest.includes(`${name}.`) ? line : "")
+}
+
+/** These files contain no tests, and depend on private code. */
+const goHarnesses = new Set(["harness_test.go", "simulation_test.go", "stream_harness_test.go"])
+
 export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "go", "*_test.go")
     for (const [file, test] of outdatedInGo[release.version] ?? []) {
-      // A skipped test would still have to compile.
       const path = join(directory, file)
-      writeFileSync(path, readFileSync(path, "utf8").replace(new RegExp(`^func ${test}\\(.*?^}`, "ms"), ""))
+      writeFileSync(path, withoutGoTest(readFileSync(path, "utf8"), test))
     }
-    cpSync(goPackage, directory, { recursive: true, filter: (path) => !path.endsWith("_test.go") })
+    const isCurrent = (file: string) => !file.endsWith("_test.go") || goHarnesses.has(file)
+    cpSync(goPackage, directory, { recursive: true, filter: (path) => isCurrent(basename(path)) })
     yield* goTest(join(directory, module)).pipe(
       Effect.withSpan(`the tests of ${release.version}`)
     )

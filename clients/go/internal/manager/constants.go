@@ -14,6 +14,7 @@ const (
 	busyTimeoutMillis       = 100
 	timeoutMillis           = 500
 	timeoutMillisMax        = 4_000
+	renewalMillisMax        = 15_000
 	timeoutHalfLifeMillis   = 10_000
 	httpWaitMillis          = 5
 	failingMillis           = 1_000

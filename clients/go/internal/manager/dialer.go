@@ -64,7 +64,8 @@ func (d *dialer) selectAddress(now int64, candidates []*address, avoided []*conn
 
 // kindAt returns the kind of dial with which a client that has no working connection continues at this address.
 func (d *dialer) kindAt(now int64, a *address) Kind {
-	switch isSuspect := a.keepsFailing() || len(d.pending) >= 2; {
+	isFirstHanging := !a.hasStreamed && a.isUsedBy(d.pending)
+	switch isSuspect := a.keepsFailing() || isFirstHanging || len(d.pending) >= 2; {
 	case !d.CanStream || now < a.httpUntil:
 		return HTTP
 	case isSuspect && d.CanFallBack && a.probeID == 0 && !a.wasProbedLast:

@@ -180,8 +180,14 @@ func (m *Manager) baseTimeoutMillis() int64 {
 	return max(choose(m.isBusy(), busyTimeoutMillis, timeoutMillis), m.decayedTimeoutMillis())
 }
 
+// renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
+func (m *Manager) renewalMillis() int64 {
+	isOnlyRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals && m.load.Waits == 0
+	return choose(isOnlyRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
+}
+
 func (m *Manager) timeoutMillis() int64 {
-	return m.scaled(choose(m.hasCaller(), m.baseTimeoutMillis(), Never), 6)
+	return max(m.renewalMillis(), m.scaled(choose(m.hasCaller(), m.baseTimeoutMillis(), Never), 6))
 }
 
 func (m *Manager) raiseTimeout(millis int64) {
@@ -327,7 +333,8 @@ func (m *Manager) retry() {
 	if m.active == nil {
 		return
 	}
-	if resendMillis := m.scaled(Never, 4); min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
+	resendMillis := max(m.renewalMillis(), m.scaled(Never, 4))
+	if min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
 		m.resentAt = m.now
 		m.emit(Action{Type: Resend, AgeMillis: resendMillis / 2})
 	}
