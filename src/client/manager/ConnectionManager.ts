@@ -192,7 +192,7 @@ export class ConnectionManager {
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
   get #renewalMillis(): number {
     const { leaseMillis, renewals, requests, waits } = this.#load
-    const isOnlyRenewing = renewals > 0 && requests === renewals && waits === 0
+    const isOnlyRenewing = renewals > 0 && requests === renewals && (waits === 0 || renewals >= constants.bulkRenewals)
     return isOnlyRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
   }
 
@@ -207,7 +207,8 @@ export class ConnectionManager {
 
   #faultsOf(connection: Connection): number {
     const isOverdue = connection === this.#active ? this.#stalledMillis > this.#timeoutMillis : !connection.isDrained
-    const pongMillis = Math.max(this.#timeoutMillis, this.#scaled(constants.pingMillis, 6))
+    const timeoutMillis = this.#load.waits > 0 ? this.#scaled(this.#baseTimeoutMillis, 6) : this.#timeoutMillis
+    const pongMillis = Math.max(timeoutMillis, this.#scaled(constants.pingMillis, 6))
     const isSilent = connection.awaitsPong && this.#silentMillisOf(connection) > pongMillis
     const isFailing = this.#now - connection.failedAt < constants.failingMillis
     return (isOverdue || isFailing ? slow : 0) + (connection.state.isReady ? 0 : notReady) + (isSilent ? silent : 0)
@@ -421,7 +422,9 @@ export class ConnectionManager {
     const [now, dialer] = [this.#now, this.#dialer]
     let address = dialer.followUp
     if (address === null) {
-      if (now - backoff.since < delayMillis || !dialer.isSpaced(now, this.#urgentMillis)) return
+      // When a whole fleet reconnects, each extra handshake delays another holder's first.
+      const spacingMillisMin = this.#active === null && !this.#hasCaller ? this.#scaled(never, 4) : 0
+      if (now - backoff.since < delayMillis || !dialer.isSpaced(now, spacingMillisMin, this.#urgentMillis)) return
       // After one round, the addresses in use get their turn: only their connections may be broken.
       const avoided = backoff.attempts < dialer.addresses.length - 1 ? [...this.#open, ...dialer.pending] : []
       address = dialer.select(now, dialer.addresses, avoided)
@@ -458,7 +461,7 @@ export class ConnectionManager {
     const [now, dialer] = [this.#now, this.#dialer]
     const streams = [...this.#open, ...dialer.pending].filter(({ kind }) => kind === "stream")
     const address = dialer.select(now, candidates, streams)
-    if (address === null || !dialer.isSpaced(now, never)) return false
+    if (address === null || !dialer.isSpaced(now, 0, never)) return false
     backoff.record(now, dialer.random())
     dialer.dial(now, address, "stream")
     return true

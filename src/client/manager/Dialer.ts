@@ -4,7 +4,7 @@
  */
 import { Address } from "./Address.ts"
 import { Connection } from "./Connection.ts"
-import { constants, divide } from "./Constants.ts"
+import { clamp, constants, divide } from "./Constants.ts"
 import type { Action, Failure, Kind, Options } from "./Events.ts"
 
 export class Dialer {
@@ -43,12 +43,13 @@ export class Dialer {
     address.usedAt = ++this.#uses
   }
 
-  /** Whether the latest unfinished dial has had its time, or `millisMax`. */
-  isSpaced(now: number, millisMax: number): boolean {
+  /** Whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum. */
+  isSpaced(now: number, millisMin: number, millisMax: number): boolean {
     const count = this.pending.length
     if (count === 0) return true
     const { dialsMax, laterDialMillis, secondDialMillis, thirdDialMillis } = constants
-    const millis = Math.min(millisMax, count === 1 ? secondDialMillis : count === 2 ? thirdDialMillis : laterDialMillis)
+    const usualMillis = count === 1 ? secondDialMillis : count === 2 ? thirdDialMillis : laterDialMillis
+    const millis = clamp(usualMillis, millisMin, millisMax)
     return count < dialsMax && now - this.pending.at(-1)!.dialedAt >= millis + divide(millis * this.#jitter, 2_000)
   }
 

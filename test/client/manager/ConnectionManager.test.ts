@@ -188,6 +188,25 @@ describe("a faulty node", () => {
 })
 
 describe("a faulty cluster", () => {
+  it("a holder that reconnects through a restarted load balancer waits for one slow handshake", () =>
+    scenario("balancer-restart", { isBalanced: true }, (world) => {
+      establish(world)
+      world.change(world.nodes, { handshakeMillis: 3_500 })
+      world.cut()
+      world.run(3_600)
+      expect([world.count("dial"), world.connected.length]).toEqual([1, 1])
+    }))
+
+  it("a wait does not cause duplicates of many slow renewals", () =>
+    scenario("bulk-renewals", {}, (world) => {
+      establish(world, 60_000)
+      world.change(world.nodes, { responseMillis: 5_000 })
+      world.wait()
+      for (let count = 0; count < constants.bulkRenewals; count += 1) world.request(true)
+      world.run(5_500)
+      expect(world.count("switch") + world.count("resend")).toBe(0)
+    }))
+
   it("slow renewals of a long lease are not duplicated", () =>
     scenario("slow-renewals", {}, (world) => {
       establish(world, 60_000)
@@ -300,7 +319,8 @@ describe("plain HTTP", () => {
 
   it("a probe from an earlier stall is no evidence against a slow handshake", () =>
     scenario("old-probe", {}, (world) => {
-      world.change(world.nodes, { handshakeMillis: 2_900 })
+      world.change(world.nodes, { handshakeMillis: 4_300 })
+      world.request()
       world.hold(600_000)
       world.run(1_000)
       world.change(world.nodes, { handshakeMillis: 200, upgrades: "hang" })
@@ -322,11 +342,12 @@ describe("plain HTTP", () => {
       expect(world.active?.node.id).toBe("c")
     }))
 
-  const cases = [["refused", 50], ["unauthenticated", 50], ["failed", 300], ["drop", 4_500], ["hang", 4_000]] as const
+  const cases = [["refused", 50], ["unauthenticated", 50], ["failed", 300], ["drop", 4_500], ["hang", 5_500]] as const
   for (const [upgrades, millis] of cases) {
     it(`a client uses HTTP only while upgrades fail (${upgrades})`, () =>
       scenario(`upgrades-${upgrades}`, {}, (world) => {
         world.change(world.nodes, { upgrades })
+        world.request()
         world.hold(60_000)
         world.run(millis)
         expect([world.completed > 0, world.active?.kind]).toEqual([true, "http"])
