@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import packageJson from "../package.json" with { type: "json" }
+import { suites } from "./system/Options.ts"
 
 const root = join(import.meta.dirname, "..")
 const read = (path: string) => readFileSync(join(root, path), "utf8")
@@ -54,7 +55,7 @@ const missingCommands = (page: string): ReadonlyArray<string> =>
   codeIn(page).flatMap((code) => captures(code, invocation)).flatMap((call) => unknownIn("holdfast", call.split(/\s+/)))
 
 const tasks = {
-  check: captures(read("scripts/check/main.ts"), /^ {2}(\w+): /gm),
+  check: [...captures(read("scripts/check/main.ts"), /^ {2}(\w+): /gm), ...Object.keys(suites)],
   bench: captures(read("bench/main.ts"), /commands: \[(.*)\]/g).flatMap((names) => names.split(", "))
 }
 

@@ -22,7 +22,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(inputs.parts || '["simulation", "mutants", "mutation", "chaos", "random", "node", "platforms", "compatibility"]') }}
+        part: ${{ fromJSON(inputs.parts || '["simulation", "mutants", "mutation", "chaos", "random", "node", "platforms", "compatibility", "release"]') }}
     steps:
       - uses: actions/checkout@v5
         with:

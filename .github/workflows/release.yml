@@ -1,11 +1,5 @@
-# Pushing a tag such as v0.2.0 publishes the npm package, the container image and the release notes of that version.
-#
-# Register this workflow as a trusted publisher of the package (npmjs.com, Settings, Trusted Publisher). The workflow
-# then needs no npm token.
-#
-# Publish the first version manually, because npm can trust a workflow only for an existing package: run
-# `npm run release` and `npm publish release/*.tgz --access public`, register the publisher, and push the version's tag.
-# The workflow then skips npm and publishes the other artifacts.
+# Pushing a tag such as v0.2.0 builds that version, and uploads it to each registry for which the repository has
+# credentials. "Releases" in CONTRIBUTING.md lists them. Each upload is a job, so a failed one can be rerun alone.
 name: Release
 
 on:
@@ -19,69 +13,107 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
-  compatibility:
+  nightly:
     uses: ./.github/workflows/nightly.yml
     with:
-      parts: '["compatibility"]'
+      parts: '["compatibility", "release"]'
 
-  package:
-    needs: [test, compatibility]
+  build:
+    needs: [test, nightly]
     runs-on: ubuntu-latest
-    timeout-minutes: 30
-    permissions:
-      contents: write
-      id-token: write
+    timeout-minutes: 45
+    outputs:
+      coordinates: ${{ steps.result.outputs.coordinates }}
+      # The condition of a job cannot read secrets.
+      npm: ${{ secrets.NPM_TOKEN != '' || vars.NPM_TRUSTED_PUBLISHER == 'true' }}
+      python: ${{ secrets.PYPI_TOKEN != '' }}
+      java: ${{ secrets.CENTRAL_TOKEN != '' }}
     steps:
       - uses: actions/checkout@v5
+        with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-          registry-url: https://registry.npmjs.org
-      - run: npm ci
-      # npm verifies that this URL matches the repository that runs the workflow.
-      - run: npm pkg set "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-      - run: npm run release -- --checked
-      # Trusted publishing requires npm 11.5.1 or later. An existing version is not published again.
-      - run: |
-          npm view "holdfast@${GITHUB_REF_NAME#v}" version ||
-            npx --yes npm@11 publish ./release/*.tgz --provenance --access public
-      - run: gh release create "$GITHUB_REF_NAME" release/*.tgz release/*.whl release/*.jar release/*.pom --verify-tag --title "$GITHUB_REF_NAME" --notes-file release/notes.md
-        env:
-          GH_TOKEN: ${{ github.token }}
-
-  image:
-    needs: package
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    permissions:
-      contents: read
-      packages: write
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      # The image is built from the package.
-      - run: npm ci && npm pack
+        with: { node-version: 24 }
+      - uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: 17 }
+      - uses: actions/setup-go@v6
+        with: { go-version: "1.26", cache: false }
       - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
-      - uses: docker/login-action@v3
-        with:
-          registry: ghcr.io
-          username: ${{ github.actor }}
-          password: ${{ github.token }}
-      - uses: docker/metadata-action@v5
-        id: names
-        with:
-          images: ghcr.io/${{ github.repository }}
-          tags: |
-            type=semver,pattern={{version}}
-            type=semver,pattern={{major}}.{{minor}}
-      - uses: docker/build-push-action@v6
-        with:
-          context: .
-          platforms: linux/amd64,linux/arm64
-          push: true
-          provenance: true
-          tags: ${{ steps.names.outputs.tags }}
-          labels: ${{ steps.names.outputs.labels }}
+      - run: npm ci
+      - run: npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
+      - id: result
+        run: echo "coordinates=$(jq --compact-output . release/coordinates.json)" >>"$GITHUB_OUTPUT"
+      - uses: actions/upload-artifact@v4
+        with: { name: release, path: release }
+
+  npm:
+    needs: build
+    if: needs.build.outputs.npm == 'true'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions: { contents: read, id-token: write }
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v4
+        with: { name: release, path: release }
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, registry-url: "https://registry.npmjs.org" }
+      - run: scripts/release/upload.sh npm https://registry.npmjs.org --provenance
+        env:
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+
+  python:
+    needs: build
+    if: needs.build.outputs.python == 'true'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v4
+        with: { name: release, path: release }
+      - run: scripts/release/upload.sh python https://upload.pypi.org/legacy/
+        env:
+          TWINE_USERNAME: __token__
+          TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
+
+  java:
+    needs: build
+    if: needs.build.outputs.java == 'true'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v4
+        with: { name: release, path: release }
+      - run: gpg --batch --import <<<"$GPG_PRIVATE_KEY"
+        env:
+          GPG_PRIVATE_KEY: ${{ secrets.GPG_PRIVATE_KEY }}
+      - run: scripts/release/upload.sh java https://central.sonatype.com
+        env:
+          CENTRAL_TOKEN: ${{ secrets.CENTRAL_TOKEN }}
+          GPG_PASSPHRASE: ${{ secrets.GPG_PASSPHRASE }}
+
+  # These uploads need only the workflow's own token.
+  github:
+    needs: build
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    permissions: { contents: write, packages: write }
+    env:
+      GH_TOKEN: ${{ github.token }}
+      IMAGE: ${{ fromJSON(needs.build.outputs.coordinates).image }}
+      CHARTS: ${{ fromJSON(needs.build.outputs.coordinates).charts }}
+    steps:
+      - uses: actions/checkout@v5
+        with: { fetch-depth: 0 }
+      - uses: actions/download-artifact@v4
+        with: { name: release, path: release }
+      - run: |
+          skopeo login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          helm registry login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+      - run: scripts/release/upload.sh image "$IMAGE"
+      - run: scripts/release/upload.sh chart "$CHARTS"
+      - run: scripts/release/upload.sh go origin
+      - run: |
+          shopt -s globstar
+          gh release create "$GITHUB_REF_NAME" release/{npm,python}/* release/java/**/*.{jar,pom} \
+            --verify-tag --title "$GITHUB_REF_NAME" --notes-file release/notes.md

@@ -3,6 +3,7 @@
  * check fails. `npm run check -- NAME …` runs one check, including the longer ones, and exits with its exit code.
  */
 import { execFile, spawn } from "node:child_process"
+import { readdirSync } from "node:fs"
 import { usageError } from "../CommandLine.ts"
 
 const quick: Readonly<Record<string, string>> = {
@@ -15,33 +16,15 @@ const quick: Readonly<Record<string, string>> = {
   tidy: "node scripts/tidy/main.ts"
 }
 
-const system = (suite: string) => `node test/system/main.ts ${suite}`
+/** Each folder of test/system is a suite. */
+const suites = readdirSync(new URL("../../test/system", import.meta.url), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
 
 const long: Readonly<Record<string, string>> = {
-  budgets: system("budgets"),
-  chaos: system("chaos"),
-  clients: system("clients"),
-  conformance: system("conformance"),
-  deploy: system("deploy"),
   effect: "npx --yes --package @effect/tsgo@0.45.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
     "--severity error,warning --format text",
-  etcd: system("etcd"),
-  explorer: system("explorer"),
   history: "node test/spec/history/main.ts",
-  identity: system("identity"),
-  java: system("java"),
-  kubernetes: system("kubernetes"),
-  manual: system("manual"),
-  mutants: system("mutants"),
-  mutation: system("mutation"),
-  package: system("package"),
-  quota: system("quota"),
-  random: system("random"),
-  redis: system("redis"),
-  security: system("security"),
-  sim: system("sim"),
-  systemd: system("systemd"),
-  upgrade: system("upgrade")
+  ...Object.fromEntries(suites.map(({ name }) => [name, `node test/system/main.ts ${name}`]))
 }
 
 /** The `sh` arguments that run a command, passing `args` to it without expansion. */

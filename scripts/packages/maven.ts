@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
-import { copyFileSync, cpSync, globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { cpSync, globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { basename, dirname, join } from "node:path"
 import { exec, root } from "./tools.ts"
@@ -62,17 +62,6 @@ export const buildClientJar = Effect.fnUntraced(function*(project: string) {
   yield* maven(project, "--projects", "client", "-Dmaven.test.skip", "package")
   return globSync(join(project, "client/target/holdfast-client-*.jar"))[0]!
 })
-
-/** Writes the jars, with sources and Javadoc, and the POMs of a release to the directory. */
-export const buildJavaRelease = Effect.fnUntraced(function*(target: string, version: string) {
-  const project = yield* temporaryProject
-  yield* maven(project, "--activate-profiles", "release", "-Dmaven.test.skip", "package")
-  for (const jar of globSync(join(project, "*/target/holdfast-*.jar"))) copyFileSync(jar, join(target, basename(jar)))
-  copyFileSync(join(project, "pom.xml"), join(target, `holdfast-parent-${version}.pom`))
-  for (const pom of globSync(join(project, "*/pom.xml"))) {
-    copyFileSync(pom, join(target, `holdfast-${basename(dirname(pom))}-${version}.pom`))
-  }
-}, (effect) => Effect.scoped(effect))
 
 /** Returns the files that name the version of the Java packages, and do not name this one. */
 export const outdatedJavaFiles = (version: string): ReadonlyArray<string> =>

@@ -1,5 +1,5 @@
 /**
- * Builds the wheel of the Python client, for `npm run release` and `npm run check -- clients`.
+ * Builds the wheel of the Python client, for `npm run check -- clients`.
  */
 import { Effect } from "effect"
 import { globSync } from "node:fs"

@@ -1,21 +1,30 @@
 /**
- * `npm run release`: runs all checks, and writes the npm package, the Python wheel, the jars and the release notes to
- * `release/`. It publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks
- * itself and passes `--checked`.
+ * `npm run release -- ADDRESS` runs all checks, and writes every artifact and the release notes to `release/`. It
+ * publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks itself and passes
+ * `--checked`.
  */
 import { Effect } from "effect"
-import { execFileSync } from "node:child_process"
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { execFileSync, spawnSync } from "node:child_process"
+import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { optionsOf } from "../CommandLine.ts"
-import { buildJavaRelease, missingJava, outdatedJavaFiles } from "../packages/maven.ts"
-import { missingPython } from "../packages/tools.ts"
-import { buildWheel } from "../packages/wheel.ts"
-import { notesOf } from "./notes.ts"
+import { optionsOf, usageError } from "../CommandLine.ts"
+import { missingJava, outdatedJavaFiles } from "../packages/maven.ts"
+import { missingPython, root } from "../packages/tools.ts"
+import { buildArtifacts } from "./artifacts.ts"
+import { coordinatesOf } from "./Coordinates.ts"
+import { chartPath } from "./edits.ts"
+import { installationOf, notesOf } from "./notes.ts"
 
-const { checked } = optionsOf("npm run release [-- --checked]", { options: { checked: { type: "boolean" } } }).values
+const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE]"
+const { positionals, values: { "base-image": baseImage, checked, platform: platforms } } = optionsOf(usage, {
+  allowPositionals: true,
+  options: {
+    checked: { type: "boolean" },
+    platform: { type: "string", default: `linux/${process.arch === "x64" ? "amd64" : process.arch}` },
+    "base-image": { type: "string" }
+  }
+})
 
-const root = join(import.meta.dirname, "../..")
 const read = (file: string): string => readFileSync(join(root, file), "utf8")
 const run = (command: string, ...args: ReadonlyArray<string>): void =>
   void execFileSync(command, args, { cwd: root, stdio: "inherit" })
@@ -24,13 +33,10 @@ const git = (...args: ReadonlyArray<string>): string =>
 
 const { version }: { readonly version: string } = JSON.parse(read("package.json"))
 const tag = `v${version}`
-// GitHub Actions sets these environment variables.
-const {
-  GITHUB_REF_NAME: pushed = tag,
-  GITHUB_REPOSITORY: repository,
-  GITHUB_SERVER_URL: server = "https://github.com"
-} = process.env
-const notes = notesOf(read("CHANGELOG.md"), version, repository ? `${server}/${repository}/blob/${tag}` : ".")
+// GitHub Actions sets this variable.
+const { GITHUB_REF_NAME: pushed = tag } = process.env
+const coordinates = coordinatesOf(positionals.join(" "), version) ?? usageError(usage, "Pass the repository's address.")
+const notes = notesOf(read("CHANGELOG.md"), version, coordinates.files)
 
 /** Returns a message that says what prevents the release, and how to fix it. */
 const releaseBlocker = (): string | null => {
@@ -44,12 +50,14 @@ const releaseBlocker = (): string | null => {
   }
   const outdated = outdatedJavaFiles(version)
   if (outdated.length > 0) return `Set the version in ${outdated.join(", ")} to ${version}.`
-  const java = missingJava().join(" and ")
-  if (java !== "") return `Building the jars needs ${java}.`
-  const [python] = missingPython("pip")
-  if (python !== undefined) return `Building the wheel needs ${python}.`
-  if (checked) return null
+  if (!read(`${chartPath}/Chart.yaml`).includes(`\nversion: ${version}\nappVersion: ${version}\n`)) {
+    return `Set version and appVersion in ${chartPath}/Chart.yaml to ${version}.`
+  }
+  const programs = ["buildah", "gofmt", "helm"].filter((program) => spawnSync(program, ["--help"]).error !== undefined)
+  const missing = [...missingJava(), ...missingPython("ensurepip"), ...programs]
+  if (missing.length > 0) return `Install ${missing.join(", ")}. See .ci/install.`
   if (git("status", "--porcelain") !== "") return "There are uncommitted changes. Commit them first."
+  if (checked) return null
   return git("tag", "--list", tag) === "" ? null : `${tag} is already released. Raise the version in package.json.`
 }
 
@@ -60,15 +68,12 @@ if (why !== null) {
 }
 if (!checked) {
   run(".ci/run")
-  run("bash", ".ci/nightly", "compatibility")
+  run("bash", ".ci/nightly", "compatibility", "release")
 }
 
-const release = join(root, "release")
-rmSync(release, { recursive: true, force: true })
-mkdirSync(release)
-run("npm", "pack", "--silent", "--pack-destination", release)
-await Effect.runPromise(buildWheel(release))
-await Effect.runPromise(buildJavaRelease(release, version))
-writeFileSync(join(release, "notes.md"), notes ?? "")
-console.log(`release/ contains ${readdirSync(release).join(", ")}.`)
-if (!checked) console.log(`To publish them: git tag ${tag} && git push origin ${tag}`)
+const output = join(root, "release")
+rmSync(output, { recursive: true, force: true })
+await Effect.runPromise(buildArtifacts({ coordinates, output, platforms, baseImage }))
+writeFileSync(join(output, "notes.md"), `${notes}${installationOf(coordinates)}`)
+writeFileSync(join(output, "coordinates.json"), `${JSON.stringify(coordinates, null, 2)}\n`)
+if (!checked) console.log(`To publish the release: git tag ${tag} && git push origin ${tag}`)

@@ -9,7 +9,8 @@ import { type CommandFailed, outputOf } from "./Process.ts"
 
 const kept = join(tmpdir(), "holdfast-containers")
 
-const storage = ["--root", join(kept, "store"), "--runroot", join(kept, "run")]
+const [graphRoot, runRoot] = [join(kept, "store"), join(kept, "run")]
+const storage = ["--root", graphRoot, "--runroot", runRoot]
 
 export const podman = (...args: ReadonlyArray<string>): Effect.Effect<string, CommandFailed> =>
   Effect.map(
@@ -19,6 +20,12 @@ export const podman = (...args: ReadonlyArray<string>): Effect.Effect<string, Co
 
 export const buildah = (...args: ReadonlyArray<string>): Effect.Effect<string, CommandFailed> =>
   Effect.map(outputOf(["buildah", ...storage, ...args]), (output) => output.trim())
+
+/** A `storage.conf` with which another program uses the same images. */
+export const storageConfig: Effect.Effect<string, CommandFailed> = Effect.map(
+  podman("info", "--format={{.Store.GraphDriverName}}"),
+  (driver) => `[storage]\ndriver = "${driver}"\ngraphroot = "${graphRoot}"\nrunroot = "${runRoot}"\n`
+)
 
 /** Without these flags, runc requests more than a nested environment allows. */
 export const limits: ReadonlyArray<string> = ["--ulimit", "nofile=20000:20000", "--ulimit", "nproc=4000:4000"]

@@ -22,6 +22,7 @@ export const suites = {
   quota: { minutes: text, heap: text },
   random: { client: text, transport: text, seed: text, seeds: text, seconds: text, nodes: text },
   redis: { sequences: text, seed: text, newest: toggle },
+  release: {},
   security: {},
   sim: { seeds: text, from: text, harness: text },
   systemd: {},

@@ -12,7 +12,7 @@ commonLabels: {}
 openshift: false
 
 image:
-  # Required, without a tag or digest. No image is published: build one with `npm ci && npm pack && docker build .`
+  # Without a tag or digest. Required in a clone, where you build the image with `npm ci && npm pack && docker build .`
   repository: ""
   # The default is the chart's appVersion.
   tag: ""

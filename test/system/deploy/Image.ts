@@ -22,7 +22,7 @@ const programs =
   "cat date echo env find getent grep gzip id install ln ls mkdir mv rm sed seq sleep tar timeout touch true wc"
     .split(" ")
 
-const makeBase = Effect.gen(function*() {
+export const makeBase = Effect.gen(function*() {
   const directory = yield* tempDir
   const root = join(directory, "root")
   mkdirSync(join(root, "tmp"), { recursive: true })

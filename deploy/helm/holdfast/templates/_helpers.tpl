@@ -78,7 +78,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{/* The fields that all containers share. */}}
 {{- define "holdfast.container" -}}
-{{- $repository := required "set image.repository: no image is published, so build and push one (see docs/operate/kubernetes.md)" .Values.image.repository -}}
+{{- $repository := required "set image.repository: use the image of a release, or build and push one (see docs/operate/kubernetes.md)" .Values.image.repository -}}
 {{- $image := printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) -}}
 image: {{ list $image .Values.image.digest | compact | join "@" | quote }}
 {{- with .Values.image.pullPolicy }}
