@@ -1,6 +1,6 @@
 /**
- * `npm run bench [-- COMMAND]` runs benchmarks against real processes. Without a command, it measures throughput. `npm
- * run bench -- --help` lists the commands, and `npm run bench -- COMMAND --help` their flags.
+ * `npm run bench -- COMMAND` runs a benchmark against real processes. `npm run bench -- --help` lists the commands, and
+ * `npm run bench -- COMMAND --help` their flags.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
@@ -9,17 +9,15 @@ import { Command } from "effect/cli"
 import { join } from "node:path"
 import { all, report } from "./all/Command.ts"
 import { cost } from "./cost/Command.ts"
-import { encrypted } from "./encrypted/Command.ts"
 import { failover } from "./failover/Command.ts"
 import { gray, stability } from "./gray/Command.ts"
 import { peers } from "./peers/Command.ts"
 import { scale } from "./scale/Command.ts"
 import { standing } from "./standing/Command.ts"
-import { throughput } from "./throughput/Command.ts"
 
-const benchmarks = throughput.pipe(
+const benchmarks = Command.make("bench").pipe(
   Command.withSubcommands([
-    { group: "Compare", commands: [cost, encrypted, peers, standing] },
+    { group: "Compare", commands: [cost, peers, standing] },
     { group: "Analyze", commands: [scale, stability] },
     { group: "Inject faults", commands: [failover, gray] },
     { group: "Write docs/performance/report.md", commands: [all, report] }

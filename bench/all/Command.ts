@@ -16,7 +16,6 @@ import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import * as Footprint from "../peers/Footprint.ts"
 import * as Peers from "../peers/Peers.ts"
-import * as Pipeline from "../peers/Pipeline.ts"
 import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
 import * as Figures from "./Figures.ts"
@@ -59,7 +58,6 @@ const outage = (event: string, runs: number, { max, p50 }: Distribution): Figure
 /** The parts that ignore `--runs`. */
 const fixedParts: ReadonlySet<Figures.Part> = new Set([
   "footprint",
-  "pipeline",
   "failover",
   "gray",
   "routes",
@@ -78,7 +76,6 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     seconds: Footprint.loadSeconds,
     measure: () => Footprint.measure
   },
-  pipeline: { command: "npm run bench -- all --part pipeline", seconds: 0, measure: () => Pipeline.measure },
   zones: {
     command: `npm run bench -- peers --seconds 2 --round-trip 1 --load ${zoneLoads.join(" --load ")}`,
     seconds: 2,

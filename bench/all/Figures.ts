@@ -23,7 +23,6 @@ export interface Outage {
 export interface Results {
   readonly peers: ReadonlyArray<Row>
   readonly footprint: ReadonlyArray<Footprint.Row>
-  readonly pipeline: { readonly commits: number }
   readonly failover: ReadonlyArray<Outage>
   readonly zones: ReadonlyArray<Row>
   readonly scale: Scale.Results
@@ -35,7 +34,6 @@ export interface Results {
 export const parts = [
   "peers",
   "footprint",
-  "pipeline",
   "zones",
   "scale",
   "failover",

@@ -1,7 +1,7 @@
 /**
  * The command-line flags that several benchmarks share.
  */
-import { Effect, Option } from "effect"
+import { Effect } from "effect"
 import { Flag } from "effect/cli"
 
 const positiveInteger = (name: string, most: number) =>
@@ -38,27 +38,6 @@ export const runs = (defaultValue: number) =>
     Flag.withDescription(`Number of interleaved runs of each load (default ${defaultValue})`),
     Flag.withDefault(defaultValue)
   )
-
-/** A flag that takes a comma-separated list of integers, such as `1,32,256`. */
-const list = (name: string, most: number, defaultValue: ReadonlyArray<number>, description: string) =>
-  Flag.String(name).pipe(
-    Flag.filterMap((text) => listOf(text, most), () => `comma-separated integers from 1 to ${most}`),
-    Flag.withDescription(`${description} (default ${defaultValue})`),
-    Flag.withDefault(defaultValue)
-  )
-
-const listOf = (text: string, most: number): Option.Option<ReadonlyArray<number>> => {
-  const numbers = text.split(",").map(Number)
-  return numbers.every((number) => Number.isInteger(number) && number >= 1 && number <= most)
-    ? Option.some(numbers)
-    : Option.none()
-}
-
-export const workers = (defaultValue: ReadonlyArray<number>) =>
-  list("workers", 100_000, defaultValue, "Numbers of concurrent workers")
-
-export const percents = (defaultValue: ReadonlyArray<number>) =>
-  list("open", 200, defaultValue, "Open-loop rates, in percent of the peak closed-loop throughput")
 
 export const json = Flag.Boolean("json").pipe(
   Flag.withDescription("Print the figures of all runs as JSON"),

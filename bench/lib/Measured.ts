@@ -19,18 +19,6 @@ export interface Spread {
   readonly max: number
 }
 
-export type Summary = { readonly [Figure in keyof Measured]: Spread | null }
-
-const figures = ["perSecond", "p50Ms", "p99Ms", "p999Ms", "cpuMicros", "errors"] as const
-
-export const summarize = (runs: ReadonlyArray<Measured>): Summary => {
-  const entries = figures.map((figure) => {
-    const values = runs.map((run) => run[figure]).filter((value) => value !== null)
-    return [figure, values.length === 0 ? null : spread(values)]
-  })
-  return Object.fromEntries(entries)
-}
-
 export const spread = (values: ReadonlyArray<number>): Spread => {
   const { max, min, p50 } = distribution(values)
   return { median: p50, min, max }

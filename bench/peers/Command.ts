@@ -8,9 +8,7 @@ import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
 import { loadKeys, measure, systemKeys, versionsOf } from "./Peers.ts"
-import * as Pipeline from "./Pipeline.ts"
 import { cellsOf, head } from "./Ratios.ts"
-import * as Targets from "./Targets.ts"
 
 const flags = {
   load: Flag.Literals("load", loadKeys).pipe(
@@ -43,12 +41,10 @@ export const peers = Command.make(
       const loads = load.length === 0 ? loadKeys : load
       const systems = system.length === 0 ? systemKeys : system
       const rows = yield* measure({ systems, standard, loads, roundTripMillis, seconds, runs })
-      const commits = systems.includes("ports") ? (yield* Pipeline.measure).commits : null
       const text = [
         Table.table([head, ...rows.map((row) => cellsOf(row, rows))]),
-        versionsOf(rows),
-        Table.table([Targets.head, ...Targets.cellsOf(rows, commits)])
+        versionsOf(rows)
       ].join("\n\n")
-      yield* printResults(json, text, { seconds, rows, extensionCommits: commits })
+      yield* printResults(json, text, { seconds, rows })
     })
 ).pipe(Command.withDescription("Compare with etcd, ZooKeeper and Redlock, interleaved on this machine"))

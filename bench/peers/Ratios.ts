@@ -6,13 +6,32 @@ import * as Markdown from "../report/Markdown.ts"
 import { own } from "./holdfast/Holdfast.ts"
 import type { Row } from "./Peers.ts"
 
-/** Null for Holdfast itself. */
-export const ratioTo = (row: Row, rows: ReadonlyArray<Row>): Spread | null => {
-  const ours = rows.find(({ load, system }) => load === row.load && system === own)
-  return ours === undefined || ours === row ? null : ratio(rates(ours), rates(row))
+const etcd = "etcd, concurrency.Mutex"
+
+/** Each client of Holdfast, with the system that its users would otherwise choose. */
+export const clients = [
+  ["TypeScript", own, etcd],
+  ["TypeScript with TLS and an access key", "Holdfast, TLS and access key", etcd],
+  ["Go", "Holdfast, Go", etcd],
+  ["Java", "Holdfast, Java", "ZooKeeper, Curator's mutex"],
+  ["Python", "Holdfast, Python", etcd],
+  ["Go over plain HTTP", "Holdfast, Go over plain HTTP", etcd],
+  ["etcd's Go client", "concurrency.Mutex on Holdfast", etcd],
+  ["Redlock", "Redlock on Holdfast", "Redlock over 3 Redis"]
+] as const
+
+interface Rates extends Pick<Row, "load" | "system"> {
+  readonly runs: ReadonlyArray<{ readonly perSecond: number }>
 }
 
-const rates = ({ runs }: Row) => runs.map(({ perSecond }) => perSecond)
+/** Null unless the row is one of `clients`, and its alternative was measured. */
+export const ratioTo = (row: Rates, rows: ReadonlyArray<Rates>): Spread | null => {
+  const [, , alternative] = clients.find(([, system]) => system === row.system) ?? []
+  const theirs = rows.find(({ load, system }) => load === row.load && system === alternative)
+  return theirs === undefined ? null : ratio(rates(row), rates(theirs))
+}
+
+const rates = ({ runs }: Rates) => runs.map(({ perSecond }) => perSecond)
 
 export const head = [
   "load",
@@ -21,7 +40,7 @@ export const head = [
   "p50 ms",
   "p99 ms",
   "CPU µs",
-  "Holdfast's relative throughput"
+  "relative to the alternative"
 ]
 
 export const cellsOf = (row: Row, rows: ReadonlyArray<Row>): ReadonlyArray<string> => {

@@ -7,29 +7,13 @@ import * as Stability from "../gray/Stability.ts"
 import * as Gray from "../gray/Targets.ts"
 import { ratio, spread } from "../lib/Measured.ts"
 import * as Footprint from "../peers/Footprint.ts"
-import { own } from "../peers/holdfast/Holdfast.ts"
 import { versionsOf } from "../peers/Peers.ts"
-import { ratioTo } from "../peers/Ratios.ts"
-import * as PeerTargets from "../peers/Targets.ts"
+import { clients, ratioTo } from "../peers/Ratios.ts"
 import { rowsOf, startRows } from "../scale/Text.ts"
 import { figure, number, source, table } from "./Markdown.ts"
 
 /** The comparison on the summary page. */
 export const summary = ({ peers }: Figures): string => summaryTable(peers?.results ?? [])
-
-const etcd = "etcd, concurrency.Mutex"
-
-/** Each client of Holdfast, with the system that its users would otherwise choose. */
-const clients = [
-  ["TypeScript", own, etcd],
-  ["TypeScript with TLS and an access key", "Holdfast, TLS and access key", etcd],
-  ["Go", "Holdfast, Go", etcd],
-  ["Java", "Holdfast, Java", "ZooKeeper, Curator's mutex"],
-  ["Python", "Holdfast, Python", etcd],
-  ["Go over plain HTTP", "Holdfast, Go over plain HTTP", etcd],
-  ["etcd's Go client", "concurrency.Mutex on Holdfast", etcd],
-  ["Redlock", "Redlock on Holdfast", "Redlock over 3 Redis"]
-] as const
 
 const summaryTable = (rows: Results["peers"]): string => {
   const loads = [...new Set(rows.map(({ load }) => load))]
@@ -51,11 +35,6 @@ const summaryTable = (rows: Results["peers"]): string => {
 /** The report sections that have measurements, keyed by marker name. */
 export const report = (figures: Figures): ReadonlyArray<readonly [name: string, section: string]> => [
   ...section("peers", figures.peers, peers),
-  ...section(
-    "targets",
-    figures.pipeline,
-    ({ commits }) => table(PeerTargets.head, PeerTargets.cellsOf(figures.peers?.results ?? [], commits))
-  ),
   ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
   ...section("zones", figures.zones, peersTable),
   ...section("failover", figures.failover, failover),
@@ -117,7 +96,7 @@ const peers = (rows: Results["peers"]): string =>
 
 const peersTable = (rows: Results["peers"]): string =>
   `${versionsOf(rows)}\n\n` + table(
-    ["load", "system", ...head, "Holdfast's relative throughput"],
+    ["load", "system", ...head, "relative to the alternative"],
     rows.map((row) => {
       const times = ratioTo(row, rows)
       return [row.load, row.system, ...cells(row.runs), times === null ? "" : figure(times, 1)]

@@ -93,7 +93,7 @@ const warmUpSeconds = 3
 
 /** Interleaves single-worker runs on both clusters. */
 const compare = Effect.fnUntraced(function*(full: RunningCluster, empty: RunningCluster, { runs, seconds }: Options) {
-  const request = { kind: "closed", workers: 1, seconds, hot: false } as const
+  const request = { workers: 1, seconds, hot: false } as const
   const acquires: { full: Array<Workload.Run>; empty: Array<Workload.Run> } = { full: [], empty: [] }
   for (let run = 1; run <= runs; run++) {
     acquires.empty.push(yield* empty.workload.run(request))

@@ -37,7 +37,7 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   yield* Workload.warmUp(workload, 3)
   const runs = Flags.times(
     options.rounds,
-    () => workload.run({ kind: "closed", workers: 32, seconds: options.seconds, hot: false })
+    () => workload.run({ workers: 32, seconds: options.seconds, hot: false })
   )
   const before = yield* runs
   const since = performance.now()

@@ -3,28 +3,17 @@
  * is compiled and its connections are open when a run starts, as in a long-running service.
  */
 import { Effect } from "effect"
-import { availableParallelism } from "node:os"
-import { busyMicros, cpuMicrosOf } from "../../test/support/CpuTime.ts"
+import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import * as Child from "../lib/Child.ts"
 import type { Measured } from "../lib/Measured.ts"
 
 /** A closed-loop load: each worker starts its next cycle when the previous cycle ends. */
-export interface Closed {
-  readonly kind: "closed"
+export interface LoadSpec {
   readonly workers: number
   readonly seconds: number
   /** Whether all workers contend for one lock. */
   readonly hot: boolean
 }
-
-/** An open-loop load: cycles start on schedule, even if earlier cycles have not finished. */
-export interface Open {
-  readonly kind: "open"
-  readonly perSecond: number
-  readonly seconds: number
-}
-
-export type LoadSpec = Closed | Open
 
 /** The results that the load generator reports. Acquire latencies are in milliseconds. */
 export interface Figures {
@@ -39,10 +28,7 @@ export interface Figures {
   readonly clientCpuMicros: number
 }
 
-export interface Run extends Figures, Measured {
-  /** The utilization of all cores of the machine, by any process. */
-  readonly busyShare: number
-}
+export type Run = Figures & Measured
 
 export interface Workload {
   readonly pid: number
@@ -53,36 +39,28 @@ export interface Workload {
 export const warmUpMillis = 1000
 
 /** Starts the load generator. `nodes` are RPC addresses or URLs, and `pids` are the processes to measure. */
-export const make = Effect.fnUntraced(function*(
-  nodes: ReadonlyArray<string>,
-  pids: () => ReadonlyArray<number>,
-  env: Readonly<Record<string, string>> = {}
-) {
-  const child = yield* Child.make(new URL("client/main.ts", import.meta.url), nodes, env)
+export const make = Effect.fnUntraced(function*(nodes: ReadonlyArray<string>, pids: () => ReadonlyArray<number>) {
+  const child = yield* Child.make(new URL("client/main.ts", import.meta.url), nodes)
   const run = Effect.fnUntraced(function*(request: LoadSpec) {
-    const [figures, { busyShare, microsPerSecond }] = yield* Effect.all(
+    const [figures, microsPerSecond] = yield* Effect.all(
       [child.ask<Figures>(request), cpuOf(pids(), request.seconds)],
       { concurrency: 2 }
     )
     const cpuMicros = microsPerSecond === null ? null : microsPerSecond / figures.perSecond
-    return { ...figures, cpuMicros, busyShare } satisfies Run as Run
+    return { ...figures, cpuMicros } satisfies Run as Run
   })
   return { pid: child.pid, run } satisfies Workload as Workload
 })
 
-/** Samples the CPU use of these processes and of the machine in the middle of a run. */
+/** Samples the CPU use of these processes, in microseconds per second, in the middle of a run. */
 const cpuOf = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, seconds: number) {
   yield* Effect.sleep(warmUpMillis + marginMillis)
   const before = cpuMicrosOf(pids)
-  const busyBefore = busyMicros()
   const since = performance.now()
   yield* Effect.sleep(seconds * 1000 - 2 * marginMillis)
   const after = cpuMicrosOf(pids)
   const elapsedSeconds = (performance.now() - since) / 1000
-  return {
-    microsPerSecond: before === null || after === null ? null : (after - before) / elapsedSeconds,
-    busyShare: (busyMicros() - busyBefore) / 1e6 / elapsedSeconds / availableParallelism()
-  }
+  return before === null || after === null ? null : (after - before) / elapsedSeconds
 })
 
 const marginMillis = 50
@@ -91,6 +69,6 @@ const marginMillis = 50
 export const warmUp = ({ run }: Workload, seconds: number) =>
   Effect.forEach(
     [4, 256, 1],
-    (workers) => run({ kind: "closed", workers, seconds, hot: false }),
+    (workers) => run({ workers, seconds, hot: false }),
     { discard: true }
   )

@@ -1,8 +1,7 @@
 /**
- * Tests the report generator: section markers, targets, axes and plots.
+ * Tests the report generator: section markers, axes and plots.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { evaluate } from "../../bench/lib/Verdict.ts"
 import * as Bars from "../../bench/plot/Bars.ts"
 import { logarithmic } from "../../bench/plot/Scale.ts"
 import { replaced } from "../../bench/report/Page.ts"
@@ -17,16 +16,6 @@ describe("a section of the page", () => {
   })
 
   it("a missing section throws", () => assert.throws(() => replaced(page, "y", "new"), /no section "y"/))
-})
-
-describe("a verdict", () => {
-  it("a target is evaluated by the median ratio, with inclusive bounds", () => {
-    const ratio = { median: 1.5, min: 1, max: 9 }
-    assert.isTrue(evaluate("", ratio, { atMost: 1.5 }).isMet)
-    assert.isFalse(evaluate("", ratio, { atMost: 1.49 }).isMet)
-    assert.isTrue(evaluate("", ratio, { atLeast: 1.5 }).isMet)
-    assert.isFalse(evaluate("", ratio, { atLeast: 1.51 }).isMet)
-  })
 })
 
 describe("a logarithmic axis", () => {

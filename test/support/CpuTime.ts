@@ -3,7 +3,6 @@
  * latency is.
  */
 import { readFileSync } from "node:fs"
-import { cpus } from "node:os"
 
 /**
  * Returns a process's user plus system time in microseconds, or null if there is no /proc or the process has exited.
@@ -20,10 +19,6 @@ const cpuMicros = (pid: number): number | null => {
 
 /** Linux always reports times to user space in ticks of 10 ms. */
 const microsPerTick = 10_000
-
-/** The total busy time of all cores, excluding I/O wait. */
-export const busyMicros = (): number =>
-  cpus().reduce((sum, { times: { irq, nice, sys, user } }) => sum + 1000 * (irq + nice + sys + user), 0)
 
 /** Returns the total CPU time of the processes, or null if the time of any process is unknown. */
 export const cpuMicrosOf = (pids: ReadonlyArray<number>): number | null => {

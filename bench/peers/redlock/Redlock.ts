@@ -51,7 +51,7 @@ const cycles = (clients: ReadonlyArray<Servers>, { seconds, workers }: RunReques
   for (let worker = 0; worker < workers; worker++) work(`bench/${worker}`, clients[worker % clients.length]!)
 }
 
-export const connect = (address: PortAddress) =>
+const connect = (address: PortAddress) =>
   Effect.acquireRelease(
     Effect.callback<Net.Socket>((resume) => {
       const socket = Net.connect({ ...address, noDelay: true }, () => resume(Effect.succeed(socket)))

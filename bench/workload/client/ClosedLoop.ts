@@ -3,11 +3,11 @@
  */
 import { Effect } from "effect"
 import type { Client } from "../../../src/client/engine/Client.ts"
-import { type Closed, warmUpMillis } from "../Workload.ts"
+import { type LoadSpec, warmUpMillis } from "../Workload.ts"
 import * as Cycle from "./Cycle.ts"
 import { CycleStats } from "./CycleStats.ts"
 
-export const run = Effect.fnUntraced(function*(client: Client["Service"], { hot, seconds, workers }: Closed) {
+export const run = Effect.fnUntraced(function*(client: Client["Service"], { hot, seconds, workers }: LoadSpec) {
   const stats = new CycleStats()
   let isOver = false
   const work = (name: string, ended: () => void): void => {

@@ -9,7 +9,6 @@ import { Client } from "../../../src/client/engine/Client.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import type { LoadSpec } from "../Workload.ts"
 import * as ClosedLoop from "./ClosedLoop.ts"
-import * as OpenLoop from "./OpenLoop.ts"
 
 const program = Effect.gen(function*() {
   const client = yield* Client
@@ -18,7 +17,7 @@ const program = Effect.gen(function*() {
   process.send?.("ready")
   while (true) {
     const request = yield* Queue.take(requests)
-    const figures = yield* request.kind === "closed" ? ClosedLoop.run(client, request) : OpenLoop.run(client, request)
+    const figures = yield* ClosedLoop.run(client, request)
     process.send?.(figures)
   }
 })

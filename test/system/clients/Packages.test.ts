@@ -25,7 +25,6 @@ import { assertSamplesFailOver } from "./samples.ts"
 const modules = [...pythonDependencies, "pytest", "ruff", "mypy"]
 const python = findPython(...modules) ?? "python3"
 const debianPython = "/usr/bin/python3"
-const benchmark = join(root, "bench/clients")
 const peers = join(root, "bench/peers")
 
 const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
@@ -34,13 +33,15 @@ const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-bu
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
 
 describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
-  const sources = ["src", "tests", join(adapters, "python"), benchmark, join(peers, "python"), apiListers]
+  const sources = ["src", "tests", join(adapters, "python"), join(peers, "python"), apiListers]
   const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
   itSucceeds(
     "passes ruff",
     Effect.andThen(inPython("ruff", "check", ...ruff), inPython("ruff", "format", "--check", ...ruff))
   )
   itSucceeds("passes mypy --strict", inPython("mypy", ...sources))
+  const wakeupMembers = "import asyncio; loop = asyncio.SelectorEventLoop(); loop._read_from_self, loop._ssock.recv"
+  itSucceeds("relies on private members that asyncio has", runIn(pythonPackage)(python, "-c", wakeupMembers))
   itSucceeds("passes pytest", pytest(python, pythonPackage))
   itSucceeds(
     "passes pytest on Python 3.11",
@@ -55,12 +56,9 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
 })
 
 describe.runIf(has(go))("The Go package", () => {
-  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, benchmark, peers, apiListers)
+  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, peers, apiListers)
   itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
-  itSucceeds(
-    "passes go vet",
-    Effect.andThen(vet(goPackage, join(adapters, "go")), inGo(goPackage, "vet", join(benchmark, "go/main.go")))
-  )
+  itSucceeds("passes go vet", vet(goPackage, join(adapters, "go")))
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
   itSucceeds("passes go test -race", goTest(goPackage, "-race", "-gcflags=all=-dwarf=false"))
   const replay = ["test", "-count=1", "-vet=all", "-tags=replay", "-run=Replay", "./internal/memory", "-args"]
