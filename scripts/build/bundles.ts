@@ -81,5 +81,10 @@ const write = async (
     sourcemap: true,
     sourcemapExcludeSources: true
   })
-  return output.filter((file) => file.type === "chunk")
+  const chunks = output.filter((file) => file.type === "chunk")
+  const unpatched = chunks.find(({ code }) => code.includes("createRequire"))
+  if (unpatched !== undefined) {
+    throw new Error(`${unpatched.fileName} calls createRequire. Check that builtinHttp and builtinsOfWs still match.`)
+  }
+  return chunks
 }

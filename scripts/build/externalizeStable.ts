@@ -11,6 +11,9 @@ import { parse } from "../tidy/Source.ts"
 /** `effect` is the directory of the installed package. */
 export const externalizeStable = (effect: string): Plugin => {
   const dist = join(effect, "dist")
+  if (!readFileSync(join(dist, "encoding/SchemaBinary.js"), "utf8").includes(unchanged)) {
+    throw new Error(`Effect's SchemaBinary no longer contains \`${unchanged}\`. Update externalizeStable.`)
+  }
   return {
     name: "externalize-stable",
     resolveId: (source, importer) =>

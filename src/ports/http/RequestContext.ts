@@ -11,7 +11,7 @@ import { Authentication } from "../../api/Authentication.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 
 /** Effect's own services, such as the clock and the loggers, except those of the command line and the file system. */
-const isRuntimeService = (key: string): boolean =>
+export const isRuntimeService = (key: string): boolean =>
   /^~?effect\//.test(key) && !/cli|process|Terminal|Stdio|FileSystem|Path|Etag|HttpPlatform|crypto/.test(key)
 
 type App<E> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, HttpServerRequest.HttpServerRequest | Scope.Scope>

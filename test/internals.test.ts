@@ -1,0 +1,71 @@
+/** Checks the assumptions of docs/internals/runtime.md that no test of a feature would notice. */
+import { WebSocket, WebSocketServer } from "@effect/platform-node/NodeWS"
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect, FileSystem, Logger, Scheduler, Tracer } from "effect"
+import { executionAsyncResource } from "node:async_hooks"
+import { once } from "node:events"
+import { globSync, readFileSync } from "node:fs"
+import { createServer, get } from "node:http"
+import { join } from "node:path"
+import { getSystemErrorName } from "node:util"
+import { isRuntimeService } from "../src/ports/http/RequestContext.ts"
+import { listen } from "./support/Listener.ts"
+import { outputSync } from "./support/Process.ts"
+
+it("V8 has every flag that a node sets at run time", () => {
+  const flags = globSync(join(import.meta.dirname, "../src/cli/**/*.ts"))
+    .flatMap((file) => [...readFileSync(file, "utf8").matchAll(/setFlagsFromString\(.--(?:no-)?([\w-]+)/g)])
+    .map(([, name]) => name)
+  assert.isNotEmpty(flags)
+  const known = outputSync(process.execPath, ["--v8-options"])
+  assert.deepStrictEqual(flags.filter((name) => !known.includes(`\n  --${name} `)), [])
+})
+
+it("the async resource of a tick is the queued object, which has computed keys", async () => {
+  const resource = await new Promise<object>((resolve) => process.nextTick(() => resolve(executionAsyncResource())))
+  assert.containsAllKeys(resource, ["callback", "args"])
+  assert.isNotEmpty(Object.getOwnPropertySymbols(resource))
+})
+
+it("after an AsyncLocalStorage is created, its use does not replace the prototype of Node's context frames", () => {
+  const program = `
+    const Frame = require("internal/async_context_frame")
+    const storage = new (require("node:async_hooks").AsyncLocalStorage)()
+    const prototype = Object.getPrototypeOf(Frame)
+    storage.run(1, () => Frame.enabled)
+    String(prototype === Object.getPrototypeOf(Frame))`
+  assert.strictEqual(outputSync(process.execPath, ["--expose-internals", "--print", program]), "true\n")
+})
+
+it.live("a socket of node:http refers to its response, which records whether its header was sent", () =>
+  Effect.gen(function*() {
+    const { port, server } = yield* listen(createServer())
+    get({ host: "127.0.0.1", port }).on("error", () => {})
+    const [{ socket }, response] = yield* Effect.promise(() => once(server, "request"))
+    assert.isFalse(socket._httpMessage._headerSent)
+    response.flushHeaders()
+    assert.isTrue(socket._httpMessage._headerSent)
+    yield* Effect.promise(() => once(response.end(), "close"))
+    assert.isNull(socket._httpMessage)
+  }))
+
+it.live("ws responds to a ping through the `pong` method", () =>
+  Effect.gen(function*() {
+    const server = createServer()
+    const { port } = yield* listen(server)
+    new WebSocketServer({ server }).on("connection", (socket) => {
+      socket.pong = () => WebSocket.prototype.pong.call(socket, "overridden")
+    })
+    const client = new WebSocket(`ws://127.0.0.1:${port}`).on("open", () => client.ping()).on("error", () => {})
+    const [data] = yield* Effect.promise(() => once(client, "pong"))
+    assert.strictEqual(String(data), "overridden")
+  }))
+
+it("Node has no names for Linux's EBADMSG and EUCLEAN", () => {
+  for (const errno of [-74, -117]) assert.strictEqual(getSystemErrorName(errno), `Unknown system error ${errno}`)
+})
+
+it("Effect's runtime services are recognized by their keys", () => {
+  const services = [Clock.Clock, Logger.CurrentLoggers, Scheduler.Scheduler, Tracer.Tracer, FileSystem.FileSystem]
+  assert.deepStrictEqual(services.map(({ key }) => isRuntimeService(key)), [true, true, true, true, false])
+})
