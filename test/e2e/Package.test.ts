@@ -58,6 +58,13 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         assert.property(scriptsOf(root), "prepare")
       }))
 
+    it.effect("the package includes the clients' sources, without their tests and transcripts", () =>
+      Effect.gen(function*() {
+        const files = globSync("**/*.*", { cwd: join((yield* Project).directory, "node_modules/holdfast/clients") })
+        assert.includeMembers(files, ["go/holdfasttest/cluster.go", "java/pom.xml", "python/pyproject.toml"])
+        assert.deepStrictEqual(files.filter((file) => /_test\.go$|\b(tests?|transcripts)\//.test(file)), [])
+      }))
+
     it.effect("the package includes the licenses of its bundled dependencies", () =>
       Effect.gen(function*() {
         const licenses = readFileSync(
@@ -68,20 +75,20 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         assert.includeMembers(names, ["effect", "@effect/platform-node", "ws", "preact", "htm", "uplot"])
       }))
 
-    it.effect("the package includes the files that its README links to", () =>
+    it.effect("the package includes the files that its documents link to, except for sources", () =>
       Effect.gen(function*() {
         const installed = join((yield* Project).directory, "node_modules/holdfast")
         const readme = readFileSync(join(installed, "README.md"), "utf8")
         const links = [...readme.matchAll(/(?:\]\(|src(?:set)?=")(?!https?:|#)([^)"#]+)/g)].map(([, link = ""]) => link)
         assert.include(links, "docs/develop/client.md")
-        assert.deepStrictEqual(links.filter((link) => !existsSync(join(installed, link))), [])
-        // As docs/README.md says.
         const pages = globSync("{docs,examples}/**/*.md", { cwd: installed })
-        const missing = pages.flatMap((page) =>
+        const linksOfPages = pages.flatMap((page) =>
           [...readFileSync(join(installed, page), "utf8").matchAll(/\]\((?![a-z]+:|#)([^)#]+)/g)]
-            .map(([, link = ""]) => join(page, "..", link)).filter((link) => !existsSync(join(installed, link)))
+            .map(([, link = ""]) => join(page, "..", link))
         )
         assert.isAbove(pages.length, 20)
+        const missing = [...links, ...linksOfPages].filter((link) => !existsSync(join(installed, link)))
+        // As docs/README.md says.
         assert.deepStrictEqual(missing.filter((link) => !/^(src|test|scripts|bench)\/|^compose\.yaml$/.test(link)), [])
       }))
   }
