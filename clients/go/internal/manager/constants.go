@@ -15,6 +15,7 @@ const (
 	timeoutMillis           = 500
 	timeoutMillisMax        = 4_000
 	renewalMillisMax        = 15_000
+	bulkRenewals            = 16
 	timeoutHalfLifeMillis   = 10_000
 	httpWaitMillis          = 5
 	failingMillis           = 1_000
@@ -27,7 +28,7 @@ const (
 	dialMillisMax           = 20_000
 	dialsMax                = 8
 	secondDialMillis        = 250
-	thirdDialMillis         = 1_500
+	thirdDialMillis         = 2_500
 	laterDialMillis         = 4_000
 	quickDialsMax           = 5
 	waiterDials             = 9

@@ -38,13 +38,14 @@ func (d *dialer) demote(a *address) {
 	a.usedAt = d.uses
 }
 
-// isSpaced reports whether the latest unfinished dial has had its time, or millisMax.
-func (d *dialer) isSpaced(now, millisMax int64) bool {
+// isSpaced reports whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum.
+func (d *dialer) isSpaced(now, millisMin, millisMax int64) bool {
 	count := len(d.pending)
 	if count == 0 {
 		return true
 	}
-	millis := min(millisMax, choose(count == 1, secondDialMillis, choose(count == 2, thirdDialMillis, laterDialMillis)))
+	usualMillis := choose(count == 1, secondDialMillis, choose(count == 2, thirdDialMillis, laterDialMillis))
+	millis := clamp(usualMillis, millisMin, millisMax)
 	return count < dialsMax && now-d.pending[count-1].dialedAt >= millis+millis*d.jitter/2_000
 }
 

@@ -182,7 +182,8 @@ func (m *Manager) baseTimeoutMillis() int64 {
 
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
 func (m *Manager) renewalMillis() int64 {
-	isOnlyRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals && m.load.Waits == 0
+	isOnlyRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals &&
+		(m.load.Waits == 0 || m.load.Renewals >= bulkRenewals)
 	return choose(isOnlyRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
 }
 
@@ -199,7 +200,8 @@ func (m *Manager) faultsOf(c *connection) int64 {
 	if c == m.active {
 		isOverdue = m.stalledMillis > m.timeoutMillis()
 	}
-	isSilent := c.awaitsPong && m.silentMillisOf(c) > max(m.timeoutMillis(), m.scaled(pingMillis, 6))
+	pongMillis := choose(m.load.Waits > 0, m.scaled(m.baseTimeoutMillis(), 6), m.timeoutMillis())
+	isSilent := c.awaitsPong && m.silentMillisOf(c) > max(pongMillis, m.scaled(pingMillis, 6))
 	isFailing := m.now-c.failedAt < failingMillis
 	return choose(isOverdue || isFailing, slow, 0) + choose(c.state.IsReady, 0, notReady) + choose(isSilent, silent, 0)
 }
@@ -446,7 +448,9 @@ func (m *Manager) replaceDelay() (delayMillis int64, wouldHelp bool) {
 func (m *Manager) dialUrgently(b *backoff, delayMillis int64) {
 	a := m.dialer.followUp
 	if a == nil {
-		if m.now-b.since < delayMillis || !m.dialer.isSpaced(m.now, m.urgentMillis()) {
+		// When a whole fleet reconnects, each extra handshake delays another holder's first.
+		spacingMillisMin := choose(m.active == nil && !m.hasCaller(), m.scaled(Never, 4), 0)
+		if m.now-b.since < delayMillis || !m.dialer.isSpaced(m.now, spacingMillisMin, m.urgentMillis()) {
 			return
 		}
 		// After one round, the addresses in use get their turn: only their connections may be broken.
@@ -491,7 +495,7 @@ func (m *Manager) search() {
 func (m *Manager) dialStream(b *backoff, candidates []*address) bool {
 	streams := filter(m.connections(), func(c *connection) bool { return c.kind == Stream })
 	a := m.dialer.selectAddress(m.now, candidates, streams)
-	if a == nil || !m.dialer.isSpaced(m.now, Never) {
+	if a == nil || !m.dialer.isSpaced(m.now, 0, Never) {
 		return false
 	}
 	b.record(m.now, m.dialer.random())
