@@ -5,7 +5,7 @@ import { Effect, type Scope } from "effect"
 import { copyFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Command } from "../../test/support/Process.ts"
-import { previous, type Release, unpack } from "../../test/support/Release.ts"
+import { installationOf, previous, type Release, unpack } from "../../test/support/Release.ts"
 import { tempDir } from "../../test/support/TempDir.ts"
 import { Etcd } from "../peers/etcd/Etcd.ts"
 import { output, type Requirements } from "../peers/System.ts"
@@ -31,10 +31,17 @@ const buildGo = (library: string): Client["build"] =>
     return [program, library]
   })
 
+const buildTypeScript: Client["build"] = (release) =>
+  Effect.map(
+    installationOf(release),
+    ({ library }) => [process.execPath, join(import.meta.dirname, "typescript/main.ts"), library]
+  )
+
 const go = { needs: ["go"], hint: "install Go" }
 
 export const clients = {
   minimal: { ...go, system: "holdfast", build: buildGo("minimal") },
   go: { ...go, system: "holdfast", build: buildGo("holdfast") },
+  typescript: { needs: [], hint: "", system: "holdfast", build: buildTypeScript },
   etcd: { needs: Etcd.needs, hint: Etcd.hint, system: "etcd", build: buildGo("etcd") }
 } satisfies Record<string, Client>

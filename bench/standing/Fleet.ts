@@ -17,7 +17,7 @@ export interface Arrival {
   readonly concurrency: number
 }
 
-interface Plan extends Arrival {
+export interface Plan extends Arrival {
   readonly urls: ReadonlyArray<string>
   /** The nodes' certificate, as PEM. */
   readonly certificate: string

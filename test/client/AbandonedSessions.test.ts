@@ -10,7 +10,7 @@ import { makeManualEngine } from "./ManualEngine.ts"
 const lost = (client: ReturnType<typeof makeManualEngine>) => {
   client.dispatcher.disconnected()
   client.pass(13_600)
-  client.dispatcher.connected()
+  client.reconnect()
 }
 
 describe("An abandoned session", () => {

@@ -35,7 +35,7 @@ describe("An acquire", () => {
     client.dropResponses()
     client.dispatcher.disconnected()
     client.pass(1600)
-    client.dispatcher.connected()
+    client.reconnect()
     client.settle()
     assert.strictEqual(held.lock?.state, "held")
     assert.strictEqual(attempt.lock?.state, "held")

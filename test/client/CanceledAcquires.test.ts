@@ -40,7 +40,7 @@ describe("Canceled acquires with the same owner", () => {
     client.pass(2100)
     client.dispatcher.tick()
     assert.strictEqual(third.error, "Unavailable")
-    client.dispatcher.connected()
+    client.reconnect()
     client.live(1000)
     assert.strictEqual(client.queueLength("a"), 0)
     held.lock!.release(() => {})
@@ -91,7 +91,7 @@ describe("Canceled acquires with the same owner", () => {
     client.dispatcher.disconnected()
     const all = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
     for (const { acquisition } of all) acquisition.cancel()
-    client.dispatcher.connected()
+    client.reconnect()
     assert.lengthOf(client.take(), 0)
   })
 })

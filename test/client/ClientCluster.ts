@@ -22,7 +22,11 @@ import { serverDefaults } from "../support/ServerDefaults.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
-type Options = Omit<ClientOptions, "nodes"> & { readonly isRemote?: boolean }
+interface Options extends Omit<ClientOptions, "nodes"> {
+  readonly ids?: ReadonlyArray<NodeId>
+  readonly isRemote?: boolean
+  readonly keepsSpare?: boolean
+}
 
 const addressOf = (id: NodeId) => `127.0.0.1:${7080 + Number(id.replace(/\D/g, ""))}`
 
@@ -45,6 +49,8 @@ export interface Faults {
   readonly unreachable: Set<NodeId>
   /** The sessions that clients have used, in order of first use. */
   readonly sessions: Set<SessionId>
+  /** The node that received the latest request other than a ping. */
+  active: NodeId | null
   connections: number
   batches: number
   /** How many milliseconds the clients' machine has been suspended. */
@@ -103,6 +109,7 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
         address,
         send: (groups) => {
           faults.batches += 1
+          if (groups[0]?.operations[0]?._tag !== "Ping") faults.active = id
           for (const { session } of groups) if (session !== undefined) faults.sessions.add(session)
           const problem = faults.rejecting.get(id)
           if (problem !== undefined) return Effect.sync(() => onOutcomes(rejectAll(groups, problem)))
@@ -128,6 +135,7 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
     rejecting: new Map(),
     unreachable: new Set(),
     sessions: new Set(),
+    active: null,
     connections: 0,
     batches: 0,
     asleepMillis: 0
@@ -143,12 +151,16 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
     linkedTo: () => [...faults.links].map(({ id }) => id),
     crash: (id: NodeId) => Effect.andThen(cluster.crash(id), endLinks(id)),
     /** Creates a client that closes with the scope. */
-    client: Effect.fnUntraced(function*({ isRemote = false, ...options }: Options = {}) {
-      const layer = LockClient.layer(options).pipe(
-        Layer.provide([Layer.succeed(ClientTransport, { ...transport, isRemote }), LeaseClock.layer]),
-        Layer.provide(Layer.effect(MachineUptime, machineUptime(faults)))
-      )
-      return Context.get(yield* Layer.build(Layer.fresh(layer)), LockClient)
-    })
+    client: Effect.fnUntraced(
+      function*({ ids = cluster.ids, isRemote = false, keepsSpare = false, ...options }: Options = {}) {
+        const capabilities = { canStream: true, canFallBack: false, keepsSpare }
+        const service = { ...transport, capabilities, isRemote, nodes: ids.map(addressOf) }
+        const layer = LockClient.layer(options).pipe(
+          Layer.provide([Layer.succeed(ClientTransport, service), LeaseClock.layer]),
+          Layer.provide(Layer.effect(MachineUptime, machineUptime(faults)))
+        )
+        return Context.get(yield* Layer.build(Layer.fresh(layer)), LockClient)
+      }
+    )
   }
 })

@@ -13,8 +13,8 @@ const problems = {
   expired: new SessionExpired({})
 }
 
-const policyOf = ({ hedge, isBlocking, retryOn }: Call) => ({
-  hedge,
+const policyOf = ({ kind, isBlocking, retryOn }: Call) => ({
+  kind,
   isBlocking,
   retries: Object.entries(problems).flatMap(([name, problem]) => retryOn?.(problem) ? name : [])
 })
@@ -28,7 +28,7 @@ describe("Opening a session", () => {
     client.session.renewNow()
     assert.include(client.session, { isReady: false, isOver: false, isClosed: false, drainMillis: 0 })
     expect(client.lastOperation).toEqual({ _tag: "OpenSession", id: 0, ttlMs: 9_000, label: "worker", notices: true })
-    assert.include(client.lastCall, { hedge: "copy", isBlocking: false, opensSession: true })
+    assert.include(client.lastCall, { kind: "open", isBlocking: false })
   })
 
   it("a failed attempt is reported until the session is open, but never as an unknown outcome", () => {
@@ -86,7 +86,7 @@ describe("Renewal", () => {
     expect(client.pending).toEqual([])
     client.run(1)
     expect(policyOf(client.lastCall))
-      .toEqual({ hedge: "renewal", isBlocking: false, retries: ["forbidden", "invalid", "proxy"] })
+      .toEqual({ kind: "renewal", isBlocking: false, retries: ["forbidden", "invalid", "proxy"] })
     expect([...client.timers]).toMatchObject([{ leftMillis: 250 }])
     client.run(5_269)
     expect([lock.isKnownLost, client.pending]).toEqual([false, ["RenewSession"]])
@@ -177,7 +177,7 @@ describe("The end of a session", () => {
     lock.onLost(() => lock.release(ignore))
     client.run(8_100)
     expect([client.pending, client.lastCall.deadline, session.drainMillis]).toEqual([["Release"], 3_617_100, 900])
-    assert.include(client.lastCall, { hedge: "copy", isBlocking: false, isCleanup: true })
+    assert.include(client.lastCall, { isBlocking: false, isCleanup: true })
     client.respond("Released")
     other.release(ignore)
     expect([client.pending, client.overReports, session.seqs.size]).toEqual([["EndSession"], [true, false], 0])

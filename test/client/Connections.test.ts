@@ -16,14 +16,13 @@ import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 interface Behavior {
   /** The response time of the first connection, and of all later ones. */
   readonly millis: readonly [number, number]
-  readonly redirects?: boolean
   readonly rotatesToken?: boolean
 }
 
 const unheld = { mode: null, permits: 1, holders: [], lockDelayLeftMs: 0, lastToken: null, queueLength: 0 }
 
 /** Nodes that grant every lock, and count the open connections and sessions. */
-const makeNodes = ({ millis, redirects = false, rotatesToken = false }: Behavior) => {
+const makeNodes = ({ millis, rotatesToken = false }: Behavior) => {
   const state = { dialed: 0, connections: 0, sessions: new Set<SessionId>(), requests: [] as Array<string> }
   const perform = ({ session }: Group, operation: Operation): Outcome => {
     const { _tag, id } = operation
@@ -53,7 +52,6 @@ const makeNodes = ({ millis, redirects = false, rotatesToken = false }: Behavior
       const isFirst = ++state.dialed === 1
       const scope = yield* Effect.scope
       yield* Effect.andThen(dial, Effect.sleep(1))
-      if (redirects) onOutcomes([{ _tag: "Leader", address: "leader" }])
       const send = Effect.fnUntraced(function*(groups: ReadonlyArray<Group>) {
         const outcomes = groups.flatMap((group) => group.operations.map((operation) => perform(group, operation)))
         yield* Effect.forkIn(Effect.delay(Effect.sync(() => onOutcomes(outcomes)), millis[isFirst ? 0 : 1]), scope)
@@ -75,19 +73,18 @@ const read = Effect.flatMap(LockClient, (locks) => locks.get("a"))
 describe("A closed client", () => {
   it.effect.each(
     [
-      { race: "a leader redirect", program: work, millis: [2, 1], redirects: true },
       { race: "a token rotation", program: work, millis: [3, 1], rotatesToken: true },
-      { race: "a winning hedge", program: read, millis: [900, 1] }
+      { race: "a switch", program: read, millis: [900, 1] }
     ] as const
   )("no connection remains if the close races with $race", ({ program, ...behavior }) =>
     Effect.gen(function*() {
-      for (const closeAt of [0, 1, 2, 3, 4, 6, 150, 151, 500]) {
+      for (const closeAt of [0, 1, 2, 3, 4, 6, 550, 551, 800]) {
         const { layer, state } = makeNodes(behavior)
         const fiber = yield* Effect.forkChild(Effect.provide(Effect.all([program]), layer))
         yield* TestClock.adjust(closeAt)
         yield* Effect.all([Fiber.interrupt(fiber), TestClock.adjust(1_100)], { concurrency: 2 })
         assert.strictEqual(state.connections, 0, `closed after ${closeAt} ms`)
-        if (closeAt === 500) assert.strictEqual(state.dialed, 2)
+        if (closeAt === 800) assert.strictEqual(state.dialed, 2)
       }
     }))
 
@@ -107,7 +104,7 @@ describe("An open client", () => {
       { winner: "the original", millis: [1_500, 1_500] },
       { winner: "the copy", millis: [2_500, 10] }
     ] as const
-  )("if $winner of a hedged OpenSession wins, the other session is ended", ({ millis }) =>
+  )("if $winner of a resent OpenSession wins, the other session is ended", ({ millis }) =>
     Effect.gen(function*() {
       const { layer, state } = makeNodes({ millis })
       const fiber = yield* Effect.forkChild(Effect.provide(Effect.andThen(work, Effect.sleep(10_000)), layer))

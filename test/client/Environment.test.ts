@@ -22,7 +22,7 @@ describe("The promise client", () => {
 
   it("the promise client logs only warnings as process warnings", async () => {
     const warned = once(process, "warning")
-    await Effect.runPromiseWith(defaultEnvironment)(Effect.logInfo("the client uses plain HTTP"))
+    await Effect.runPromiseWith(defaultEnvironment)(Effect.logInfo("connected"))
     await Effect.runPromiseWith(defaultEnvironment)(Effect.logWarning("no node is reachable"))
     const [{ message, name }] = await warned as [Error]
     assert.deepStrictEqual([name, message], ["HoldfastWarning", "no node is reachable"])

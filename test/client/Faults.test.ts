@@ -24,19 +24,17 @@ const tag = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A,
 const once = (client: Client, name: string) => Effect.scoped(Effect.flatMap(client.acquire(name), ({ token }) => token))
 
 describe("A client", () => {
-  clusterTest("a client keeps its locks and continues with the next leader when its node crashes", function*() {
-    const { client, cluster, crash, linkedTo } = yield* makeClientCluster()
+  clusterTest("a client keeps its locks and continues when its node crashes", function*() {
+    const { client, crash, linkedTo } = yield* makeClientCluster()
     const one = yield* client({ ttl: "5 seconds" })
     const lock = yield* during(one.acquire("a"))
-    const leader = yield* cluster.leader
-    assert.deepStrictEqual(linkedTo(), [leader])
+    const [node] = linkedTo()
     const waiting = yield* fork(once(yield* client(), "a"))
     yield* pass(100)
-    yield* crash(leader!)
+    yield* crash(node!)
     yield* pass(12_000)
     yield* lock.assertHeld
     assert.isUndefined(waiting.pollUnsafe())
-    assert.deepStrictEqual([...new Set(linkedTo())], [yield* cluster.leader])
     const token = yield* lock.token
     yield* during(lock.release)
     assert.isAbove(yield* during(Fiber.join(waiting)), token)
@@ -54,7 +52,7 @@ describe("A client", () => {
     faults.silent.clear()
     faults.silent.add(follower!)
     const acquiring = yield* fork(once(one, "c"))
-    yield* pass(2500)
+    yield* pass(500)
     assert.isUndefined(acquiring.pollUnsafe())
     yield* pass(1000)
     yield* during(Fiber.join(acquiring))
@@ -76,7 +74,7 @@ describe("A client", () => {
     const one = yield* client()
     const before = yield* during(once(one, "a"))
     const leader = (yield* cluster.leader)!
-    faults.droppingResponses.add(leader)
+    faults.droppingResponses.add(faults.active!)
     const acquiring = yield* fork(one.acquire("a"))
     yield* pass(500)
     const granted = yield* during(cluster.at(leader).locks.get("a", "linearizable"))
@@ -255,7 +253,7 @@ describe("A canceled caller", () => {
     const one = yield* client()
     yield* during(once(one, "a"))
     const leader = (yield* cluster.leader)!
-    faults.droppingResponses.add(leader)
+    faults.droppingResponses.add(faults.active!)
     const acquiring = yield* fork(one.acquire("a"))
     yield* pass(200)
     assert.lengthOf((yield* during(cluster.at(leader).locks.get("a", "linearizable"))).holders, 1)

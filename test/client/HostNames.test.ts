@@ -3,7 +3,7 @@
  * valid for the name that the user specified.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, type Layer, Option } from "effect"
+import { Effect, Fiber, Option, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { createServer } from "node:tls"
 import { statusOf } from "../../src/client/AdminClient.ts"
@@ -20,21 +20,14 @@ import { a, authority, b, type Pair } from "../transport/keys/Pki.ts"
 /** A server that accepts connections and never responds. */
 const silent = listenPaused()
 
-const connectionError = (nodes: Layer.Layer<ClientTransport>, address: string) =>
-  Effect.flatMap(ClientTransport, ({ connect }) => Effect.flip(connect(address, () => {}))).pipe(
-    Effect.map(({ why }) => why),
-    Effect.scoped,
-    Effect.provide(nodes)
-  )
-
-const transports: Readonly<Record<string, (port: number) => Effect.Effect<string, object>>> = {
-  "client RPC": (port) => connectionError(RpcTransport.layer([]), `localhost:${port}`),
+const transports: Readonly<Record<string, (port: number) => Effect.Effect<string, unknown>>> = {
   "the connection of an operator": (port) =>
     Effect.map(Effect.flip(statusOf({ host: "localhost", port })), ({ why }) => why),
-  "HTTP": (port) => {
-    const url = `http://localhost:${port}`
-    return connectionError(HttpTransport.layer([Option.getOrThrow(parseNode(url))]), url)
-  }
+  "an HTTP watch": (port) =>
+    Effect.flatMap(ClientTransport, ({ watch }) => Effect.flip(Stream.runDrain(watch("")))).pipe(
+      Effect.map(({ message }) => message),
+      Effect.provide(HttpTransport.layer([Option.getOrThrow(parseNode(`http://localhost:${port}`))]))
+    )
 }
 
 describe.each(Object.entries(transports))("Name resolution for %s", (_, connectionErrorAt) => {
@@ -58,7 +51,7 @@ describe.each(Object.entries(transports))("Name resolution for %s", (_, connecti
       yield* TestClock.adjust("2900 millis")
       assert.isUndefined(trying.pollUnsafe())
       yield* TestClock.adjust("100 millis")
-      assert.strictEqual(yield* Fiber.join(trying), "no response within 3 s")
+      assert.include(yield* Fiber.join(trying), "no response within 3 s")
     }))
 })
 

@@ -32,16 +32,6 @@ const connectWith = Effect.fnUntraced(function*(silent: RegExp) {
 })
 
 describe("The HTTP transport", () => {
-  it.effect("a ping that gets no response for 3 seconds ends the connection", () =>
-    Effect.gen(function*() {
-      const { end, send } = yield* connectWith(/healthz/)
-      yield* send([{ operations: [{ _tag: "Ping", id: 1 }] }])
-      yield* TestClock.adjust(2_999)
-      assert.isUndefined(end.pollUnsafe())
-      yield* TestClock.adjust(1)
-      assert.strictEqual((yield* Fiber.join(end)).why, "left a request unanswered")
-    }))
-
   it.effect("renewals opt out of caching, and have different bodies with the same meaning", () =>
     Effect.gen(function*() {
       const { requests, send } = yield* connectWith(/renew/)

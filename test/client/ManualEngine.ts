@@ -8,6 +8,7 @@ import type { Group, Operation, Outcome, Problem } from "../../src/api/rpc/Strea
 import type { AcquireError } from "../../src/client/ClientErrors.ts"
 import type { AcquireRequest } from "../../src/client/engine/AcquireRequestParams.ts"
 import { Acquisition } from "../../src/client/engine/Acquisition.ts"
+import { Channel } from "../../src/client/engine/Channel.ts"
 import { Dispatcher } from "../../src/client/engine/Dispatcher.ts"
 import type { HeldLock } from "../../src/client/engine/HeldLock.ts"
 import { Outbox } from "../../src/client/engine/Outbox.ts"
@@ -149,11 +150,11 @@ const makeClient = (now: () => number, random: () => number) => {
     onRepeatedRejection: (problem) => warnings.push(problem)
   })
   const sessions = new SessionPool({ dispatcher, label: "", fork, sendAfterClose: (_, done) => done() })
-  dispatcher.connected()
+  dispatcher.connected(new Channel(false))
   return { dispatcher, sessions, wake, warnings }
 }
 
-const noCallbacks = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
+const noCallbacks = { onBusy() {}, onRenewNow() {}, onKeyRejected() {} }
 
 /** The ways to advance time. The cluster's clock, `now`, stops during an outage, while the client's keeps running. */
 const makeTimeControls = (
@@ -184,7 +185,7 @@ const makeTimeControls = (
       wake()
       dispatcher.tick()
     }
-    dispatcher.connected()
+    dispatcher.connected(new Channel(false))
   },
   /** Fires all pending timers. */
   wake
@@ -222,6 +223,8 @@ export const makeManualEngine = (random = () => 0.5) => {
     },
     /** Removes and returns the requests that the client is ready to send, in order. */
     take,
+    /** Switches to a new connection. Responses can still arrive on the old one. */
+    reconnect: (isPooled = false) => dispatcher.connected(new Channel(isPooled)),
     /** Applies a request in the cluster without delivering its response. */
     perform: node.perform,
     deliver,

@@ -4,6 +4,7 @@
  */
 import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
+import { Channel } from "../../src/client/engine/Channel.ts"
 import { LockClient } from "../../src/index.ts"
 import { InvalidRequest, LockHeld, LockLost, type WorkOptions } from "../../src/promise.ts"
 import { createTestCluster, type TestClient, type TestCluster } from "../../src/promise/testing.ts"
@@ -204,7 +205,7 @@ describe("A minimum hold", () => {
     dispatcher.disconnected()
     pass(14_000)
     attempt.lock!.checkExpiry()
-    dispatcher.connected()
+    dispatcher.connected(new Channel(false))
     live(1_000)
     assert.isTrue(isDone)
     assert.lengthOf(holders("report"), 1)

@@ -42,7 +42,7 @@ describe("A rejection that says nothing about the outcome", () => {
       const attempt = client.acquire("a")
       client.take().forEach(client.perform)
       client.dropResponses()
-      client.dispatcher.connected()
+      client.reconnect()
       rejectAll(client, problem)
       rejectAll(client, problem)
       assert.deepStrictEqual([attempt.error, client.holders("a").length], [problem._tag, 1])
@@ -81,7 +81,7 @@ describe("A rejection that says nothing about the outcome", () => {
     const { client } = busyClient()
     client.acquire("a", { owner: "me" })
     client.take()
-    client.dispatcher.connected()
+    client.reconnect()
     rejectAll(client, forbidden)
     rejectAll(client, forbidden)
     const next = client.acquire("a", { owner: "me" })
@@ -96,7 +96,7 @@ describe("A rejection that says nothing about the outcome", () => {
     client.deliver()
     client.take().forEach(client.perform)
     client.dropResponses()
-    client.dispatcher.connected()
+    client.reconnect()
     rejectAll(client, forbidden)
     rejectAll(client, forbidden)
     assert.lengthOf(client.holders("a"), 1)
@@ -110,7 +110,7 @@ describe("A rejection that says nothing about the outcome", () => {
     const { client, other } = busyClient()
     client.acquire("a")
     client.take()
-    client.dispatcher.connected()
+    client.reconnect()
     rejectAll(client, forbidden)
     client.pass(13_600)
     assert.strictEqual(other.state, "lost")
@@ -137,7 +137,7 @@ describe("A rejection that says nothing about the outcome", () => {
     client.acquire("a")
     client.take().forEach(client.perform)
     client.dropResponses()
-    client.dispatcher.connected()
+    client.reconnect()
     let rejected = 0
     const runBehindProxy = (seconds: number) => {
       for (let step = 0; step < 4 * seconds; step++) {
@@ -267,7 +267,7 @@ describe("A retried OpenSession", () => {
     const client = makeManualEngine()
     const attempt = client.acquire("a")
     const [late] = client.take()
-    client.dispatcher.connected()
+    client.reconnect()
     client.settle()
     client.dispatcher.receive([{ _tag: "SessionOpened", id: 0, session: attempt.lock!.grant.session.id! }])
     client.perform(late!)
@@ -279,19 +279,19 @@ describe("A retried OpenSession", () => {
 })
 
 describe("A failover with many waiters", () => {
-  it("a pooled connection gets 32 waiters at once and the others at 200 per second, but a release at once", () => {
+  it("a pooled connection gets 16 waiters at once and the others at 200 per second, but a release at once", () => {
     const { client, other } = busyClient()
     for (let count = 0; count < 500; count++) client.acquire("other")
     client.settle()
     other.release(ignore)
     client.take()
-    client.dispatcher.connected(true)
-    assert.deepStrictEqual(tagsOf(client.take()), [...Array(32).fill("Acquire"), "Release"])
+    client.reconnect(true)
+    assert.deepStrictEqual(tagsOf(client.take()), ["Release", ...Array(16).fill("Acquire")])
     const perSecond = [1, 2, 3].map(() => {
       client.pass(1_000)
       client.dispatcher.tick()
       return client.take().length
     })
-    assert.deepStrictEqual(perSecond, [200, 200, 68])
+    assert.deepStrictEqual(perSecond, [200, 200, 84])
   })
 })

@@ -145,7 +145,7 @@ class Walk {
 
   #link(): void {
     this.#isLinked = true
-    this.#client.dispatcher.connected()
+    this.#client.reconnect()
   }
 
   #pass(millis: number): void {

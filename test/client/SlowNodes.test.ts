@@ -1,6 +1,6 @@
 /**
  * The client with nodes that answer pings at once, but complete operations slowly or reject them. It leaves one such
- * node, and stays where it is if all nodes are alike.
+ * node, and dials rarely if all nodes are alike.
  */
 import { assert, describe } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
@@ -37,76 +37,30 @@ const cycleFor = Effect.fnUntraced(function*(client: LockClient["Service"], mill
   return { gap, latencies, median: latencies.toSorted((a, b) => a - b)[latencies.length >> 1]! }
 })
 
+/** The delays end before the clients close, because nothing advances the clock then. */
+const slowDown = ({ slowMillis }: Pick<Faults, "slowMillis">, id: NodeId, millis: number) =>
+  Effect.acquireRelease(Effect.sync(() => slowMillis.set(id, millis)), () => Effect.sync(() => slowMillis.clear()))
+
 describe("One slow node", () => {
   for (const millis of [300, 60_000]) {
     clusterTest(`a holder with a TTL of 5 s keeps its lock if its node takes ${millis} ms`, function*() {
-      const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+      const { client, faults } = yield* makeClientCluster()
       const lock = yield* during((yield* client({ ttl: "5 seconds" })).acquire("a"))
-      const leader = (yield* cluster.leader)!
-      faults.slowMillis.set(leader, millis)
-      yield* pass(2_500)
-      assert.lengthOf(linkedTo(), 1)
-      assert.notInclude(linkedTo(), leader)
-      // Long enough for the client to try the leader again.
-      yield* pass(16_000)
+      yield* slowDown(faults, faults.active!, millis)
+      yield* pass(10_000)
       yield* lock.assertHeld
     })
 
     clusterTest(`acquires stay fast if the client's node takes ${millis} ms`, function*() {
-      const { client, cluster, faults } = yield* makeClientCluster()
-      const one = yield* client()
-      const healthy = yield* cycleFor(one, 1_000)
-      faults.slowMillis.set((yield* cluster.leader)!, millis)
+      const { client, faults } = yield* makeClientCluster()
+      const one = yield* client({ keepsSpare: true })
+      const healthy = yield* cycleFor(one, 3_000)
+      yield* slowDown(faults, faults.active!, millis)
       const { gap, median } = yield* cycleFor(one, 16_000)
       assert.isBelow(gap, 1_000)
       assert.isAtMost(median, 2 * healthy.median)
     })
   }
-
-  clusterTest("a client with 2,000 waiters moves only if the delay exceeds the cost of resending them", function*() {
-    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
-    const one = yield* client()
-    yield* during(one.acquire("a"))
-    yield* Effect.replicateEffect(fork(Effect.scoped(one.acquire("a"))), 2_000)
-    yield* pass(500)
-    const leader = (yield* cluster.leader)!
-    faults.slowMillis.set(leader, 300)
-    yield* during(one.get("b"))
-    yield* pass(100)
-    assert.deepStrictEqual(linkedTo(), [leader])
-    faults.slowMillis.set(leader, 2_000)
-    yield* during(one.get("b"))
-    yield* pass(100)
-    assert.notInclude(linkedTo(), leader)
-  })
-
-  clusterTest("a client returns to the leader after the leader has recovered", function*() {
-    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
-    yield* during((yield* client({ ttl: "5 seconds" })).acquire("a"))
-    const leader = (yield* cluster.leader)!
-    faults.slowMillis.set(leader, 4_000)
-    yield* pass(2_500)
-    faults.slowMillis.clear()
-    yield* pass(5_000)
-    assert.notInclude(linkedTo(), leader)
-    yield* pass(10_000)
-    assert.deepStrictEqual(linkedTo(), [leader])
-  })
-
-  clusterTest("a lease that another node renews counts from before the first copy was sent", function*() {
-    const { client, cluster, faults } = yield* makeClientCluster()
-    const lock = yield* during((yield* client({ ttl: "6 seconds" })).acquire("a"))
-    const leader = (yield* cluster.leader)!
-    faults.slowMillis.set(leader, 60_000)
-    for (const id of cluster.others(leader)) faults.slowMillis.set(id, 1_000)
-    // The renewal is sent at 2 s, and its copy is answered after 3.1 s.
-    yield* pass(3_500)
-    for (const id of cluster.ids) faults.droppingResponses.add(id)
-    yield* pass(3_750)
-    assert.notStrictEqual(yield* lock.state, "lost")
-    yield* pass(250)
-    assert.strictEqual(yield* lock.state, "lost")
-  })
 
   clusterTest("an HTTP client leaves a slow node, and its waiter keeps its queue position", function*() {
     const cluster = yield* makeCluster(3)
@@ -119,8 +73,8 @@ describe("One slow node", () => {
     const slow = faults.waits.at(-1)!
     const behind = yield* fork(second.acquire("a"))
     const held = yield* during(first.acquire("b"))
-    faults.slowMillis.set(slow, 60_000)
-    assert.isBelow((yield* cycleFor(first, 10_000)).gap, 1_000)
+    yield* slowDown(faults, slow, 60_000)
+    assert.isBelow((yield* cycleFor(first, 10_000)).gap, 1_500)
     yield* held.assertHeld
     yield* during(lock.release)
     yield* during(Fiber.join(waiting), 1_000)
@@ -142,62 +96,33 @@ describe("Nodes that reject requests immediately", () => {
     clusterTest(`a holder keeps its lock if only its node responds with ${problem._tag}`, function*() {
       const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
       const lock = yield* during((yield* client({ ttl: "5 seconds" })).acquire("a"))
-      const leader = (yield* cluster.leader)!
-      yield* reject(faults, [leader], problem)
-      // A copy then takes longer than the interval between two retries.
-      for (const id of cluster.others(leader)) faults.slowMillis.set(id, 300)
+      const rejecting = faults.active!
+      yield* reject(faults, [rejecting], problem)
+      // A resend then takes longer than the interval between two retries.
+      for (const id of cluster.others(rejecting)) yield* slowDown(faults, id, 300)
       yield* pass(3_500)
       faults.slowMillis.clear()
       assert.lengthOf(linkedTo(), 1)
-      assert.notInclude(linkedTo(), leader)
+      assert.notInclude(linkedTo(), rejecting)
       yield* pass(5_000)
       yield* lock.assertHeld
     })
   }
 
-  clusterTest("copies whose responses are lost are sent again after 15 seconds", function*() {
-    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
-    yield* during((yield* client({ ttl: "45 seconds" })).acquire("a"))
-    const leader = (yield* cluster.leader)!
-    yield* reject(faults, [leader], overloaded)
-    for (const id of cluster.others(leader)) faults.droppingResponses.add(id)
-    // The renewal is sent at 15 s.
-    yield* pass(17_000)
-    faults.droppingResponses.clear()
-    yield* pass(15_000)
-    assert.notInclude(linkedTo(), leader)
-  })
-
   clusterTest("an acquire moves to another node long before the session's next renewal", function*() {
-    const { client, cluster, faults } = yield* makeClientCluster()
+    const { client, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "60 seconds" })
     yield* during(one.acquire("a"))
     yield* pass(100)
-    yield* reject(faults, [(yield* cluster.leader)!], overloaded)
+    yield* reject(faults, [faults.active!], overloaded)
     const acquiring = yield* fork(one.acquire("b"))
-    yield* pass(1_500)
+    yield* pass(3_500)
     assert.strictEqual(acquiring.pollUnsafe()?._tag, "Success")
-  })
-
-  clusterTest("if all nodes reject its renewals, a client stays with the leader and sends few copies", function*() {
-    const { client, cluster, faults } = yield* makeClientCluster()
-    const lock = yield* during((yield* client({ ttl: "60 seconds" })).acquire("a"))
-    const [link] = faults.links
-    yield* reject(faults, cluster.ids, overloaded)
-    yield* pass(30_000)
-    const { connections } = faults
-    yield* pass(20_000)
-    // Two copies for each time that the delay halves.
-    assert.isAtMost(faults.connections - connections, 10)
-    faults.rejecting.clear()
-    yield* pass(10_000)
-    assert.isTrue(faults.links.has(link!))
-    yield* lock.assertHeld
   })
 })
 
 describe("Healthy or equally slow nodes", () => {
-  clusterTest("a long wait on a healthy node causes no hedge", function*() {
+  clusterTest("a long wait on a healthy node causes no dial", function*() {
     const { client, faults } = yield* makeClientCluster()
     yield* during((yield* client()).acquire("a"))
     yield* fork((yield* client()).acquire("a"))
@@ -207,22 +132,19 @@ describe("Healthy or equally slow nodes", () => {
     assert.strictEqual(faults.connections, connections)
   })
 
-  clusterTest("if all nodes are slow, a client stays with the leader and sends few copies", function*() {
-    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+  clusterTest("if all nodes are slow, a client makes progress and dials rarely", function*() {
+    const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client()
     const lock = yield* during(one.acquire("a"))
-    const [link] = faults.links
-    for (const id of cluster.ids) faults.slowMillis.set(id, 600)
+    for (const id of cluster.ids) yield* slowDown(faults, id, 600)
     yield* cycleFor(one, 5_000)
     const { connections } = faults
     const { latencies } = yield* cycleFor(one, 30_000)
     assert.isAbove(latencies.length, 20)
-    // One hedge for each time that the delay halves.
+    // One switch, and one move to the leader, for each time that the timeout halves.
     assert.isAtMost(faults.connections - connections, 7)
     faults.slowMillis.clear()
     yield* pass(1_000)
-    assert.deepStrictEqual(linkedTo(), [yield* cluster.leader])
-    assert.isTrue(faults.links.has(link!))
     yield* lock.assertHeld
   })
 })

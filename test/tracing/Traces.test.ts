@@ -34,6 +34,7 @@ const makeTraced = Effect.fnUntraced(function*(silent: Set<NodeId> = new Set()) 
     leader,
     silent,
     inProgram: Effect.provideService(Tracer.Tracer, program),
+    client: () => made.client({ ids: [leader] }),
     /** A client connected to a follower. */
     clientOfFollower: Effect.suspend(() => {
       made.faults.unreachable.add(leader)

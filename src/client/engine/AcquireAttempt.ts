@@ -149,7 +149,7 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: this.#phase === "confirming" ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
       isBlocking,
-      hedge: "renew instead",
+      kind: "acquire",
       updateAt: isBlocking && first?.request.heldLocks?.().length ? first.startedAt + deadlockCheckMillis : undefined,
       canSend: () => session.isReady && this.#isCurrent,
       hasLocalDeadline: () => this.#waitsUntil > deadline || !this.#isCurrent,
@@ -287,6 +287,7 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: session.cleanupDeadline,
       isBlocking: false,
+      kind: "acquire",
       retryOn: (problem) => this.#isInconclusive(problem),
       isCleanup: true,
       onRejected: (problem) => {

@@ -76,6 +76,9 @@ export const unavailableError = (lock: string, errors: NodeErrors): Unavailable 
 export const unreachableMessage = (errors: NodeErrors): string =>
   `no Holdfast node is reachable${listNodes(errors)}; the client keeps retrying`
 
+export const fallbackMessage = (address: string, why = "no response to the WebSocket handshake"): string =>
+  `the streaming API is not available at ${address} (${why}); the client uses plain HTTP`
+
 /** The warning for an unconfirmed minimum hold. The lock may be released early, so another client may redo the work. */
 export const notKeptMessage = (lock: string): string =>
   `the work under ${JSON.stringify(lock)} has finished, but the cluster did not confirm the minimum hold, so the ` +

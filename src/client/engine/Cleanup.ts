@@ -24,7 +24,6 @@ export const endSessionRequest = (session: CallSession): CleanupRequest => ({
   session,
   operation: (id) => ({ _tag: "EndSession", id }),
   isBlocking: false,
-  hedge: "copy",
   retryOn: isUnprocessed
 })
 
@@ -51,7 +50,15 @@ export const endSession = (dispatcher: Dispatcher, session: CallSession, done: (
 
 /** Ends a session that the client has opened but will not use. It has no lease that could limit the timeouts. */
 export const endSurplusSession = (dispatcher: Dispatcher, id: SessionId): void => {
-  const session = { id, ttlMillis: Infinity, seqDone: 0, openProblem: null, isRetryingOpen: false, renewEarly: ignore }
+  const session = {
+    id,
+    ttlMillis: Infinity,
+    lostAt: Infinity,
+    seqDone: 0,
+    openProblem: null,
+    isRetryingOpen: false,
+    renewEarly: ignore
+  }
   dispatcher.submit({ ...endSessionRequest(session), deadline: dispatcher.now + outageMillisMax, settle: ignore })
 }
 

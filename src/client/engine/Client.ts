@@ -1,11 +1,11 @@
 /**
- * The engine behind the Effect and promise clients. It assembles the dispatcher, the connector and the session pool,
+ * The engine behind the Effect and promise clients. It assembles the dispatcher, the driver and the session pool,
  * which all stop when the scope closes.
  *
  * On close, the client waits for code that is running under its locks, and then ends its sessions so that other clients
  * need not wait for the TTL. Both steps have a timeout.
  */
-import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, Scope, type Stream, Tracer } from "effect"
+import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, type Scope, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { LockView } from "../../api/LockEndpoints.ts"
 import type { InvalidRequest } from "../../api/Problems.ts"
@@ -30,8 +30,8 @@ import { type AcquireListener, Acquisition } from "./Acquisition.ts"
 import { closedError, overloadedError, rejectedMessage, unavailableError } from "./CallErrors.ts"
 import { type CleanupRequest, releaseMillisMax } from "./Cleanup.ts"
 import type { Fork } from "./ClientSession.ts"
-import { Connector } from "./Connector.ts"
-import { Dispatcher, requestTimeoutMillis, tickMillis } from "./Dispatcher.ts"
+import { Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
+import { Driver } from "./Driver.ts"
 import type { HeldLock } from "./HeldLock.ts"
 import { Outbox } from "./Outbox.ts"
 import type { CallResult } from "./PendingCall.ts"
@@ -153,7 +153,7 @@ interface Engine {
 /** The minimum interval between two warnings about rejected background requests. */
 const warningIntervalMillis = 60_000
 
-/** Wires the engine's components together and starts two fibers: one for the connector, one for dispatcher ticks. */
+/** Wires the engine's components together. The first call opens the first connection. */
 const start = Effect.fnUntraced(
   function*(
     transport: ClientTransport["Service"],
@@ -162,16 +162,13 @@ const start = Effect.fnUntraced(
     const context = yield* Effect.context<LeaseClock>()
     let warnAt = -Infinity
     const random = yield* Random.Random
-    const busy = Latch.makeUnsafe(false)
     const dispatcher: Dispatcher = new Dispatcher({
       clock: yield* LeaseClock,
       random: () => random.nextDoubleUnsafe(),
       outbox: yield* Effect.withFiber((fiber) => Effect.succeed(new Outbox(fiber.currentDispatcher))),
-      onBusy: () => busy.openUnsafe(),
-      onNoLeader: () => connector.switchNode(),
-      onLeader: (address) => connector.setLeader(address),
+      onBusy: () => driver.wake(),
       onRenewNow: (session) => sessions.renewNow(session),
-      onKeyRejected: () => connector.keyRejected(),
+      onKeyRejected: () => driver.keyRejected(),
       onSurplusSession: (session) => sessions.endSurplus(session),
       onRepeatedRejection: (problem) => {
         if (dispatcher.now < warnAt) return
@@ -179,25 +176,16 @@ const start = Effect.fnUntraced(
         fork(Effect.logWarning(rejectedMessage(problem)))
       }
     })
-    // Finalizers run in reverse order, so the connections close after the fibers that could open new ones have ended.
-    const connections = yield* Scope.fork(yield* Effect.scope)
     const runFork = yield* FiberSet.makeRuntime()
     const fork: Fork = (effect) => {
       const fiber = runFork(effect)
       return () => fiber.interruptUnsafe()
     }
-    const connector: Connector = new Connector(dispatcher, transport, connections)
     // The client's scope has closed by then, so a timeout ends this fiber.
     const sendAfterClose = (request: CleanupRequest, done: () => void) =>
       void Effect.runForkWith(context)(sendAlone(transport, request)).addObserver(done)
     const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, sendAfterClose })
-    const tick = busy.whenOpen(Effect.map(Effect.sleep(tickMillis), () => {
-      if (dispatcher.tick()) connector.switchNode()
-      else connector.tick()
-      if (dispatcher.isIdle) busy.closeUnsafe()
-    }))
-    fork(connector.run)
-    fork(Effect.forever(tick, { disableYield: true }))
+    const driver: Driver = new Driver(dispatcher, sessions, transport, fork)
     return { dispatcher, sessions, fork }
   }
 )
@@ -255,9 +243,8 @@ export const callWithoutSession = <Tag extends Outcome["_tag"]>(
       return resume(Effect.fail((problem ?? unavailableError(name, dispatcher.nodeErrors)) as AskError))
     }
     const deadline = dispatcher.now + requestTimeoutMillis
-    // If a copy of a force-release took effect first, the original would fail with `NotHolder`.
-    const hedge = tag === "Freed" ? "never" : "copy"
-    const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, hedge, settle })
+    const kind = tag === "Freed" ? "free" : undefined
+    const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, kind, settle })
     return Effect.sync(() => dispatcher.drop(call))
   })
 

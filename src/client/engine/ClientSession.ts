@@ -173,6 +173,11 @@ export class ClientSession implements CallSession {
     return !this.#isOver && !this.isDedicated && !this.seqs.isFull && this.rejectedWithdrawals.size === 0
   }
 
+  /** Whether the session holds or awaits a lock. */
+  get isInUse(): boolean {
+    return !this.#isOver && this.#unreleased + this.seqs.pending > 0
+  }
+
   get isDedicated(): boolean {
     return this.options.progressMillis !== undefined || this.options.atLeastMillis !== undefined
   }
@@ -275,7 +280,7 @@ export class ClientSession implements CallSession {
   }
 
   renewEarly(): void {
-    if (this.#renewal === null && !this.isKnownOver && !this.#isStalled) this.#renew()
+    if (this.#isReady && this.#renewal === null && !this.isKnownOver && !this.#isStalled) this.#renew()
   }
 
   /** Sends a release request. The request also completes if the session ends first. */
@@ -287,8 +292,8 @@ export class ClientSession implements CallSession {
     onRejected: () => void = ignore
   ): void {
     // Every lock takes this path, and V8 builds a literal much faster than a spread.
-    const { hedge, isBlocking, isCleanup, operation, retryOn, session } = this.#releaseRequest(grant, seq)
-    this.dispatcher.submit({ session, operation, deadline, isBlocking, hedge, retryOn, isCleanup, onRejected, settle })
+    const { isBlocking, isCleanup, operation, retryOn, session } = this.#releaseRequest(grant, seq)
+    this.dispatcher.submit({ session, operation, deadline, isBlocking, retryOn, isCleanup, onRejected, settle })
   }
 
   /** Releases a lock whose work has outlasted the client. The caller waits only if the lease has not expired yet. */
@@ -383,7 +388,7 @@ export class ClientSession implements CallSession {
 
   #releaseRequest({ name: lock, owner, token }: GrantId, seq: number): CleanupRequest {
     const operation = (id: number): Operation => ({ _tag: "Release", id, seq, lock, owner, token })
-    return { session: this, operation, isBlocking: false, hedge: "copy", retryOn: isUnprocessed, isCleanup: true }
+    return { session: this, operation, isBlocking: false, retryOn: isUnprocessed, isCleanup: true }
   }
 
   #open(): void {
@@ -393,8 +398,7 @@ export class ClientSession implements CallSession {
       operation: (id) => ({ _tag: "OpenSession", id, ttlMs, label, notices: true }),
       deadline: Infinity,
       isBlocking: false,
-      hedge: "copy",
-      opensSession: true,
+      kind: "open",
       settle: (result) => this.#isOver ? this.#openedAfterClose(result) : this.#opened(call, result)
     })
     this.#openCall = call
@@ -465,7 +469,7 @@ export class ClientSession implements CallSession {
       operation: (id) => ({ _tag: "RenewSession", id }),
       deadline: Infinity,
       isBlocking: false,
-      hedge: "renewal",
+      kind: "renewal",
       retryOn: renewalRetryOn,
       canSend: () => !this.#isStalled,
       settle: (result) => this.#renewed(call, result)

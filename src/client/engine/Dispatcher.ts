@@ -1,18 +1,21 @@
 /**
  * Tracks the pending calls of one client, independently of connections and nodes. Calls submitted in the same
- * event-loop iteration are sent in one batch. Each call is resent on every new connection until it completes or its
- * deadline passes.
+ * event-loop iteration are sent in one batch. Each call is retried on the active connection until it completes or its
+ * deadline passes. The success of an older attempt may complete a call, but its error completes nothing.
  *
  * A call costs no fiber and no timer. Retries are safe: acquires, releases and renewals that change the TTL carry a
  * sequence number, other renewals are idempotent, and the client ends a surplus session.
  */
 import type { SessionId } from "../../api/FieldSchemas.ts"
-import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
+import { constants, never } from "../manager/Constants.ts"
+import type { Load } from "../manager/Events.ts"
 import type { SessionNotice } from "../transport/ClientTransport.ts"
+import { type Batch, packBatches } from "./Batches.ts"
+import type { Channel } from "./Channel.ts"
 import type { Outbox } from "./Outbox.ts"
-import { OverdueCalls, withinLease } from "./OverdueCalls.ts"
 import type { Call, CallOptions, CallSession } from "./PendingCall.ts"
 
 export interface DispatcherOptions {
@@ -20,12 +23,8 @@ export interface DispatcherOptions {
   /** Returns a random number between 0 and 1. */
   readonly random: () => number
   readonly outbox: Outbox
-  /** Called when a call becomes pending. From then on `tick` must be called until the dispatcher is idle. */
+  /** Called when a call is queued or must be retried. `tick` must then be called soon. */
   readonly onBusy: () => void
-  /** Called when the node reports that it cannot reach a leader, or keeps ending waits because it lags behind. */
-  readonly onNoLeader: () => void
-  /** Called when the node reports the leader's address. */
-  readonly onLeader: (address: string | null) => void
   /** Called when a renewal may return a revocation notice: for this session, or else for any session. */
   readonly onRenewNow: (session?: SessionId) => void
   /**
@@ -33,16 +32,34 @@ export interface DispatcherOptions {
    * call `failUnauthenticated`.
    */
   readonly onKeyRejected: () => void
-  /** Called with a session that was opened by a superseded attempt, or by the loser of a hedge. */
+  /** Called with a session that was opened by a superseded attempt. */
   readonly onSurplusSession: (session: SessionId) => void
   /** Called when a background call keeps being rejected. No caller receives that error. */
   readonly onRepeatedRejection: (problem: Problem) => void
 }
 
-export type Batch = ReadonlyArray<Group>
+/** The state of the pending calls after a tick. */
+interface Summary {
+  readonly load: { -readonly [Key in Exclude<keyof Load, "sessions" | "undrained">]: Load[Key] }
+  /** Whether a call other than a renewal was submitted since the previous tick. */
+  readonly isUsed: boolean
+  /** The connections with an unanswered attempt. */
+  readonly busy: Set<Channel>
+  /** The connections with an unanswered attempt other than a wait. */
+  readonly undrained: Set<Channel>
+  /** The time of the next deadline or retry. */
+  dueAt: number
+}
 
-/** How often `tick` is called while any call is pending. */
-export const tickMillis = 50
+/** An unanswered attempt of a call that has since been resent or has ended. */
+interface OlderAttempt {
+  readonly call: Call
+  readonly channel: Channel
+  readonly sentAt: number
+  readonly expiresAt: number
+}
+
+type Response = Exclude<Outcome, { readonly _tag: "Leader" | "RenewNow" }>
 
 /** Extra time allowed for the response to a blocking call, because the node starts timing when the request arrives. */
 export const graceMillis = 1_000
@@ -53,7 +70,11 @@ export const requestTimeoutMillis = 10_000
 /** The client's limit on pending calls. It is below the node's 131,072, to leave capacity for releases and renewals. */
 const callsMax = 130_000
 
-const transientRetryMillis = 100
+const retryMillis = 50
+const retryMillisMax = 1_000
+
+/** An attempt that fails after this time counts as a first failure. */
+const failureResetMillis = 5_000
 
 /** A rejected call is retried every second at first. Then it is reported, and backs off unless it is a renewal. */
 const rejectedRetryMillis = 1_000
@@ -61,14 +82,16 @@ const rejectedRetryMillisMax = 8_000
 const quickRetriesMax = 5
 
 /** If each waiter needs its own connection, a failover resends this many at once, and the others at 200 per second. */
-const resendBurst = 32
-const resendIntervalMillis = 5
+const httpWaitBurst = 16
 
-/** The maximum time that the client waits for an unresponsive node before switching to another node. */
+/** After this time without a response, a node counts as unresponsive. */
 const unresponsiveMillisMax = 3_000
 
-/** The time after which a non-blocking call is presumed lost and resent. It exceeds a node's own request timeout. */
-export const responseMillisMax = 15_000
+/** How long the response to an older attempt is awaited. */
+export const drainMillis = 30_000
+
+/** An overdue call with this many unanswered older attempts is resent only after a switch. */
+const olderAttemptsMax = 3
 
 /**
  * A blocking acquire is resent at this interval, without losing its position in the queue. This is necessary because a
@@ -80,17 +103,19 @@ export class Dispatcher {
   readonly options: DispatcherOptions
   /** Maps each node address that was tried to the reason why the node did not respond. */
   readonly nodeErrors = new Map<string, string>()
-  readonly overdue = new OverdueCalls(tickMillis)
   /** All pending calls, keyed by the ID of their latest attempt. */
   readonly #pending = new ShortLivedMap<number, Call>()
+  readonly #older = new Map<number, OlderAttempt>()
+  #active: Channel | null = null
   #lastId = 0
-  #isConnected = false
   #isClosed = false
   #hasTimedOut = false
-  /** The number of ticks for which a call has been in flight without any message from the node. */
-  #silentTicks = 0
-  /** How long the node may go without responding, as computed in the last tick. */
-  #nodeTimeout = Infinity
+  #receivedAt = -Infinity
+  /** When the active connection last completed an operation. */
+  #progressAt = -Infinity
+  #hasProgress = false
+  #hasNewWait = false
+  #isUsed = false
 
   constructor(options: DispatcherOptions) {
     this.options = options
@@ -111,9 +136,12 @@ export class Dispatcher {
     return this.#pending.size >= callsMax
   }
 
-  /** Whether a request to open a session or to force-release a lock is in flight. */
-  get hasUnrepeatableCall(): boolean {
-    return this.#calls().some((call) => (call.opensSession === true || call.hedge === "never") && isInFlight(call))
+  get active(): Channel | null {
+    return this.#active
+  }
+
+  get size(): number {
+    return this.#pending.size
   }
 
   get isIdle(): boolean {
@@ -127,7 +155,7 @@ export class Dispatcher {
 
   /** Whether a response is likely: the client is connected, and no node has timed out since the last response. */
   get isResponsive(): boolean {
-    return this.#isConnected && !this.#hasTimedOut
+    return this.#active !== null && !this.#hasTimedOut
   }
 
   /** Whether the dispatcher has been closed and no longer sends calls. */
@@ -144,9 +172,8 @@ export class Dispatcher {
       settle: options.settle,
       deadline: options.deadline,
       isBlocking: options.isBlocking,
-      hedge: options.hedge,
+      kind: options.kind,
       canSend: options.canSend,
-      opensSession: options.opensSession,
       hasLocalDeadline: options.hasLocalDeadline,
       updateAt: options.updateAt,
       retryOn: options.retryOn,
@@ -154,8 +181,12 @@ export class Dispatcher {
       isCleanup: options.isCleanup,
       id: -1,
       sentAt: -1,
-      waitedMillis: 0,
-      rejectedSince: Infinity,
+      channel: null,
+      validFromId: 0,
+      olderAttempts: 0,
+      startedAt: Infinity,
+      failures: 0,
+      failedOn: null,
       rejections: 0,
       retryAt: Infinity,
       isInOutbox: false,
@@ -163,33 +194,50 @@ export class Dispatcher {
       problem: null,
       authFailure: null
     } satisfies Required<Call>
+    if (call.kind !== "renewal") this.#isUsed = true
     if (!this.#isClosed) this.#enqueue(call)
     return call
   }
 
-  /** Removes a pending call without invoking its callback. */
-  drop(call: Call): void {
-    this.#pending.delete(call.id)
+  nextId(): number {
+    return ++this.#lastId
   }
 
-  /** Sends the call again, unless it has already completed. */
+  /** Removes a call without invoking its callback, and returns whether it was pending. */
+  drop(call: Call): boolean {
+    const { channel, id, sentAt } = call
+    if (channel !== null) {
+      this.#older.set(id, { call, channel, sentAt, expiresAt: this.now + drainMillis })
+      call.olderAttempts += 1
+      this.#endAttempt(call)
+    }
+    return this.#pending.delete(id)
+  }
+
+  /** Sends a pending call again because its meaning has changed, so that no older attempt can complete it. */
   resend(call: Call): void {
-    if (this.#pending.delete(call.id)) this.#enqueue(call)
+    this.#repeat(call)
+    call.validFromId = call.id
   }
 
-  /** Whether the call's latest attempt has been sent and has no outcome yet. */
-  isAwaiting(call: Call): boolean {
-    return this.#isPending(call) && isInFlight(call) && !call.isInOutbox && isReady(call)
+  resendOverdue(ageMillis: number): void {
+    const sentBy = this.now - ageMillis
+    for (const call of this.#calls()) {
+      const isOverdue = !call.isBlocking && call.channel !== null && call.sentAt <= sentBy
+      if (isOverdue && call.olderAttempts < olderAttemptsMax) this.#repeat(call)
+    }
   }
 
-  /** Whether the current node has failed to complete the call so far: it has not responded, or has rejected it. */
-  isOutstanding(call: Call): boolean {
-    return isRejected(call) ? this.#isPending(call) && isReady(call) : this.isAwaiting(call)
+  /** Retries the calls with transient errors at once, because the cluster has a new leader. */
+  endBackoffs(): void {
+    for (const call of this.#calls()) {
+      if (call.failures > 0 && call.retryAt < Infinity && !isThrottled(call)) this.#repeat(call)
+      call.failures = 0
+    }
   }
 
-  /** Builds a duplicate of one of the call's attempts. */
-  copyOf(call: Call, id: number): Batch {
-    return batchOf(new Map([[call.session, [call.operation(id, this.now)]]]))
+  renewOneWait(): void {
+    this.#calls().findLast((call) => call.isBlocking && isReady(call))?.session?.renewEarly()
   }
 
   /** Sends the calls that were waiting for this session to open. */
@@ -197,25 +245,47 @@ export class Dispatcher {
     for (const call of this.#calls()) if (call.session === session) this.resend(call)
   }
 
-  /** Called when a new connection is open. Resends all pending calls, and paces the waiters on a pooled connection. */
-  connected(isPooled = false): void {
-    this.#isConnected = true
-    this.#silentTicks = 0
+  /** Makes a connection active. Resends the pending calls, and paces the waits if the connection is pooled. */
+  connected(channel: Channel, type: "switch" | "move" = "switch"): void {
+    this.#active = channel
+    this.#hasProgress = false
+    this.options.outbox.takeAll()
     const { now } = this
-    let waiters = 0
-    for (const call of this.#calls().toSorted(renewalsFirst)) {
-      call.rejectedSince = Infinity
-      const isPaced = isPooled && call.isBlocking && call.sentAt >= 0 && ++waiters > resendBurst
-      const pacedAt = now + (waiters - resendBurst) * resendIntervalMillis
+    let waits = 0
+    for (const call of this.#calls().toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
+      call.failedOn = null
+      const mayStay = type === "move"
+        ? !call.isBlocking && call.kind !== "renewal"
+        : call.kind === "free" && now - call.sentAt < unresponsiveMillisMax
+      if ((mayStay && call.channel !== null) || isThrottled(call)) continue
+      const isPaced = channel.isPooled && call.isBlocking && call.sentAt >= 0 && ++waits > httpWaitBurst
+      const pacedAt = now + (waits - httpWaitBurst) * constants.httpWaitMillis
       if (isPaced && pacedAt + graceMillis < call.deadline) {
         call.retryAt = pacedAt
         call.authFailure = null
-      } else this.resend(call)
+      } else this.#repeat(call)
     }
   }
 
   disconnected(): void {
-    this.#isConnected = false
+    this.#active = null
+  }
+
+  /** Resends the calls whose latest attempt was on a connection that has ended. */
+  channelLost(channel: Channel): void {
+    for (const [id, older] of this.#older) if (older.channel === channel) this.#takeOlder(id)
+    for (const call of this.#calls()) {
+      if (call.channel !== channel) continue
+      this.#endAttempt(call)
+      if (call.retryAt === Infinity) this.#repeat(call)
+    }
+  }
+
+  /** Retries a call whose attempt has failed without a node's response. */
+  attemptLost(id: number): void {
+    const call = this.#pending.get(id)
+    if (call === undefined) this.#takeOlder(id)
+    else this.#backOff(call, this.#endAttempt(call))
   }
 
   /** Times out all pending calls. */
@@ -226,19 +296,24 @@ export class Dispatcher {
 
   /** Empties the outbox into batches and marks the calls as sent. Skips calls that have completed or are not ready. */
   takeBatches(): ReadonlyArray<Batch> {
-    const sendable = this.options.outbox.takeAll().filter((call) => isReady(call) && this.#isPending(call))
-    return packBatches(sendable, this.now)
+    const { active, now } = this
+    if (active === null) return []
+    const calls: Array<Call> = []
+    if (active.hasQueued) {
+      for (const call of active.dequeue()) if (this.#beginAttempt(call, active, now)) calls.push(call)
+    }
+    for (const call of this.options.outbox.takeAll()) if (this.#beginAttempt(call, active, now)) calls.push(call)
+    return packBatches(calls, now)
   }
 
   receive(outcomes: ReadonlyArray<Outcome | SessionNotice>): void {
-    this.#silentTicks = 0
     this.#hasTimedOut = false
     // Updates the clock once for all outcomes: a grant is void if the system was suspended past the end of its lease.
     const now = this.options.clock.now()
+    this.#receivedAt = now
     for (const outcome of outcomes) {
-      if (outcome._tag === "Leader") this.options.onLeader(outcome.address)
-      else if (outcome._tag === "RenewNow") this.options.onRenewNow("session" in outcome ? outcome.session : undefined)
-      else this.#settle(outcome, now)
+      if (outcome._tag === "RenewNow") this.options.onRenewNow("session" in outcome ? outcome.session : undefined)
+      else if (outcome._tag !== "Leader") this.#settle(outcome, now)
     }
   }
 
@@ -260,39 +335,62 @@ export class Dispatcher {
 
   /** Fails a call, unless it has already completed. */
   reject(call: Call, problem: Problem): void {
-    if (this.#pending.delete(call.id)) call.settle({ _tag: "Failed", id: call.id, problem })
+    if (this.drop(call)) call.settle({ _tag: "Failed", id: call.id, problem })
   }
 
-  /**
-   * Times out expired calls, resends calls that are due, reports overdue calls, and pings a silent node.
-   * Returns true if the node is unresponsive and the client should switch to another node.
-   */
-  tick(): boolean {
-    const now = this.now
-    let nodeTimeout = Infinity
-    const calls = this.#calls()
-    for (const call of calls) {
-      if (!this.#isPending(call)) continue
+  /** Times out expired calls, resends the calls that are due, and summarizes the rest. */
+  tick(): Summary {
+    const { now } = this
+    for (const call of this.#calls()) {
+      if (this.#dueAt(call) > now || !this.#isPending(call)) continue
       if (call.deadline + this.#graceFor(call) <= now) this.#timeOut(call)
       else if (!call.isUpdated && call.updateAt !== undefined && call.updateAt <= now) this.#update(call)
-      else if (call.retryAt <= now || isPresumedLost(call, now)) this.resend(call)
-      else if (isInFlight(call)) nodeTimeout = Math.min(nodeTimeout, nodeTimeoutFor(call))
+      else this.#repeat(call)
     }
-    this.overdue.tick(calls.filter((call) => this.isOutstanding(call)), now)
-    // If a call with a shorter TTL was just sent, the earlier silence does not count against its timeout.
-    const isShorter = nodeTimeout < this.#nodeTimeout
-    this.#nodeTimeout = nodeTimeout
-    if (!this.#isConnected || nodeTimeout === Infinity || isShorter) this.#silentTicks = 0
-    else this.#silentTicks += 1
-    if (this.#silentTicks * tickMillis >= nodeTimeout) return this.#hasTimedOut = true
-    const ticksPerPing = Math.max(1, Math.round(nodeTimeout / 3 / tickMillis))
-    if (this.#silentTicks > 0 && this.#silentTicks % ticksPerPing === 0) this.#ping()
-    return false
+    for (const [id, { expiresAt }] of this.#older) if (expiresAt <= now) this.#takeOlder(id)
+    const summary = this.#summarize(now)
+    const { oldestMillis, ttlMillis } = summary.load
+    const silentMillis = Math.min(oldestMillis, now - this.#receivedAt)
+    this.#hasTimedOut ||= silentMillis >= Math.min(unresponsiveMillisMax, ttlMillis / 4)
+    this.#hasProgress = this.#hasNewWait = this.#isUsed = false
+    return summary
+  }
+
+  #summarize(now: number): Summary {
+    const load = {
+      waits: 0,
+      requests: 0,
+      renewals: 0,
+      hasProgress: this.#hasProgress,
+      hasNewWait: this.#hasNewWait,
+      oldestMillis: 0,
+      ttlMillis: never,
+      leaseMillis: never
+    }
+    const summary: Summary = { load, isUsed: this.#isUsed, busy: new Set(), undrained: new Set(), dueAt: Infinity }
+    const addAttempt = ({ isBlocking }: Call, channel: Channel) => {
+      summary.busy.add(channel)
+      if (!isBlocking) summary.undrained.add(channel)
+    }
+    for (const { call, channel } of this.#older.values()) addAttempt(call, channel)
+    for (const call of this.#pending.values()) {
+      summary.dueAt = Math.min(summary.dueAt, this.#dueAt(call))
+      if (call.channel !== null) addAttempt(call, call.channel)
+      if (isReady(call)) addLoad(load, call, now)
+      else call.startedAt = Infinity
+    }
+    return summary
+  }
+
+  #dueAt(call: Call): number {
+    const { channel, deadline, isBlocking, isUpdated, retryAt, sentAt, updateAt = Infinity } = call
+    const refreshAt = isBlocking && channel !== null ? sentAt + blockingResendMillis : Infinity
+    return Math.min(deadline + this.#graceFor(call), retryAt, refreshAt, isUpdated ? Infinity : updateAt)
   }
 
   // The grace period also covers an acquire that is about to be sent. Otherwise a short wait would fail on a free lock.
   #graceFor(call: Call): number {
-    const isQueued = this.#isConnected && call.isBlocking && call.retryAt === Infinity &&
+    const isQueued = this.#active !== null && call.isBlocking && call.retryAt === Infinity &&
       call.session?.isRetryingOpen !== true
     return isQueued && call.hasLocalDeadline?.() !== true ? graceMillis : 0
   }
@@ -311,90 +409,147 @@ export class Dispatcher {
     this.resend(call)
   }
 
-  #ping(): void {
-    this.submit({
-      session: null,
-      operation: (id) => ({ _tag: "Ping", id }),
-      deadline: this.now + unresponsiveMillisMax,
-      isBlocking: false,
-      settle: () => {}
-    })
+  #repeat(call: Call): void {
+    if (this.drop(call)) this.#enqueue(call)
   }
 
   #enqueue(call: Call): void {
-    this.#lastId += 1
-    call.id = this.#lastId
-    if (!isRejected(call)) call.waitedMillis = 0
+    call.id = this.nextId()
     call.retryAt = Infinity
     call.authFailure = null
     this.#pending.set(call.id, call)
     // The outbox is not drained while disconnected, and the next connection resends all pending calls anyway.
-    if (this.#isConnected) this.options.outbox.add(call)
+    if (this.#active !== null) this.options.outbox.add(call)
     this.options.onBusy()
   }
 
-  #settle(outcome: Exclude<Outcome, { readonly _tag: "Leader" | "RenewNow" }>, now: number): void {
-    const isProgress = outcome._tag === "Failed" ? !isTransient(outcome.problem) : outcome._tag !== "Pong"
-    if (isProgress) this.overdue.progress(now)
+  /** Marks a call as sent. Returns false if it must not be sent now. */
+  #beginAttempt(call: Call, channel: Channel, now: number): boolean {
+    const isDue = call.channel === null && call.retryAt === Infinity && isReady(call) && this.#isPending(call)
+    if (!isDue || !channel.admit(call)) return false
+    call.channel = channel
+    call.sentAt = now
+    call.startedAt = Math.min(call.startedAt, now)
+    if (call.isBlocking) this.#hasNewWait = true
+    // If an older attempt delivered the grant, closing this attempt's socket could withdraw it.
+    if (channel.isPooled && call.kind === "acquire") call.validFromId = call.id
+    return true
+  }
+
+  /** Frees the latest attempt's place in its window, and returns its connection. */
+  #endAttempt(call: Call): Channel | null {
+    const { channel } = call
+    call.channel = null
+    channel?.release(call)
+    if (channel?.hasQueued === true) this.options.outbox.wake()
+    return channel
+  }
+
+  #takeOlder(id: number): OlderAttempt | undefined {
+    const older = this.#older.get(id)
+    if (older !== undefined) older.call.olderAttempts -= 1
+    this.#older.delete(id)
+    return older
+  }
+
+  #settle(outcome: Response, now: number): void {
     const call = this.#pending.get(outcome.id)
-    if (call === undefined) {
-      // The response belongs to a superseded attempt.
-      if (outcome._tag === "SessionOpened") this.options.onSurplusSession(outcome.session)
-      return
-    }
-    if (outcome._tag !== "Failed") {
-      this.#pending.delete(call.id)
-      return call.settle(outcome)
-    }
+    if (call === undefined) return this.#settleOlder(outcome, now)
+    const channel = this.#endAttempt(call)
+    if (outcome._tag !== "Failed") return this.#complete(call, outcome, channel, now)
     const { problem } = outcome
-    if (isTransient(problem)) return this.#scheduleRetry(call, problem)
-    if (problem._tag !== "Unauthenticated") return this.#fail(call, problem)
+    if (isTransient(problem)) {
+      call.problem = problem
+      return problem._tag === "Overloaded" ? this.#throttle(call, problem.retryAfterMs) : this.#backOff(call, channel)
+    }
+    if (problem._tag !== "Unauthenticated") return this.#fail(call, problem, channel)
+    // The active connection may have a newer key.
+    if (channel !== this.#active) return this.#repeat(call)
     call.authFailure = problem
-    call.retryAt = this.now + responseMillisMax
+    call.retryAt = now + rejectedRetryMillisMax
     return this.options.onKeyRejected()
   }
 
-  #fail(call: Call, problem: Problem): void {
-    if (call.retryOn?.(problem) !== true) return this.reject(call, problem)
+  #settleOlder(outcome: Response, now: number): void {
+    const older = this.#takeOlder(outcome.id)
+    if (outcome._tag === "Failed") return
+    if (older !== undefined && outcome.id >= older.call.validFromId && this.drop(older.call)) {
+      // A lease counts from the attempt that was answered.
+      older.call.sentAt = older.sentAt
+      this.#complete(older.call, outcome, older.channel, now)
+    } else if (outcome._tag === "SessionOpened") this.options.onSurplusSession(outcome.session)
+  }
+
+  #complete(call: Call, outcome: Response, channel: Channel | null, now: number): void {
+    if (channel === this.#active) {
+      this.#progressAt = now
+      this.#hasProgress = true
+      if (!call.isBlocking) this.#hasNewWait = false
+    }
+    this.#pending.delete(call.id)
+    call.settle(outcome)
+  }
+
+  #fail(call: Call, problem: Problem, channel: Channel | null = null): void {
+    if (call.retryOn?.(problem) !== true) {
+      return this.#complete(call, { _tag: "Failed", id: call.id, problem }, channel, this.now)
+    }
     call.authFailure = null
     call.rejections += 1
-    const doublings = call.hedge === "renewal" ? 0 : Math.max(0, call.rejections - quickRetriesMax)
+    const doublings = call.kind === "renewal" ? 0 : Math.max(0, call.rejections - quickRetriesMax)
+    // Another node may accept the call, but a permanent rejection must not cause switches forever.
+    if (call.kind !== "renewal" && call.rejections >= quickRetriesMax) call.startedAt = Infinity
     this.#retryIn(call, Math.min(rejectedRetryMillisMax, rejectedRetryMillis * 2 ** doublings))
     if (call.rejections === quickRetriesMax) this.options.onRepeatedRejection(problem)
     return call.onRejected?.(problem)
   }
 
-  #scheduleRetry(call: Call, problem: TransientProblem): void {
-    // A single `OutcomeUnknown` may only mean that a late duplicate has superseded the attempt.
-    const keepsEndingWait = call.isBlocking && isRejected(call) && problem._tag === "OutcomeUnknown" &&
-      call.problem?._tag === "OutcomeUnknown"
-    call.problem = problem
-    const hasDelay = "retryAfterMs" in problem && problem._tag === "Overloaded"
-    const jitter = this.options.random()
-    this.#retryIn(
-      call,
-      hasDelay ? withinLease(call, problem.retryAfterMs) * (1 + jitter / 2) : transientRetryMillis * (0.5 + jitter)
-    )
-    if (problem._tag === "NoLeader" || keepsEndingWait) this.options.onNoLeader()
+  #backOff(call: Call, channel: Channel | null): void {
+    call.failures = this.now - call.sentAt >= failureResetMillis ? 1 : call.failures + 1
+    if (call.failures >= 2 && channel !== null && channel === call.failedOn) channel.isFailing = true
+    call.failedOn = channel
+    const millis = withinLease(call, Math.min(retryMillisMax, retryMillis * 2 ** (call.failures - 1)))
+    this.#retryIn(call, millis * (1 - this.options.random() / 2))
+  }
+
+  #throttle(call: Call, retryAfterMillis: number | undefined): void {
+    if (retryAfterMillis === undefined) return this.#backOff(call, null)
+    const isRenewal = call.kind === "renewal"
+    if (!isRenewal) call.startedAt += retryAfterMillis
+    const millis = isRenewal ? withinLease(call, retryAfterMillis) : retryAfterMillis
+    this.#retryIn(call, millis * (1 + this.options.random() / 2))
   }
 
   #retryIn(call: Call, millis: number): void {
     call.retryAt = this.now + millis
-    call.rejectedSince = Math.min(call.rejectedSince, call.sentAt)
+    this.options.onBusy()
   }
 
   #timeOut(call: Call): void {
     const problem = this.#problemOf(call)
-    this.#pending.delete(call.id)
-    call.settle({ _tag: "TimedOut", problem, isConnected: this.#isConnected })
+    this.drop(call)
+    call.settle({ _tag: "TimedOut", problem, isConnected: this.#active !== null })
   }
 
   /** The error that keeps a call from completing. An outage is over once the node makes progress again. */
   #problemOf(call: Call): Problem | null {
-    const isOutageOver = call.isBlocking && call.problem?._tag !== "Overloaded" && this.isAwaiting(call) &&
-      this.overdue.hasProgressSince(call)
+    const isOutageOver = call.isBlocking && call.problem?._tag !== "Overloaded" && call.channel !== null &&
+      this.#progressAt > call.sentAt
     return isOutageOver ? null : call.problem ?? call.session?.openProblem ?? null
   }
+}
+
+const addLoad = (load: Summary["load"], call: Call, now: number): void => {
+  const { isBlocking, isInOutbox, kind, session } = call
+  load.ttlMillis = Math.min(load.ttlMillis, session?.ttlMillis ?? never)
+  load[isBlocking ? "waits" : "requests"] += 1
+  if (isBlocking) return
+  // A call stays in the outbox only while the node is not reading.
+  if (isInOutbox) call.startedAt = Math.min(call.startedAt, now)
+  load.oldestMillis = Math.max(load.oldestMillis, Math.floor(now - call.startedAt))
+  if (kind !== "renewal" || session === null) return
+  load.renewals += 1
+  load.leaseMillis = Math.min(load.leaseMillis, Math.max(0, Math.floor(session.lostAt - now)))
 }
 
 type TransientProblem = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeUnknown" | "Overloaded" }>
@@ -405,73 +560,13 @@ const isTransient = (problem: Problem): problem is TransientProblem =>
 const isReady = ({ canSend, session }: Call): boolean =>
   (session === null || session.id !== null) && canSend?.() !== false
 
-const isInFlight = ({ retryAt, sentAt }: Call): boolean => sentAt >= 0 && retryAt === Infinity
-
 /** A lease must not depend on how long the node takes to resume thousands of waits. */
-const renewalsFirst = (a: Call, b: Call): number => Number(b.hedge === "renewal") - Number(a.hedge === "renewal")
+const priorityOf = ({ isBlocking, kind }: Call): number => kind === "renewal" ? 0 : isBlocking ? 2 : 1
 
-const isRejected = ({ rejectedSince }: Call): boolean => rejectedSince !== Infinity
+/** Limits a delay, so that several attempts fit in a lease. */
+const withinLease = ({ session }: Call, millis: number): number =>
+  Math.min(millis, (session?.ttlMillis ?? Infinity) / 6)
 
-const isPresumedLost = (call: Call, now: number): boolean =>
-  isInFlight(call) && now - call.sentAt >= (call.isBlocking ? blockingResendMillis : responseMillisMax)
-
-/**
- * The timeout for an unresponsive node: at most a quarter of the TTL, during which the client sends two pings. Renewals
- * start at a third of the TTL, which leaves about the same time again to renew through another node.
- */
-const nodeTimeoutFor = ({ session }: Call): number =>
-  session === null ? unresponsiveMillisMax : Math.min(unresponsiveMillisMax, session.ttlMillis / 4)
-
-/** The size limit of a request batch, well below the 1 MiB frame limit of a node. */
-const batchBytesMax = 512 * 1024
-
-/** Splits calls into batches that fit in a frame. Within a batch, sessions are ordered by their first call. */
-const packBatches = (calls: ReadonlyArray<Call>, now: number): ReadonlyArray<Batch> => {
-  const batches: Array<Batch> = []
-  let bySession = new Map<CallSession | null, Array<Operation>>()
-  let bytes = 0
-  for (const call of calls) {
-    const operation = call.operation(call.id, now)
-    bytes += estimateBytes(operation)
-    if (bytes > batchBytesMax && bySession.size > 0) {
-      batches.push(batchOf(bySession))
-      bySession = new Map()
-      bytes = estimateBytes(operation)
-    }
-    const operations = bySession.get(call.session)
-    if (operations === undefined) bySession.set(call.session, [operation])
-    else operations.push(operation)
-    call.sentAt = now
-  }
-  if (bySession.size > 0) batches.push(batchOf(bySession))
-  return batches
-}
-
-const batchOf = (bySession: ReadonlyMap<CallSession | null, ReadonlyArray<Operation>>): Batch => {
-  // A loop, because `Array.from` with a callback is slow for a map.
-  const batch: Array<Batch[number]> = []
-  for (const [session, operations] of bySession) {
-    const id = session?.id ?? null
-    batch.push(id === null ? { operations } : { session: id, seqDone: session!.seqDone, operations })
-  }
-  return batch
-}
-
-const operationOverheadBytes = 96
-const heldLockOverheadBytes = 32
-
-/** Estimates an operation's encoded size. A UTF-16 code unit takes at most three bytes in UTF-8. */
-const estimateBytes = (operation: Operation): number => {
-  let bytes = operationOverheadBytes
-  if ("lock" in operation) bytes += 3 * operation.lock.length
-  if ("owner" in operation) bytes += 3 * operation.owner.length
-  if (operation._tag === "Acquire") {
-    const { holding, traceparent = "", value = "" } = operation
-    bytes += traceparent.length + 3 * value.length
-    if (holding !== undefined) { for (const { name } of holding) bytes += heldLockOverheadBytes + 3 * name.length }
-  } else if (operation._tag === "OpenSession" || operation._tag === "Free") {
-    bytes += 3 * (operation.label?.length ?? 0)
-    if (operation._tag === "Free") bytes += 3 * (operation.reason?.length ?? 0)
-  }
-  return bytes
-}
+/** Whether the call is waiting for the `Retry-After` of an overloaded node. */
+const isThrottled = ({ channel, kind, problem, retryAt }: Call): boolean =>
+  problem?._tag === "Overloaded" && kind !== "renewal" && channel === null && retryAt < Infinity

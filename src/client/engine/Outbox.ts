@@ -11,6 +11,7 @@ export class Outbox {
   readonly #calls: Array<Call> = []
   /** Resumes the fiber that waits for `ready`. Has no effect if that fiber was interrupted. */
   #resume: ((effect: Effect.Effect<void>) => void) | null = null
+  #isWoken = false
 
   constructor(scheduler: Scheduler.SchedulerDispatcher) {
     this.#scheduler = scheduler
@@ -25,11 +26,12 @@ export class Outbox {
     if (call.isInOutbox) return
     call.isInOutbox = true
     this.#calls.push(call)
-    this.#wakeSender()
+    this.wake()
   }
 
   /** Removes and returns all calls, in the order in which they were added. */
   takeAll(): ReadonlyArray<Call> {
+    this.#isWoken = false
     // Emptying the array lets the calls be collected young, even if the array is in the old generation.
     const calls = this.#calls.splice(0)
     for (const call of calls) call.isInOutbox = false
@@ -39,10 +41,12 @@ export class Outbox {
   /** Waits until the outbox has a call and the current iteration has ended. Only one fiber may wait at a time. */
   readonly ready: Effect.Effect<void> = Effect.callback((resume) => {
     this.#resume = resume
-    if (this.size > 0) this.#wakeSender()
+    if (this.#isWoken) this.wake()
   })
 
-  #wakeSender(): void {
+  /** Makes the outbox ready even if it is empty, because the sender has other work. */
+  wake(): void {
+    this.#isWoken = true
     const resume = this.#resume
     this.#resume = null
     if (resume !== null) this.#scheduler.scheduleTask(() => resume(Effect.void), 0)

@@ -4,6 +4,7 @@
  */
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { Channel } from "./Channel.ts"
 
 export type CallResult = Outcome | TimedOut
 
@@ -20,6 +21,8 @@ export interface CallSession {
   /** The session ID, or null until the session is open. The session's calls are not sent before then. */
   readonly id: SessionId | null
   readonly ttlMillis: number
+  /** When the lease ends. */
+  readonly lostAt: number
   /** The node may discard the outcomes of all requests up to this sequence number. */
   readonly seqDone: number
   /** The error that a node returned for the last attempt to open the session, if any. */
@@ -41,15 +44,10 @@ export interface CallOptions {
   readonly deadline: number
   /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
   readonly isBlocking: boolean
-  /**
-   * What to do if the call is overdue: send a copy over a new link, in time for the lease if it is a renewal, or renew
-   * the session to test the node. An acquire is never copied, because abandoning a copy could withdraw the grant.
-   * `never` marks a call whose duplicate would fail.
-   */
-  readonly hedge?: "copy" | "renewal" | "renew instead" | "never" | undefined
+  /** Marks the operations with their own resend rules. A duplicate of `free` may fail, so it is resent late. */
+  readonly kind?: "open" | "renewal" | "acquire" | "free" | undefined
   /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
   readonly canSend?: (() => boolean) | undefined
-  readonly opensSession?: boolean | undefined
   /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */
   readonly hasLocalDeadline?: (() => boolean) | undefined
   /** The time at which the call is resent once, to give the node updated information for deadlock detection. */
@@ -65,12 +63,19 @@ export interface CallOptions {
 export interface Call extends CallOptions {
   /** The ID of the latest attempt. */
   id: number
-  /** When the latest attempt was sent; -1 before the first. */
+  /** When the latest attempt was sent, or the attempt that completed the call; -1 before the first. */
   sentAt: number
-  /** How long the latest attempt, and the rejected ones before it, have waited, as counted by `OverdueCalls`. */
-  waitedMillis: number
-  /** When the first attempt that the current node rejected was sent. `Infinity` if the node has rejected none. */
-  rejectedSince: number
+  /** The connection on which the latest attempt awaits its response, if any. */
+  channel: Channel | null
+  /** Attempts with lower IDs cannot complete the call. */
+  validFromId: number
+  /** How many older attempts are unanswered. */
+  olderAttempts: number
+  /** When the first attempt was sent, plus the delays that nodes have requested. `Infinity` before that. */
+  startedAt: number
+  /** The transient errors in a row, and the connection of the latest. */
+  failures: number
+  failedOn: Channel | null
   /** How many attempts have failed with an error that `retryOn` selects. */
   rejections: number
   /** The time at which a rejected or delayed call is retried. `Infinity` while an attempt is in flight. */

@@ -37,6 +37,14 @@ export class SessionPool {
     return this.#isClosed
   }
 
+  get isEmpty(): boolean {
+    return this.#byTtl.size === 0
+  }
+
+  get inUse(): ReadonlyArray<ClientSession> {
+    return this.#all.filter(({ isInUse }) => isInUse)
+  }
+
   /** Finds or opens a session for an acquire. An owner that already holds or awaits the lock reuses that session. */
   sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
     const live = [...this.#byTtl.get(ttlMillis) ?? []].filter(({ isKnownOver }) => !isKnownOver)

@@ -15,6 +15,7 @@ import { CredentialsError, NoAnswer, type NoNodeAnswers, unreachableError } from
 import { ClientTransport } from "./ClientTransport.ts"
 import { untrustedCertificate } from "./ConnectionErrorHints.ts"
 import { authenticated, type Credentials, credentialsFromKey, CurrentCredentials, withRotation } from "./Credentials.ts"
+import { failureOf } from "./NetworkTransport.ts"
 import { caFile, unverifiedWarning, withTrustRoots } from "./TrustRoots.ts"
 
 export type CredentialsLookup = Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
@@ -218,7 +219,10 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
         withRotation(link, {
           hasOtherKey: Effect.map(keyFile.lacksKey, (lacks) => !lacks && (isKeyRequired = true))
         }))
-      return yield* Effect.catchIf(withoutKey, requiresKey, () => withKey)
+      return yield* Effect.catchTag(withoutKey, "NoAnswer", (error) => {
+        if (failureOf(error) !== "unauthenticated") return requiresKey(error) ? withKey : Effect.fail(error)
+        return Effect.flatMap(keyFile.lacksKey, (lacks) => lacks ? Effect.fail(error) : withKey)
+      })
     }),
     watch: (prefix) =>
       Stream.unwrap(Effect.gen(function*() {

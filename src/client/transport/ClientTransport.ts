@@ -29,22 +29,22 @@ export interface Link {
   readonly tokenReplaced?: Effect.Effect<void>
   /** The ID of the node, if the transport can identify it. The same address may then also reach other nodes. */
   readonly nodeId?: string
-  /** Whether the identified node was ready to serve when the connection was opened. */
+  /** @deprecated Ignored since 0.5.0: the client leaves a node whose requests are slow or fail. */
   readonly isReady?: boolean
-  /** Polled while calls are pending, so that an idle client needs no timer. */
+  /** @deprecated Ignored since 0.5.0: only the client selects nodes. */
   readonly nextMove?: NextMove
 }
 
 /** Returns where to look for a better connection now, or null. `avoided` is the ID of a node that the client left. */
-export type NextMove = (avoided: string | undefined) => Move | null
+type NextMove = (avoided: string | undefined) => Move | null
 
-export interface Move extends Preference {
+interface Move extends Preference {
   readonly addresses: ReadonlyArray<string>
   /** Whether a connection to one of the addresses is better than the current connection. */
   readonly accepts: (link: Pick<Link, "nodeId" | "isReady">) => boolean
 }
 
-/** Selects among the connections that one address can provide. */
+/** Selects among the connections that one address can provide. Since 0.5.0, the client sets neither field. */
 export interface Preference {
   /** The ID of a node to use only if the address reaches no other. */
   readonly avoid?: string | undefined

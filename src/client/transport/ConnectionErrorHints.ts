@@ -9,7 +9,7 @@ import { HeadersError } from "./NodeUrl.ts"
 /** Returns the message if the request failed with a `CredentialsError` before being sent. Otherwise returns null. */
 export const describeCredentialsError = (error: unknown): string | null => {
   const cause = HttpClientError.isHttpClientError(error) ? error.cause : null
-  const why = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause
+  const why = unwrapped(cause)
   return why instanceof CredentialsError ? why.message : null
 }
 
@@ -17,15 +17,25 @@ export const describeHttpError = (error: unknown): string => {
   if (error instanceof Overloaded) return error.detail
   if (!HttpClientError.isHttpClientError(error)) return notANode
   const { cause, response } = error
-  if (cause instanceof HeadersError) return cause.why
-  if (response !== undefined) return describeStatus(response.status)
-  const why = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause
+  return response === undefined ? describeSocketError(unwrapped(cause)) : describeStatus(response.status)
+}
+
+/** Whether a failed request had an open socket, so that its address is reachable. */
+export const hadSocket = (error: unknown): boolean =>
+  HttpClientError.isHttpClientError(error) && (error.response !== undefined || isReset(unwrapped(error.cause)))
+
+export const isReset = (cause: unknown): boolean => ["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"].includes(codeOf(cause))
+
+const unwrapped = (cause: unknown): unknown => cause instanceof Error && cause.cause !== undefined ? cause.cause : cause
+
+export const describeSocketError = (why: unknown): string => {
+  if (why instanceof HeadersError) return why.why
   if (why instanceof CredentialsError) return why.message
   const code = codeOf(why)
-  if (code === "UND_ERR_SOCKET") return "ended the connection"
-  if (why instanceof Error && why.name === "HTTPParserError") return notHttp
+  if (isReset(why)) return "ended the connection"
+  if (code.startsWith("HPE_") || (why instanceof Error && why.name === "HTTPParserError")) return notHttp
   if (/^ERR_SSL_.*ALERT/.test(code)) return `rejected the TLS handshake (${code})`
-  if (code.startsWith("ERR_SSL_")) return `does not support TLS (${code}): try a URL that starts with http://`
+  if (/^(ERR_SSL_|EPROTO$)/.test(code)) return `does not support TLS (${code}): try a URL that starts with http://`
   if (/CERT|SIGNATURE/.test(code)) return `${untrustedCertificate}: ${code}`
   if (why instanceof Error && why.message === "bad port") return "fetch blocks this port, as browsers do"
   return describeConnectError(why)
@@ -37,7 +47,7 @@ export const untrustedCertificate = "its certificate is not trusted"
 const notHttp = "is not an HTTP port; the default HTTP port is 8081"
 const notANode = "is not a Holdfast node of this release"
 
-const describeStatus = (status: number): string => {
+export const describeStatus = (status: number): string => {
   if (status < 300) return notANode
   if (status === 401 || status === 403) {
     return `returned ${status}: put the credentials that it requires in the URL or in \`headers\``

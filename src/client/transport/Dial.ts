@@ -1,14 +1,12 @@
 /**
  * Opens a connection to a node's RPC port, which is closed with the scope. The connection uses TLS if and only if the
- * client has credentials, such as an access key.
+ * client has credentials, such as an access key. The caller limits how long the dial may take.
  */
 import { Effect, type Scope } from "effect"
 import { createConnection, type Socket } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
 import { encodeKey } from "../../api/rpc/Wire.ts"
-import { CredentialsError } from "../ClientErrors.ts"
 import { CurrentCredentials } from "./Credentials.ts"
-import { makeThrottle } from "./NodeThrottle.ts"
 import { dialVerified, type ResolvedNode, resolveHost, socketOptions } from "./TlsDial.ts"
 
 /** Resolves the host name and opens a socket. The socket may still be connecting: see `whenConnected`. */
@@ -16,22 +14,14 @@ export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Re
   const [first, ...others] = yield* yield* CurrentCredentials
   const found = yield* resolveHost(node)
   if (first === undefined) return yield* dialPlaintext(found)
-  const dialed = Effect.timeoutOrElse(dialVerified(found, [first, ...others]), {
-    duration: handshakeMillisMax,
-    orElse: () => Effect.fail(new CredentialsError(`no response within ${handshakeMillisMax / 1000} s`))
-  })
   const { credentials, tls } = yield* Effect.acquireRelease(
-    throttleHandshake(node, dialed),
+    dialVerified(found, [first, ...others]),
     ({ tls }) => Effect.sync(() => tls.destroy()),
     { interruptible: true }
   )
   if (credentials.key !== null) tls.write(encodeKey(credentials.key))
   return tls
 })
-
-const handshakeMillisMax = 3_000
-
-const throttleHandshake = makeThrottle(16)
 
 const dialPlaintext = (found: ResolvedNode) =>
   Effect.acquireRelease(

@@ -14,17 +14,18 @@ import { NodeVersion } from "../../older/client/NodeVersionTracker.ts"
 import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
 import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
-import { describeHttpError } from "./ConnectionErrorHints.ts"
+import { describeHttpError, hadSocket } from "./ConnectionErrorHints.ts"
 import { makeRotation } from "./Credentials.ts"
 import { isSingleNode } from "./DnsDiscovery.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 import * as IdleConnections from "./IdleConnections.ts"
+import type { DialOptions, NetworkTransport } from "./NetworkTransport.ts"
 import { hostOf, type HttpNode, type HttpTarget } from "./NodeUrl.ts"
 import { DialFailed } from "./streaming/MessageSocket.ts"
 import { withStreaming } from "./streaming/StreamingTransport.ts"
 import { dialWebSocket } from "./streaming/WebSocketDial.ts"
 
-/** How long a node has to respond to a ping, or to the first request, excluding the DNS lookup. */
+/** How long a node has to respond to a watch's first request, excluding the DNS lookup. */
 const timeoutMillis = 3_000
 
 const removed = "is no longer in DNS"
@@ -33,29 +34,34 @@ const removed = "is no longer in DNS"
 export const layer = (nodes: ReadonlyArray<HttpNode>, { streaming = false } = {}): Layer.Layer<ClientTransport> =>
   Layer.effect(
     ClientTransport,
-    Effect.flatMap(Effect.scope, (scope) => {
+    Effect.map(Effect.scope, (scope) => {
       const byUrl = new Map(nodes.map((node) => [node.url, node]))
       let found: ReadonlyMap<string, HttpTarget> = byUrl
       const tried = new Set<string>()
-      const http: ClientTransport["Service"] = {
+      const http: NetworkTransport = {
         nodes: [...byUrl.keys()],
         nodesNow: Effect.map(Effect.forEach(nodes, targetsOf), (targets) => {
           found = new Map(targets.flat().map((target) => [addressOf(target), target]))
           return [...found.keys()]
         }),
+        capabilities: { canStream: false, canFallBack: false, keepsSpare: false },
         followsLeader: false,
         isRemote: true,
-        connect: Effect.fnUntraced(function*(address: string, onOutcomes: OnOutcomes) {
+        connect: Effect.fnUntraced(function*(address: string, onOutcomes: OnOutcomes, options?: DialOptions) {
           const target = found.get(address)
           if (target === undefined) return yield* new NoAnswer({ address, why: removed })
           // The client reconnects after a fault, which may have affected the idle connections too.
           if (tried.has(address)) yield* IdleConnections.close(target, scope)
           if (target.ip === undefined) tried.add(address)
-          return yield* connect(target, onOutcomes)
+          return yield* connect(target, onOutcomes, (id, why) =>
+            Effect.suspend(() => {
+              options?.onRequestLost?.(id, why)
+              return IdleConnections.close(target, scope)
+            }))
         }),
         watch: (prefix) => watch(nodes, prefix)
       }
-      if (!streaming) return Effect.succeed(http)
+      if (!streaming) return http
       const rotationOf = makeRotation()
       return withStreaming(http, (address) => {
         const target = found.get(address)
@@ -78,8 +84,14 @@ const targetsOf = (node: HttpNode): Effect.Effect<ReadonlyArray<HttpTarget>> =>
 
 const addressOf = ({ ip, url }: HttpTarget): string => ip === undefined ? url : `${url} via ${ip}`
 
-const connect = Effect.fnUntraced(function*(node: HttpTarget, onOutcomes: OnOutcomes) {
+const connect = Effect.fnUntraced(function*(
+  node: HttpTarget,
+  onOutcomes: OnOutcomes,
+  onRequestLost: (id: number, why: string) => Effect.Effect<void>
+) {
   const address = addressOf(node)
+  // `fetch` does not expose its lookup, and `targetsOf` needs the host's addresses.
+  yield* Effect.forkScoped((yield* CurrentHostNames).awaitLookup(hostOf(node.url)), { startImmediately: true })
   const client = yield* probe(node)
   let isDraining = false
   const ended = Deferred.makeUnsafe<never, NoAnswer>()
@@ -99,16 +111,15 @@ const connect = Effect.fnUntraced(function*(node: HttpTarget, onOutcomes: OnOutc
       isWanted,
       onOverdue: Effect.when(onSilence, Effect.sync(isWanted))
     })
-    const timeoutPing = { duration: timeoutMillis, orElse: () => Effect.as(onSilence, null) }
-    return (operation._tag === "Ping" ? Effect.timeoutOrElse(response, timeoutPing) : response).pipe(
-      Effect.match({
-        onSuccess: (outcome) => {
-          if (outcome !== null) onOutcomes([outcome])
-        },
+    return response.pipe(
+      Effect.matchEffect({
+        onSuccess: (outcome) => outcome === null ? Effect.void : Effect.sync(() => onOutcomes([outcome])),
         onFailure: (error) => {
           const problem = problemOf(error)
-          if (problem !== null) onOutcomes([{ _tag: "Failed", id, problem }])
-          else if (!isReplaced()) Deferred.doneUnsafe(ended, Effect.fail(lost(address)))
+          if (problem !== null) return Effect.sync(() => onOutcomes([{ _tag: "Failed", id, problem }]))
+          if (isReplaced()) return Effect.void
+          if (hadSocket(error)) return onRequestLost(id, describeHttpError(error))
+          return Effect.asVoid(Deferred.fail(ended, lost(address)))
         }
       }),
       Effect.andThen(Effect.sync(() => {
@@ -143,7 +154,7 @@ const noAnswerOf = (address: string, error: unknown) =>
 
 const lost = (address: string) => new NoAnswer({ address, why: "ended the connection" })
 
-/** Succeeds if a node responds at this URL in time. The scope owns the connections, except those of `fetch`. */
+/** Detects the version of the node at this URL. The scope owns the connections, except those of `fetch`. */
 const probe = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<NodeClient, NoAnswer, Scope.Scope> {
   const address = addressOf(node)
   const client = yield* Effect.mapError(
@@ -154,12 +165,11 @@ const probe = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<No
     ({ message: why }) => new NoAnswer({ address, why })
   )
   const version = new NodeVersion()
-  const response = version.note(client.cluster.status()).pipe(
+  yield* version.note(client.cluster.status()).pipe(
     // An access error still proves that a node is responding. The next request will report the same error.
     Effect.catchIf(isNotAllowed, () => Effect.void),
     Effect.mapError((error) => noAnswerOf(address, error))
   )
-  yield* Effect.raceFirst(response, timeout(node))
   return { client, version }
 })
 
@@ -188,7 +198,8 @@ const followEvents = Effect.fnUntraced(function*(
     for (const node of nodes) {
       const onEvent = (event: WatchEvent) => Effect.asVoid(Queue.offerAll(queue, cursor.advance(event)))
       const listen = Effect.gen(function*() {
-        const failure = yield* listenTo(yield* probe(node), prefix, cursor.after, onEvent)
+        const client = yield* Effect.raceFirst(probe(node), timeout(node))
+        const failure = yield* listenTo(client, prefix, cursor.after, onEvent)
         if (isNotAllowed(failure) || isPermanentRejection(failure)) return yield* noAnswerOf(node.url, failure)
         cursor.ended()
         hasStarted = true

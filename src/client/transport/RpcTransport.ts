@@ -12,16 +12,11 @@ import { connect as connectForRequests } from "../RpcNodeConnection.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { expandNodes } from "./DnsDiscovery.ts"
-import { makeThrottle } from "./NodeThrottle.ts"
+import type { NetworkTransport } from "./NetworkTransport.ts"
 import * as StreamProtocolClient from "./StreamProtocolClient.ts"
 
-/** The timeout for a node's first response. */
-const responseSecondsMax = 3
-
-const throttleConnect = makeThrottle(64)
-
 export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTransport> =>
-  Layer.sync(ClientTransport, () => {
+  Layer.sync(ClientTransport, (): NetworkTransport => {
     /** The resolved addresses, each with the host name that it came from. */
     let found: ReadonlyMap<string, HostAndPort> = new Map()
     return {
@@ -30,13 +25,14 @@ export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTran
         found = new Map(now.map((node) => [formatAddress(node), node]))
         return [...found.keys()]
       }),
+      capabilities: { canStream: true, canFallBack: false, keepsSpare: true },
       followsLeader: true,
       isRemote: true,
       connect: (address, onOutcomes) => {
         const to = found.get(address) ?? Option.getOrUndefined(parseAddress(address))
         // The leader's address comes from a node and may be malformed.
         if (to === undefined) return Effect.fail(new NoAnswer({ address, why: "invalid address" }))
-        return throttleConnect(to, connect(to, address, onOutcomes))
+        return connect(to, address, onOutcomes)
       },
       watch: (prefix) => watch(nodes, prefix)
     }
@@ -57,7 +53,7 @@ const isConnectionEvent = (watched: WatchUpdate): watched is Exclude<WatchUpdate
 const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, onOutcomes: OnOutcomes) {
   const noAnswer = (why: string) => new NoAnswer({ address, why })
   const latest = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes), noAnswer)
-  const isOlder = yield* awaitReady(latest).pipe(
+  const isOlder = yield* latest.ready.pipe(
     Effect.as(false),
     Effect.catch((why) =>
       (latest.isClosedAfterPreamble() ? reportsFirstRelease(to) : Effect.succeed(false)).pipe(
@@ -67,7 +63,7 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, on
   )
   if (!isOlder) return toLink(latest, address, noAnswer)
   const older = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes, 1), noAnswer)
-  yield* Effect.mapError(awaitReady(older), noAnswer)
+  yield* Effect.mapError(older.ready, noAnswer)
   const link = toLink(older, address, noAnswer)
   return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
 })
@@ -75,19 +71,6 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, on
 /** A node of any release may close a connection, as at shutdown, so only its status identifies the first release. */
 const reportsFirstRelease = (node: HostAndPort): Effect.Effect<boolean, NoAnswer> =>
   Effect.scoped(Effect.map(connectForRequests(node), ({ status }) => status.version === firstRelease))
-
-/**
- * Waits for the node's first frame, which reports the leader. The timeout runs in steps, so that a client whose own
- * event loop has stalled reads the frame before it gives up.
- */
-const awaitReady = (link: StreamProtocolClient.StreamProtocolClient): Effect.Effect<void, string> =>
-  Effect.raceFirst(
-    link.ready,
-    Effect.andThen(
-      Effect.replicateEffect(Effect.sleep("1 second"), responseSecondsMax),
-      Effect.fail(`no response within ${responseSecondsMax} s`)
-    )
-  )
 
 const toLink = (
   link: StreamProtocolClient.StreamProtocolClient,

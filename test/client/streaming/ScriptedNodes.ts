@@ -26,7 +26,6 @@ export interface Peer {
   readonly messages: Array<ReadonlyArray<Request>>
   readonly push: (item: unknown) => void
   readonly close: () => void
-  onIdle: () => void
 }
 
 export const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(50), millis / 50, { discard: true })
@@ -46,6 +45,9 @@ export class ScriptedNodes {
   onHttp = (): boolean => true
   handshakeMillis = 0
   dials = 0
+  /** The requests on streams, without pings, and the node that received the latest. */
+  requests = 0
+  active: string | null = null
   #sessions = 0
 
   get connected(): ReadonlyArray<string> {
@@ -68,7 +70,7 @@ export class ScriptedNodes {
   client(nodes: ReadonlyArray<string> = ["balancer"]) {
     const logger = Logger.make(({ logLevel, message }) => void this.logs.push(`${logLevel}: ${String(message)}`))
     return LockClient.layer({ ttl: "5 seconds" }).pipe(
-      Layer.provide([Layer.effect(ClientTransport, withStreaming(this.#http(nodes), this.#dial)), LeaseClock.layer]),
+      Layer.provide([Layer.succeed(ClientTransport, withStreaming(this.#http(nodes), this.#dial)), LeaseClock.layer]),
       Layer.provide([Layer.succeed(MachineUptime, () => 0), Logger.layer([logger])]),
       Layer.build,
       Effect.map(Context.get(LockClient))
@@ -94,19 +96,21 @@ export class ScriptedNodes {
       if (this.handshake !== "succeeds") return yield* new DialFailed({ kind: this.handshake, why: "scripted" })
       const queue = yield* Queue.unbounded<string, Cause.Done>()
       const push = (item: unknown) => void Queue.offerUnsafe(queue, JSON.stringify([item]))
-      const peer: Peer = { nodeId, messages: [], push, close: () => Queue.endUnsafe(queue), onIdle: () => {} }
+      const peer: Peer = { nodeId, messages: [], push, close: () => Queue.endUnsafe(queue) }
       yield* Effect.addFinalizer(() => Effect.sync(() => this.peers.delete(peer)))
       this.peers.add(peer)
       this.announce([peer])
       return {
         messages: Stream.fromQueue(queue),
-        send: (message) => Effect.sync(() => this.#receive(peer, JSON.parse(message))),
-        onIdle: (_, listener) => void (peer.onIdle = listener)
+        send: (message) => Effect.sync(() => this.#receive(peer, JSON.parse(message)))
       }
     })
 
   #receive({ messages, nodeId, push }: Peer, requests: ReadonlyArray<Request>): void {
     messages.push(requests)
+    const count = requests.filter(({ op }) => op !== "ping").length
+    this.requests += count
+    if (count > 0) this.active = nodeId
     const fault = this.faults.get(nodeId)
     const served = requests.filter(({ op }) => fault !== "frozen" && (fault !== "slow" || op === "ping"))
     for (const request of served) this.#respond(request).forEach(push)

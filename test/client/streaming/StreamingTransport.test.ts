@@ -7,13 +7,13 @@ import { pass, ScriptedNodes } from "./ScriptedNodes.ts"
 
 const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
 
-/** Starts a client that holds one lock, which it must get within half a second. */
+/** Starts a client that holds one lock, which it must get within five seconds. */
 const start = Effect.fnUntraced(function*(prepare: (nodes: ScriptedNodes) => unknown = () => {}, at?: Array<string>) {
   const nodes = new ScriptedNodes()
   prepare(nodes)
   const client = yield* nodes.client(at)
   const acquiring = yield* fork(client.acquire("a"))
-  yield* pass(500)
+  for (let millis = 0; millis < 5_000 && acquiring.pollUnsafe() === undefined; millis += 50) yield* pass(50)
   assert.isDefined(acquiring.pollUnsafe())
   const sent = (op: string) => nodes.peer.messages.flat().filter((request) => request.op === op)
   const wait = Effect.tap(fork(client.acquire("busy")), pass(50))
@@ -34,6 +34,12 @@ describe("Messages of the streaming API", () => {
   it("a message is filled exactly up to the node's limit in bytes", () => {
     const pack = (messageBytes: number) => packMessages(["ä", "ö"], { messageBytes, messageRequests: 9, idleMs: 1 })
     assert.deepStrictEqual([pack(7), pack(6)], [["[ä,ö]"], ["[ä]", "[ö]"]])
+  })
+
+  it("a message stays below 32 KiB, unless a single request exceeds that", () => {
+    const requests = [16_000, 16_000, 16_000, 40_000].map((bytes) => "1".repeat(bytes))
+    const messages = packMessages(requests, new ScriptedNodes().limits)
+    assert.deepStrictEqual(messages.map(({ length }) => length), [32_003, 16_002, 40_002])
   })
 
   it.effect("a request that exceeds the message size fails without being sent", () =>
@@ -92,17 +98,6 @@ describe("Messages of the streaming API", () => {
       assert.deepStrictEqual(sent("acquire").map(({ seq }) => seq), [1, 2, 3])
     }))
 
-  it.effect("an idle connection sends pings, and is replaced if a ping gets no response", () =>
-    Effect.gen(function*() {
-      const { nodes, sent } = yield* start()
-      const idleTwice = Effect.replicateEffect(Effect.andThen(Effect.sync(() => nodes.peer.onIdle()), pass(200)), 2)
-      yield* idleTwice
-      assert.lengthOf(sent("ping"), 2)
-      nodes.faults.set("node1", "frozen")
-      yield* idleTwice
-      assert.deepStrictEqual(nodes.connected, ["node2"])
-    }))
-
   it.effect("after a failover, a client renews first and resumes 3,000 waits at once", () =>
     Effect.gen(function*() {
       const { client, nodes, sent } = yield* start()
@@ -117,141 +112,161 @@ describe("Messages of the streaming API", () => {
 
 describe("Node selection", () => {
   for (const fault of ["slow", "frozen", "unready"] as const) {
-    it.effect(`behind one address, a client leaves a node that is ${fault}, also if dials reach it again`, () =>
+    it.effect(`behind one address, a holder switches to its spare if its node is ${fault}`, () =>
       Effect.gen(function*() {
-        const { lock, nodes } = yield* start((nodes) => nodes.rotation = ["node1", "node1", "node1", "node2"])
+        const { lock, nodes } = yield* start((nodes) => nodes.rotation = ["node1", "node1", "node2"])
+        yield* pass(12_000)
+        assert.deepStrictEqual(nodes.connected, ["node1", "node2"])
+        nodes.handshake = "hangs"
         nodes.faults.set("node1", fault)
         if (fault === "unready") nodes.announce()
-        yield* pass(2_000)
-        assert.deepStrictEqual(nodes.connected, ["node2"])
-        yield* pass(5_000)
+        yield* pass(7_000)
         yield* lock.assertHeld
-        assert.deepStrictEqual([nodes.dials, nodes.httpRequests], [4, []])
+        assert.deepStrictEqual([nodes.active, nodes.httpRequests], ["node2", []])
       }))
   }
 
-  it.effect("a first dial that hangs does not delay the next dial to the same address", () =>
+  it.effect("a first dial that hangs does not block the next dial to the same address", () =>
     Effect.gen(function*() {
       const { nodes } = yield* start(({ faults }) => faults.set("node1", "frozen"))
       assert.deepStrictEqual(nodes.connected, ["node2"])
     }))
 
-  it.effect("after a connection has closed, a client dials until it reaches another node", () =>
+  it.effect("the first dial and the first failover need no timer", () =>
     Effect.gen(function*() {
-      const { nodes } = yield* start((nodes) => nodes.rotation = ["node1", "node1", "node1", "node2"])
+      const nodes = new ScriptedNodes()
+      const lock = yield* (yield* nodes.client()).acquire("a")
       nodes.peer.close()
-      yield* pass(200)
+      yield* lock.release
       assert.deepStrictEqual(nodes.connected, ["node2"])
     }))
 
-  it.effect("a client returns to the node that it avoids if its other dials hang", () =>
+  it.effect("a client closes its spare 20 seconds after its last lock, although it keeps renewing the session", () =>
     Effect.gen(function*() {
-      const { nodes } = yield* start((nodes) => nodes.rotation = ["node1", "node1", ...Array(8).fill("node2")])
-      nodes.faults.set("node2", "frozen")
-      nodes.peer.close()
-      yield* pass(1_000)
+      const { lock, nodes } = yield* start()
+      yield* pass(5_000)
+      yield* lock.release
+      yield* pass(19_000)
+      assert.lengthOf(nodes.connected, 2)
+      yield* pass(2_000)
       assert.deepStrictEqual(nodes.connected, ["node1"])
-      assert.isNotEmpty(nodes.peer.messages)
     }))
 
-  it.effect("a client stays with a single node that is not ready, and its dials back off", () =>
+  it.effect("a busy client with all addresses follows the leader", () =>
     Effect.gen(function*() {
-      const { lock, nodes } = yield* start(({ faults }) => faults.set("node1", "unready"), ["node1"])
-      yield* pass(10_000)
-      const { dials, peer } = nodes
-      yield* pass(16_000)
-      assert.isAtMost(nodes.dials - dials, 8)
-      assert.deepStrictEqual([...nodes.peers], [peer])
-      yield* lock.assertHeld
-    }))
-
-  it.effect("a client with all addresses follows the leader", () =>
-    Effect.gen(function*() {
-      const { nodes } = yield* start(undefined, all)
+      const { client, nodes } = yield* start(undefined, all)
+      yield* fork(Effect.forever(Effect.delay(client.check("a", 1), 50)))
       for (const leader of all) {
         nodes.leaderId = leader
         nodes.announce()
         yield* pass(2_000)
-        assert.deepStrictEqual(nodes.connected, [leader])
+        assert.strictEqual(nodes.active, leader)
       }
     }))
 
-  it.effect("a move to the leader waits for a force-release, whose retry would fail", () =>
+  it.effect("a switch leaves a recent force-release on the old connection, because its duplicate could fail", () =>
     Effect.gen(function*() {
-      const { client, nodes, sent } = yield* start(undefined, all)
+      const { client, nodes, sent } = yield* start()
       const freeing = yield* fork(client.free("b", { token: 1 }))
       yield* pass(50)
       const [{ push }, [request]] = [nodes.peer, sent("free")]
-      nodes.leaderId = "node2"
-      nodes.announce()
-      yield* pass(400)
+      yield* pass(800)
       push({ id: request!.id, status: 200, endsInMs: 0, alsoEnds: [] })
       yield* pass(100)
-      assert.deepStrictEqual([freeing.pollUnsafe()?._tag, nodes.connected, sent("free")], ["Success", ["node2"], []])
+      assert.deepStrictEqual([freeing.pollUnsafe()?._tag, nodes.active, sent("free")], ["Success", "node2", []])
     }))
+})
 
-  it.effect("a client without the leader's address dials each of its addresses once", () =>
-    Effect.gen(function*() {
-      const { nodes } = yield* start(undefined, ["node2", "node3"])
-      yield* pass(10_000)
-      assert.deepStrictEqual([nodes.dials, nodes.peers.size], [2, 1])
-    }))
-
-  it.effect("a client returns to a leader that was slow only after 10 seconds", () =>
-    Effect.gen(function*() {
-      const { nodes } = yield* start(undefined, all)
-      nodes.faults.set("node1", "slow")
-      yield* pass(2_000)
+describe("An outage of all nodes", () => {
+  /** A holder with a spare, whose renewal is due in 5 seconds and whose lease lasts another 39. */
+  const startHolder = Effect.gen(function*() {
+    const nodes = new ScriptedNodes()
+    const lock = yield* (yield* nodes.client(all)).acquire("a", { ttl: "1 minute" })
+    yield* pass(15_000)
+    nodes.dials = nodes.requests = 0
+    const stop = (handshake: ScriptedNodes["handshake"]) => {
+      nodes.handshake = handshake
+      nodes.onHttp = () => false
+      for (const peer of nodes.peers) peer.close()
+    }
+    const recover = Effect.suspend(() => {
+      nodes.handshake = "succeeds"
       nodes.faults.clear()
-      yield* pass(9_000)
-      assert.notInclude(nodes.connected, "node1")
-      yield* pass(3_000)
-      assert.deepStrictEqual(nodes.connected, ["node1"])
+      return Effect.andThen(pass(10_000), lock.assertHeld)
+    })
+    return { nodes, stop, recover }
+  })
+
+  // Jitter shortens the documented intervals of 1 s and 4 s by up to a third.
+  it.effect.each([{ handshake: "unreachable", dialsMax: 52 }, { handshake: "hangs", dialsMax: 10 }] as const)(
+    "a holder dials at most $dialsMax times in 30 seconds if each handshake is $handshake",
+    ({ dialsMax, handshake }) =>
+      Effect.gen(function*() {
+        const { nodes, recover, stop } = yield* startHolder
+        stop(handshake)
+        yield* pass(30_000)
+        const { dials } = nodes
+        yield* recover
+        assert.isAtMost(dials, dialsMax)
+      })
+  )
+
+  it.effect("a holder dials at most 4 times and sends at most 12 renewals in 30 seconds if all nodes are slow", () =>
+    Effect.gen(function*() {
+      const { nodes, recover } = yield* startHolder
+      for (const node of all) nodes.faults.set(node, "slow")
+      yield* pass(30_000)
+      const { dials, requests } = nodes
+      yield* recover
+      assert.isAtMost(dials, 4)
+      assert.isAtMost(requests, 12)
+    }))
+
+  it.effect("a client logs one warning for each outage that lasts three seconds", () =>
+    Effect.gen(function*() {
+      const { nodes, recover, stop } = yield* startHolder
+      const warnings: Array<number> = []
+      for (const millis of [2_900, 7_000, 3_200]) {
+        stop("unreachable")
+        yield* pass(millis)
+        warnings.push(nodes.logs.length)
+        yield* recover
+        nodes.logs.length = 0
+      }
+      assert.deepStrictEqual(warnings, [0, 1, 1])
     }))
 })
 
 describe("The fallback to HTTP", () => {
-  it.effect("a refused upgrade is logged once, and is tried again every minute", () =>
+  it.effect("a refused upgrade is logged once, and the client streams when upgrades work again", () =>
     Effect.gen(function*() {
-      const { lock, nodes } = yield* start((nodes) => nodes.handshake = "unsupported")
-      yield* pass(59_000)
-      assert.strictEqual(nodes.dials, 1)
-      yield* pass(3_000)
-      assert.strictEqual(nodes.dials, 2)
+      const { lock, nodes } = yield* start((nodes) => nodes.handshake = "refused")
+      yield* pass(5_000)
       nodes.handshake = "succeeds"
-      yield* pass(62_000)
-      assert.lengthOf(nodes.connected, 1)
+      yield* pass(11_000)
+      assert.isNotNull(nodes.active)
       yield* lock.assertHeld
-      const message = "Info: the streaming API is not available at balancer (scripted); the client uses plain HTTP"
+      const message = "Warn: the streaming API is not available at balancer (scripted); the client uses plain HTTP"
       assert.deepStrictEqual(nodes.logs, [message])
     }))
 
-  it.effect.each(["hangs", "transient", "unreachable", "unauthenticated"] as const)(
-    "after one inconclusive handshake (%s), a client uses HTTP only until a stream opens",
+  it.effect.each(["hangs", "failed", "unreachable", "unauthenticated"] as const)(
+    "if handshakes are inconclusive (%s) while HTTP works, a client uses HTTP until a stream opens",
     (handshake) =>
       Effect.gen(function*() {
         const { nodes } = yield* start((nodes) => nodes.handshake = handshake)
+        assert.isNull(nodes.active)
         nodes.handshake = "succeeds"
-        yield* pass(2_000)
-        assert.deepStrictEqual([nodes.peers.size, nodes.logs], [1, []])
+        yield* pass(8_000)
+        assert.isNotNull(nodes.active)
       })
   )
 
-  it.effect("a handshake that takes 5 seconds does not count as a rejection", () =>
+  it.effect("a handshake that takes 5 seconds is not abandoned", () =>
     Effect.gen(function*() {
       const { nodes } = yield* start((nodes) => nodes.handshakeMillis = 5_000)
-      yield* pass(8_000)
-      assert.deepStrictEqual([nodes.peers.size, nodes.logs], [1, []])
-    }))
-
-  it.effect("upgrades that keep hanging while HTTP works count as a rejection", () =>
-    Effect.gen(function*() {
-      const { lock, nodes } = yield* start((nodes) => nodes.handshake = "hangs")
-      yield* pass(26_000)
-      const { dials } = nodes
-      yield* pass(20_000)
-      assert.deepStrictEqual([nodes.dials, nodes.logs.length], [dials, 1])
-      yield* lock.assertHeld
+      yield* pass(5_000)
+      assert.strictEqual(nodes.active, "node1")
     }))
 
   it.effect("a holder keeps its lock if its proxy starts to ignore upgrades", () =>
@@ -267,24 +282,14 @@ describe("The fallback to HTTP", () => {
     Effect.gen(function*() {
       const { nodes, sent, wait } = yield* start()
       yield* wait
-      nodes.handshake = "unreachable"
+      nodes.handshake = "failed"
       nodes.onHttp = () => {
         nodes.handshake = "succeeds"
         return true
       }
       nodes.peer.close()
-      yield* pass(500)
+      yield* pass(1_000)
       assert.isEmpty(nodes.httpRequests)
       assert.lengthOf(sent("acquire"), 1)
-    }))
-
-  it.effect("an unreachable address is reported with the error of the HTTP request", () =>
-    Effect.gen(function*() {
-      const nodes = new ScriptedNodes()
-      nodes.handshake = "unreachable"
-      nodes.onHttp = () => false
-      const failing = yield* fork(Effect.flip((yield* nodes.client()).acquire("a", { wait: 100 })))
-      yield* pass(200)
-      assert.include((yield* Fiber.join(failing)).message, "balancer (the HTTP error)")
     }))
 })

@@ -1,9 +1,8 @@
 /** The WebSocket handshake against scripted servers, and the settings that select a client's transport. */
 import { WebSocketServer } from "@effect/platform-node/NodeWS"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Context, Effect, Fiber, Latch, Layer, Logger, Option, Queue, Schema, Stream } from "effect"
+import { ConfigProvider, Context, Effect, Fiber, Layer, Logger, Option, Queue, Schema, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
-import { TestClock } from "effect/testing"
 import { once } from "node:events"
 import { createServer, type IncomingMessage, type Server } from "node:http"
 import { createServer as createTlsServer } from "node:https"
@@ -68,7 +67,7 @@ describe("A WebSocket to a node", () => {
       assert.strictEqual((yield* Queue.take(secure.requests)).headers.authorization, "Bearer secret")
     }))
 
-  const statuses = { unsupported: [200, 302, 400, 403, 404], unauthenticated: [401], transient: [429, 502] }
+  const statuses = { refused: [200, 302, 400, 403, 404], unauthenticated: [401], failed: [429, 502] }
 
   it.effect.each(Object.entries(statuses))(
     "a handshake fails as %s for the statuses %j",
@@ -92,19 +91,11 @@ describe("A WebSocket to a node", () => {
       yield* Effect.promise(() => closed)
     }))
 
-  it.effect("a socket without traffic calls its idle listener", () =>
-    Effect.gen(function*() {
-      const socket = yield* dial(`http://${(yield* startServer(101)).at}`)
-      const idle = yield* Latch.make()
-      socket.onIdle(1, () => idle.openUnsafe())
-      assert.isTrue(Option.isSome(yield* TestClock.withLive(Effect.timeoutOption(idle.await, "30 seconds"))))
-    }))
-
   it.effect("a custom `Fetch` service or dispatcher is not bypassed", () =>
     Effect.gen(function*() {
       const dialing = dial(`http://${(yield* startServer(101)).at}`)
       const custom = yield* Effect.flip(Effect.provideService(dialing, FetchHttpClient.Fetch, fetch))
-      assert.strictEqual(custom.kind, "unsupported")
+      assert.strictEqual(custom.kind, "refused")
       // The first use of `fetch` installs the default dispatcher.
       yield* Effect.promise(() => fetch("data:,"))
       yield* dialing
@@ -114,7 +105,7 @@ describe("A WebSocket to a node", () => {
       const subclass = new class extends agent.constructor {}()
       for (const dispatcher of [{ dispatch: () => true }, new agent.constructor({ connect: { ca: "" } }), subclass]) {
         Reflect.set(globalThis, key, dispatcher)
-        assert.strictEqual((yield* Effect.flip(dialing)).kind, "unsupported")
+        assert.strictEqual((yield* Effect.flip(dialing)).kind, "refused")
       }
     }))
 
@@ -174,10 +165,11 @@ describe("The `streaming` setting", () => {
       Effect.gen(function*() {
         const { at, requests } = yield* startServer(null)
         const logs: Array<unknown> = []
-        yield* Layer.build(Layer.provide(LockClient.layerHttp({ nodes: [`http://${at}`], streaming }), [
+        const context = yield* Layer.build(Layer.provide(LockClient.layerHttp({ nodes: [`http://${at}`], streaming }), [
           ConfigProvider.layer(ConfigProvider.fromUnknown({ HOLDFAST_STREAMING: variable })),
           Logger.layer([Logger.make(({ message }) => logs.push(message))])
         ]))
+        yield* Effect.forkChild(Context.get(context, LockClient).get("a"))
         assert.deepStrictEqual([(yield* Queue.take(requests)).url, logs.length], [path, warnings])
       })
   )

@@ -10,6 +10,7 @@ import { LeaseClock, MachineUptime } from "../../../src/client/LeaseClock.ts"
 import { LockClient } from "../../../src/client/LockClient.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
 import * as HttpTransport from "../../../src/client/transport/HttpTransport.ts"
+import type { NetworkTransport } from "../../../src/client/transport/NetworkTransport.ts"
 import { DialFailed, type DialSocket } from "../../../src/client/transport/streaming/MessageSocket.ts"
 import { withStreaming } from "../../../src/client/transport/streaming/StreamingTransport.ts"
 import { failWhenDenied } from "../../../src/server/access/AuthorizationGuard.ts"
@@ -34,7 +35,8 @@ export const openClient = Effect.fnUntraced(function*(context: ProgramContext, r
 
 const portOf = (address: string): number => Number(/:(\d+)/.exec(address)![1])
 
-const overRpc = ({ cluster, host, keyring, network, stats }: ProgramContext): ClientTransport["Service"] => ({
+const overRpc = ({ cluster, host, keyring, network, stats }: ProgramContext): NetworkTransport => ({
+  capabilities: { canStream: true, canFallBack: false, keepsSpare: true },
   nodes: cluster.hosts.map(({ rpcPort }) => `127.0.0.1:${rpcPort}`),
   followsLeader: true,
   watch: () => Stream.empty,
@@ -46,7 +48,7 @@ const overRpc = ({ cluster, host, keyring, network, stats }: ProgramContext): Cl
       onSuccess: (bytes) => onOutcomes(BatchCodec.outcomes.decode(bytes)),
       onFailure: () => new NoAnswer({ address, why: "ended the connection" })
     })
-    yield* Effect.timeoutOrElse(receive, { duration: 3_000, orElse: () => new NoAnswer({ address, why: "timed out" }) })
+    yield* receive
     return {
       address,
       send: (groups) =>
@@ -76,7 +78,7 @@ const overHttp = (context: ProgramContext, route: Route): Layer.Layer<ClientTran
   const http = HttpTransport.layer(
     ports.map((port) => ({ url: `http://127.0.0.1:${port}`, headers: Effect.succeed({}) }))
   )
-  const streaming = Effect.flatMap(ClientTransport, (plain) => withStreaming(plain, dialStream(context)))
+  const streaming = Effect.map(ClientTransport, (plain) => withStreaming(plain, dialStream(context)))
   return route.endsWith("stream") ? Layer.provide(Layer.effect(ClientTransport, streaming), http) : http
 }
 
@@ -94,12 +96,12 @@ const dialStream = ({ host, keyring, network, stats }: ProgramContext): DialSock
         stats.streamMessages += 1
         socket.send(message)
       })
-    return { messages: Stream.fromQueue(socket.incoming), send, onIdle: () => {} }
+    return { messages: Stream.fromQueue(socket.incoming), send }
   })
 
 const handshakeFailed = (status: number) =>
   new DialFailed({
-    kind: status === 401 ? "unauthenticated" : status < 500 ? "unsupported" : "transient",
+    kind: status === 401 ? "unauthenticated" : status < 500 ? "refused" : "failed",
     why: `the handshake returned ${status}`
   })
 

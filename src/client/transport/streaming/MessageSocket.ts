@@ -2,6 +2,7 @@
  * The interface between the streaming transport and a WebSocket. Tests and the simulator implement it in memory.
  */
 import { Data, type Effect, type Scope, type Stream } from "effect"
+import type { Failure } from "../../manager/Events.ts"
 import type { Rotation } from "../Credentials.ts"
 
 export interface MessageSocket {
@@ -11,21 +12,13 @@ export interface MessageSocket {
   readonly messages: Stream.Stream<string>
   /** Sends a text message, and succeeds when the socket can accept the next message or has closed. */
   readonly send: (message: string) => Effect.Effect<void>
-  /** Calls the listener after each period without traffic. The timer does not keep the process alive. */
-  readonly onIdle: (millis: number, listener: () => void) => void
 }
 
 /** Opens a WebSocket to the streaming API at one of the transport's addresses. The socket closes with the scope. */
 export type DialSocket = (address: string) => Effect.Effect<MessageSocket, DialFailed, Scope.Scope>
 
 export class DialFailed extends Data.TaggedError("DialFailed")<{
-  /**
-   * - `unsupported`: the address does not serve the streaming API to this client
-   * - `unauthenticated`: the handshake got a 401
-   * - `unreachable`: no verified connection to the address could be opened
-   * - `transient`: another dial may succeed, because a load balancer can select another node
-   */
-  readonly kind: "unsupported" | "unauthenticated" | "unreachable" | "transient"
+  readonly kind: Failure
   /** A short phrase, which is printed after the address. */
   readonly why: string
 }> {}

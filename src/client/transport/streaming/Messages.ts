@@ -46,17 +46,20 @@ const NodeEvent = Schema.Struct({
   ready: Schema.Boolean,
   limits: Schema.Struct({ messageBytes: Positive, messageRequests: Positive, idleMs: Positive })
 })
-export type NodeEvent = typeof NodeEvent.Type
 
-export type Limits = NodeEvent["limits"]
+export type Limits = typeof NodeEvent.Type["limits"]
+
+/** Gateways limit the size of a message, often to 64 KiB. */
+const batchBytes = 32_768
 
 /** Joins encoded requests into as few messages as the limits allow. Each request must satisfy `fitsInMessage`. */
 export const packMessages = (requests: ReadonlyArray<string>, limits: Limits): ReadonlyArray<string> => {
   const messages: Array<Array<string>> = []
+  const bytesMax = Math.min(limits.messageBytes, batchBytes - 1)
   let bytes = Infinity
   for (const request of requests) {
     const added = Buffer.byteLength(request) + ",".length
-    if (bytes + added > limits.messageBytes || messages.at(-1)!.length === limits.messageRequests) {
+    if (bytes + added > bytesMax || messages.at(-1)!.length === limits.messageRequests) {
       messages.push([])
       bytes = "[".length
     }

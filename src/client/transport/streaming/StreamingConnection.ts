@@ -1,55 +1,49 @@
 /**
- * The client's side of one connection to the streaming API. It matches responses to requests, and tracks the state that
- * the node reports. A message that cannot be decoded ends the connection, so the engine retries on a new connection.
+ * The client's side of one connection to the streaming API. It matches responses to requests, and reports the state of
+ * the node. A message that cannot be decoded ends the connection, so the engine retries on a new connection.
  */
-import { Deferred, Effect, FiberSet, Option, type Scope, Stream } from "effect"
+import { Deferred, Effect, Option, type Scope, Stream } from "effect"
 import { InvalidRequest } from "../../../api/Problems.ts"
 import type { Group, Operation, Outcome } from "../../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../../data/ShortLivedMap.ts"
+import type { NodeState } from "../../manager/Events.ts"
 import type { OnOutcomes, SessionNotice } from "../ClientTransport.ts"
 import * as Messages from "./Messages.ts"
 import { DialFailed, type MessageSocket } from "./MessageSocket.ts"
 
-/** The engine numbers its requests from 1. */
-const keepAliveId = 0
+type OnNode = (state: NodeState) => void
 
 export class StreamingConnection {
   readonly #socket: MessageSocket
   readonly #onOutcomes: OnOutcomes
+  readonly #onNode: OnNode
   /** The kind of each request that has no response yet. */
   readonly #pending = new ShortLivedMap<number, Operation["_tag"]>()
   readonly #identified = Deferred.makeUnsafe<void, DialFailed>()
   readonly #ended = Deferred.makeUnsafe<string>()
-  #node!: Messages.NodeEvent
+  #limits!: Messages.Limits
 
-  private constructor(socket: MessageSocket, onOutcomes: OnOutcomes) {
+  private constructor(socket: MessageSocket, onOutcomes: OnOutcomes, onNode: OnNode) {
     this.#socket = socket
     this.#onOutcomes = onOutcomes
+    this.#onNode = onNode
   }
 
   /** Reads from the socket until the scope closes. Succeeds when the node has identified itself. */
   static readonly open = Effect.fnUntraced(function*(
     socket: MessageSocket,
-    onOutcomes: OnOutcomes
+    onOutcomes: OnOutcomes,
+    onNode: OnNode
   ): Effect.fn.Return<StreamingConnection, DialFailed, Scope.Scope> {
-    const connection = new StreamingConnection(socket, onOutcomes)
-    const fork = yield* FiberSet.makeRuntime()
-    fork(socket.messages.pipe(
+    const connection = new StreamingConnection(socket, onOutcomes, onNode)
+    yield* socket.messages.pipe(
       Stream.runForEachArray((messages) => Effect.sync(() => messages.forEach((text) => connection.#receive(text)))),
-      Effect.ensuring(Effect.sync(() => connection.#end("ended the connection")))
-    ))
+      Effect.ensuring(Effect.sync(() => connection.#end("ended the connection"))),
+      Effect.forkScoped({ startImmediately: true })
+    )
     yield* Deferred.await(connection.#identified)
-    socket.onIdle(Math.ceil(connection.node.limits.idleMs / 3), () => {
-      if (connection.#pending.get(keepAliveId) !== undefined) connection.#end("stopped responding")
-      else fork(connection.send([{ operations: [{ _tag: "Ping", id: keepAliveId }] }]))
-    })
     return connection
   })
-
-  /** The state that the node reported last. */
-  get node(): Messages.NodeEvent {
-    return this.#node
-  }
 
   /** Waits for the connection to end, and returns the reason. */
   get ended(): Effect.Effect<string> {
@@ -61,7 +55,7 @@ export class StreamingConnection {
   }
 
   #encode(groups: ReadonlyArray<Group>): ReadonlyArray<string> {
-    const { limits } = this.#node
+    const limits = this.#limits
     const renewals: Array<string> = []
     const others: Array<string> = []
     for (const group of groups) {
@@ -105,7 +99,9 @@ export class StreamingConnection {
     if (item["event"] === "node") {
       const node = Messages.decodeNodeEvent(item)
       if (Option.isNone(node)) return false
-      this.#node = node.value
+      const { leaderId, limits, nodeId, ready } = node.value
+      this.#limits = limits
+      this.#onNode({ node: nodeId, leader: leaderId ?? "", isReady: ready, idleMillis: limits.idleMs })
       Deferred.doneUnsafe(this.#identified, Effect.void)
     } else if (item["event"] === "notice") {
       const notice = Messages.decodeNoticeEvent(item)
@@ -117,7 +113,7 @@ export class StreamingConnection {
 
   #end(why: string): void {
     Deferred.doneUnsafe(this.#ended, Effect.succeed(why))
-    Deferred.doneUnsafe(this.#identified, Effect.fail(new DialFailed({ kind: "transient", why })))
+    Deferred.doneUnsafe(this.#identified, Effect.fail(new DialFailed({ kind: "failed", why })))
   }
 }
 

@@ -8,7 +8,7 @@ import { type ClientOptions, WebSocket } from "@effect/platform-node/NodeWS"
 import { type Cause, Deferred, Effect, Queue, type Scope, Stream } from "effect"
 import type { Socket } from "node:net"
 import { connectOptions } from "../../../net/HostNames.ts"
-import { codeOf, describeConnectError } from "../../ClientErrors.ts"
+import { describeSocketError, describeStatus, isReset } from "../ConnectionErrorHints.ts"
 import { makeRotation, type Rotation } from "../Credentials.ts"
 import { accessTo, isRetryableStatus } from "../HttpOperations.ts"
 import { hostOf, type HttpTarget, keyIn } from "../NodeUrl.ts"
@@ -28,7 +28,7 @@ export const dialWebSocket = Effect.fnUntraced(function*(
 ): Effect.fn.Return<MessageSocket, DialFailed, Scope.Scope> {
   const access = yield* Effect.mapError(accessTo(url, headers), unreachable)
   if (access.verifiers === null && (yield* hasCustomFetch)) {
-    return yield* new DialFailed({ kind: "unsupported", why: "`fetch` has a proxy or other custom settings" })
+    return yield* new DialFailed({ kind: "refused", why: "`fetch` has a proxy or other custom settings" })
   }
   const options = { headers: yield* Effect.mapError(access.headers, unreachable) }
   const rotation = rotationOf(Effect.map(access.headers, keyIn), keyIn(options.headers))
@@ -64,7 +64,7 @@ const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions,
     (ws) => Effect.sync(() => ws.terminate())
   )
   // As over HTTP, only the timers of calls and sessions keep the process alive.
-  const net = (yield* Deferred.await(opened)).unref()
+  yield* Effect.map(Deferred.await(opened), (net) => net.unref())
   return {
     rotation,
     messages: Stream.fromQueue(messages),
@@ -73,22 +73,21 @@ const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions,
         if (ws.bufferedAmount >= unsentBytesMax) return ws.send(message, () => resume(Effect.void))
         ws.send(message)
         return resume(Effect.void)
-      }),
-    onIdle: (millis, listener) => void net.setTimeout(millis).on("timeout", listener)
+      })
   } satisfies MessageSocket
 })
 
 const rejection = (status: number): DialFailed => {
   const why = `the WebSocket handshake returned ${status}`
   if (status === 401) return new DialFailed({ kind: "unauthenticated", why })
-  return new DialFailed({ kind: isRetryableStatus(status) ? "transient" : "unsupported", why })
+  return new DialFailed(
+    isRetryableStatus(status) ? { kind: "failed", why: describeStatus(status) } : { kind: "refused", why }
+  )
 }
 
 /** A TCP load balancer accepts a connection, and closes it if the selected node is down. */
 const connectionFailure = (cause: Error): DialFailed =>
-  codeOf(cause) === "ECONNRESET" || codeOf(cause) === "EPIPE"
-    ? new DialFailed({ kind: "transient", why: "ended the connection" })
-    : unreachable(cause)
+  new DialFailed({ kind: isReset(cause) ? "failed" : "unreachable", why: describeSocketError(cause) })
 
 const unreachable = (cause: unknown): DialFailed =>
-  new DialFailed({ kind: "unreachable", why: describeConnectError(cause) })
+  new DialFailed({ kind: "unreachable", why: describeSocketError(cause) })

@@ -36,10 +36,10 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
     runs
   },
   {
-    name: "a connection that is not in use outlives its closed client",
-    file: "client/engine/Connections.ts",
-    from: "Scope.fork(this.#scope)",
-    to: "Scope.make()",
+    name: "a connection outlives its closed client",
+    file: "client/engine/Driver.ts",
+    from: "this.#fork(connection.run)",
+    to: "this.#fork(Effect.asVoid(Effect.forkDetach(connection.run)))",
     symptom: "a closed client is not idle",
     drive
   },

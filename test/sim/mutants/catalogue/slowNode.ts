@@ -21,17 +21,17 @@ export const slowNodeMutants: ReadonlyArray<Mutant> = [
     ...simulated
   },
   {
-    name: "a client's hedge delay never decays",
-    file: "client/engine/OverdueCalls.ts",
-    from: "this.#delayMillis / 2 ** Math.floor((now - this.#raisedAt) / halfLifeMillis)",
-    to: "this.#delayMillis",
-    test: "test/client/AfterDelays.test.ts"
+    name: "a lease counts from a later attempt than the one that was answered",
+    file: "client/engine/Dispatcher.ts",
+    from: "older.call.sentAt = older.sentAt",
+    to: "",
+    test: "test/client/Resends.test.ts"
   },
   {
     name: "a client stays with a node that rejects its requests",
     file: "client/engine/Dispatcher.ts",
-    from: "    call.rejectedSince = Math.min(call.rejectedSince, call.sentAt)\n",
-    to: "",
+    from: "Math.floor(now - call.startedAt)",
+    to: "call.channel === null ? 0 : Math.floor(now - call.sentAt)",
     test: "test/client/SlowNodes.test.ts"
   },
   {

@@ -1,0 +1,37 @@
+/**
+ * The fleet program of the TypeScript client (see `Fleet.ts`). Its first argument is the path of `holdfast/promise`.
+ */
+import { setTimeout as sleep } from "node:timers/promises"
+import type * as Holdfast from "../../../src/promise.ts"
+import type { Plan } from "../Fleet.ts"
+
+const { createClient }: typeof Holdfast = await import(process.argv[2]!)
+const plan: Plan = JSON.parse(process.argv[3]!)
+const counts = { granted: 0, lost: 0, failed: 0 }
+const startedAt = performance.now()
+let started = 0
+
+const acquire = async (index: number): Promise<void> => {
+  if (plan.perSecond > 0) await sleep(Math.max(0, startedAt + 1_000 * index / plan.perSecond - performance.now()))
+  const client = await createClient({
+    nodes: plan.urls,
+    key: process.env["HOLDFAST_KEY"],
+    ttl: 1_000 * plan.ttlSeconds
+  })
+  const { signal } = await client.acquire(`${plan.prefix}/${Math.floor(index / plan.clientsPerLock)}`)
+  counts.granted += 1
+  if (signal.aborted) counts.lost += 1
+  else signal.addEventListener("abort", () => counts.lost += 1)
+}
+
+const startClients = async (): Promise<void> => {
+  if (started === plan.clients) return
+  await acquire(started++).catch((error: unknown) => {
+    console.error(error)
+    counts.failed += 1
+  })
+  await startClients()
+}
+
+setInterval(() => console.log(JSON.stringify(counts)), 100)
+await Promise.all(Array.from({ length: Math.min(plan.concurrency, plan.clients) }, startClients))

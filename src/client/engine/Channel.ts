@@ -1,0 +1,70 @@
+/**
+ * The dispatcher's view of one connection. Its windows limit the requests in flight, so that a renewal never queues
+ * behind a backlog, and a switch repeats few requests. Waits have no window, because a node does not acknowledge them.
+ */
+import type { Call } from "./PendingCall.ts"
+
+const httpSockets = 64
+const streamRequestsMax = 4_096
+
+/** Each repeated `OpenSession` may open a surplus session. */
+const streamOpensMax = 128
+
+interface Window {
+  free: number
+  readonly queued: Set<Call>
+}
+
+const makeWindow = (free: number): Window => ({ free, queued: new Set() })
+
+export class Channel {
+  /** Whether each request has its own socket, so that closing the socket withdraws an acquire. */
+  readonly isPooled: boolean
+  /** Whether an operation has failed repeatedly since the driver's last tick. */
+  isFailing = false
+  readonly #renewals: Window
+  readonly #opens: Window
+  readonly #requests: Window
+
+  constructor(isPooled: boolean) {
+    this.isPooled = isPooled
+    this.#renewals = makeWindow(isPooled ? httpSockets : streamRequestsMax)
+    this.#requests = makeWindow(isPooled ? httpSockets : streamRequestsMax)
+    this.#opens = isPooled ? this.#requests : makeWindow(streamOpensMax)
+  }
+
+  get hasQueued(): boolean {
+    return this.#renewals.queued.size + this.#opens.queued.size + this.#requests.queued.size > 0
+  }
+
+  /** Takes a place in the call's window. If there is none, queues the call and returns false. */
+  admit(call: Call): boolean {
+    if (call.isBlocking) return true
+    const window = this.#windowOf(call)
+    if (window.free === 0) {
+      window.queued.add(call)
+      return false
+    }
+    window.free -= 1
+    return true
+  }
+
+  release(call: Call): void {
+    if (!call.isBlocking) this.#windowOf(call).free += 1
+  }
+
+  /** Removes and yields queued calls while their windows have space. The caller admits each before the next. */
+  *dequeue(): Iterable<Call> {
+    for (const window of [this.#renewals, this.#opens, this.#requests]) {
+      for (const call of window.queued) {
+        if (window.free === 0) break
+        window.queued.delete(call)
+        yield call
+      }
+    }
+  }
+
+  #windowOf({ kind }: Call): Window {
+    return kind === "renewal" ? this.#renewals : kind === "open" ? this.#opens : this.#requests
+  }
+}

@@ -1,0 +1,286 @@
+/**
+ * The driver of the connection manager (docs/reference/connections.md). It owns the connections and the client's one
+ * timer, reports events to the manager, and performs its actions. It selects no node itself.
+ *
+ * Effect's timers keep a process alive, so an idle client closes all connections but the active one and stops ticking.
+ */
+import { Effect, Random } from "effect"
+import type { NoAnswer } from "../ClientErrors.ts"
+import { ConnectionManager } from "../manager/ConnectionManager.ts"
+import { constants, never } from "../manager/Constants.ts"
+import type { Action, Event } from "../manager/Events.ts"
+import { failureOf, type NetworkTransport } from "../transport/NetworkTransport.ts"
+import { fallbackMessage, unreachableMessage } from "./CallErrors.ts"
+import type { Fork } from "./ClientSession.ts"
+import { type Dispatcher, drainMillis } from "./Dispatcher.ts"
+import { type Dial, NodeConnection } from "./NodeConnection.ts"
+import type { SessionPool } from "./SessionPool.ts"
+
+const customCapabilities = { canStream: true, canFallBack: false, keepsSpare: false }
+
+/** The precision of deadlines and retries. */
+const resolutionMillis = constants.busyTickMillis
+
+/** How long the cluster may be unreachable before the client logs a warning. */
+const warnAfterMillis = 3_000
+
+/** When a client without sessions counts as idle. Nothing else keeps its process alive. */
+const sessionlessIdleMillis = 1_000
+
+export class Driver {
+  readonly #dispatcher: Dispatcher
+  readonly #sessions: SessionPool
+  readonly #transport: NetworkTransport
+  readonly #fork: Fork
+  readonly #manager: ConnectionManager
+  readonly #connections = new Map<number, NodeConnection>()
+  /** The event in progress, and those that its actions have caused. */
+  readonly #events: Array<Event> = []
+  #active: NodeConnection | null = null
+  #nodes: ReadonlyArray<string> = []
+  /** The leader's address, if the transport can dial it. */
+  #leader = ""
+  #isResolving = false
+  #timer: { readonly at: number; readonly millis: number; cancel?: () => void } | null = null
+  /** Whether the last tick reported any work. */
+  #hasWork = false
+  #usedAt = -Infinity
+  /** When to warn about the current outage: null if there is none, and `Infinity` after the warning. */
+  #warnAt: number | null = null
+  /** Logged once plain HTTP has worked, because a wrong URL also refuses upgrades. */
+  #fallbackWarning: string | null = null
+
+  constructor(dispatcher: Dispatcher, sessions: SessionPool, transport: NetworkTransport, fork: Fork) {
+    this.#dispatcher = dispatcher
+    this.#sessions = sessions
+    this.#transport = transport
+    this.#fork = fork
+    const seed = 1 + Math.floor(dispatcher.options.random() * (2 ** 31 - 3))
+    this.#manager = new ConnectionManager({ ...transport.capabilities ?? customCapabilities, seed })
+  }
+
+  /** Called for each new or retried call. */
+  wake(): void {
+    this.#tickWithin(this.#active === null && !this.#hasWork ? 0 : resolutionMillis)
+  }
+
+  /** Replaces the connections if the application has a newer key. Otherwise fails the calls whose key was rejected. */
+  keyRejected(): void {
+    const active = this.#active
+    if (active?.credentials !== "current") return
+    active.credentials = "checking"
+    const decide = (hasOtherKey: boolean) => {
+      if (active.credentials !== "checking") return
+      active.credentials = "current"
+      if (active !== this.#active) return
+      if (!hasOtherKey) return this.#dispatcher.failUnauthenticated()
+      for (const connection of [...this.#others, active]) if (connection.link !== null) connection.outdate()
+      this.#tickWithin(0)
+    }
+    this.#fork(Effect.map(Effect.andThen(Effect.yieldNow, active.link?.hasOtherKey ?? Effect.succeed(false)), decide))
+  }
+
+  get #others(): ReadonlyArray<NodeConnection> {
+    return [...this.#connections.values()].filter((connection) => connection !== this.#active)
+  }
+
+  // Events
+
+  #report(event: Event): void {
+    if (this.#events.push(event) > 1) return
+    for (const next of this.#events) {
+      for (const action of this.#manager.step(Math.floor(this.#dispatcher.now), next)) this.#perform(action)
+    }
+    this.#events.length = 0
+    const needsTicks = this.#hasWork || this.#connections.size > Number(this.#active !== null)
+    if (needsTicks) this.#tickWithin(Math.min(this.#manager.tickMillis, constants.quietTickMillis))
+    // Otherwise the manager would take the time until the next event for a pause of the process.
+    else this.#manager.tickMillis = never
+  }
+
+  #tickWithin(millis: number): void {
+    if (millis >= (this.#timer?.millis ?? Infinity)) return
+    const at = this.#dispatcher.now + millis
+    if (millis > 0 && at >= (this.#timer?.at ?? Infinity)) return
+    this.#timer?.cancel?.()
+    this.#timer = { at, millis }
+    const due = millis === 0 ? Effect.yieldNow : Effect.sleep(millis)
+    this.#timer.cancel = this.#fork(Effect.map(due, () => this.#tick()))
+  }
+
+  #tick(): void {
+    const dispatcher = this.#dispatcher
+    this.#timer = null
+    const { busy, dueAt, isUsed, load, undrained } = dispatcher.tick()
+    const { now } = dispatcher
+    const { inUse } = this.#sessions
+    const hadWork = this.#hasWork
+    this.#hasWork = inUse.length > 0 || !dispatcher.isIdle
+    if (isUsed || inUse.length > 0) this.#usedAt = now
+    for (const connection of this.#others) this.#inspect(connection, busy.has(connection.channel), now)
+    this.#warnIfUnreachable(now)
+    if (this.#active === null && this.#hasWork && (!hadWork || this.#nodes.length === 0)) this.#resolve()
+    this.#report({
+      type: "tick",
+      ...load,
+      sessions: inUse.length,
+      ttlMillis: Math.floor(inUse.reduce((least, { ttlMillis }) => Math.min(least, ttlMillis), load.ttlMillis)),
+      undrained: this.#others.filter(({ channel }) => undrained.has(channel)).map(({ dial }) => dial.id)
+    })
+    for (const { channel, dial } of this.#connections.values()) {
+      if (channel.isFailing) this.#report({ type: "failing", id: dial.id })
+      channel.isFailing = false
+    }
+    this.#tickWithin(Math.max(resolutionMillis, Math.ceil(dueAt - now)))
+  }
+
+  /** Closes a connection that has drained or that an idle client does not need, and records a dial that hangs. */
+  #inspect(connection: NodeConnection, isBusy: boolean, now: number): void {
+    const { dial: { address, id }, dialedAt, drainsUntil, link } = connection
+    const { nodeErrors } = this.#dispatcher
+    const idleMillis = this.#sessions.isEmpty ? sessionlessIdleMillis : constants.spareIdleMillis
+    const isDrained = drainsUntil < Infinity && !isBusy && link?.drained === undefined
+    if (isDrained || now >= drainsUntil) this.#close(connection)
+    else if (!this.#hasWork && now - this.#usedAt >= idleMillis) {
+      this.#close(connection)
+      this.#report({ type: "closed", id, failure: "unreachable" })
+    } else if (link === null && now - dialedAt >= warnAfterMillis) {
+      nodeErrors.set(address, `no response within ${warnAfterMillis / 1000} s`)
+    }
+  }
+
+  #warnIfUnreachable(now: number): void {
+    const { isResponsive, nodeErrors } = this.#dispatcher
+    if (isResponsive || (!this.#hasWork && this.#warnAt !== Infinity)) this.#warnAt = null
+    else if (now >= (this.#warnAt ??= now + warnAfterMillis) && nodeErrors.size > 0) {
+      this.#warnAt = Infinity
+      this.#fork(Effect.logWarning(unreachableMessage(nodeErrors)))
+    }
+  }
+
+  /** Looks up the addresses in the background. They are shuffled, because plain HTTP uses them in order. */
+  #resolve(): void {
+    if (this.#isResolving) return
+    this.#isResolving = true
+    const { nodes, nodesNow = Effect.succeed(nodes) } = this.#transport
+    this.#fork(Effect.map(Effect.flatMap(nodesNow, Random.shuffle), (found) => {
+      this.#setNodes(found)
+      this.#isResolving = false
+    }))
+  }
+
+  #setNodes(found: ReadonlyArray<string>): void {
+    const added = found.filter((node) => !this.#nodes.includes(node))
+    const removed = this.#nodes.filter((node) => !found.includes(node))
+    if (added.length + removed.length === 0) return
+    this.#nodes = found
+    this.#reportAddresses()
+    // After a failed lookup, the host name stands for its addresses, which may still be valid.
+    if (added.some((node) => this.#transport.nodes.includes(node))) return
+    for (const { dial } of this.#connections.values()) {
+      if (removed.includes(dial.address)) this.#report({ type: "outdated", id: dial.id })
+    }
+  }
+
+  #reportAddresses(): void {
+    const addresses = new Set(this.#leader === "" ? this.#nodes : [...this.#nodes, this.#leader])
+    this.#report({ type: "addresses", addresses: [...addresses] })
+  }
+
+  #onEvent(connection: NodeConnection, event: Event): void {
+    const { dial: { kind }, state: { leader } } = connection
+    if (kind === "probe") this.#close(connection)
+    this.#report(event)
+    // Connecting may have revealed that a host name has several addresses.
+    if (event.type === "opened") this.#resolve()
+    if (!this.#transport.followsLeader || event.type === "pong" || leader === "" || leader === this.#leader) return
+    this.#leader = leader
+    this.#reportAddresses()
+  }
+
+  #onFailure(connection: NodeConnection, error: NoAnswer): void {
+    const { address, id } = connection.dial
+    this.#dispatcher.nodeErrors.set(address, error.why)
+    if (connection.link?.drained === undefined) this.#close(connection)
+    else {
+      this.#drain(connection)
+      this.#dispatcher.channelLost(connection.channel)
+    }
+    this.#report({ type: "closed", id, failure: failureOf(error) })
+    if (this.#active === null) this.#tickWithin(0)
+  }
+
+  // Actions
+
+  #perform(action: Action): void {
+    if (action.type === "dial") return this.#dial(action)
+    if (action.type === "resend") return this.#dispatcher.resendOverdue(action.ageMillis)
+    if (action.type === "renew") return this.#confirmWait()
+    if (action.type === "fallback") {
+      this.#fallbackWarning = fallbackMessage(action.address, this.#dispatcher.nodeErrors.get(action.address))
+      return
+    }
+    const connection = this.#connections.get(action.id)
+    // The connection has failed, and its `closed` event is still queued.
+    if (connection?.drainsUntil !== Infinity) return
+    if (action.type === "ping") connection.ping()
+    else if (action.type === "drain") this.#drain(connection)
+    else if (action.type === "close") this.#close(connection)
+    else this.#activate(connection, action.type)
+  }
+
+  #dial(dial: Dial): void {
+    const connection: NodeConnection = new NodeConnection(dial, {
+      dispatcher: this.#dispatcher,
+      transport: this.#transport,
+      onEvent: (event) => this.#onEvent(connection, event),
+      onFailure: (error) => this.#onFailure(connection, error)
+    })
+    this.#connections.set(dial.id, connection)
+    this.#fork(connection.run)
+    this.#resolve()
+  }
+
+  #confirmWait(): void {
+    // An in-memory cluster has no other node, and an early renewal would shift the expiry that a user's test expects.
+    if (this.#transport.capabilities !== undefined || this.#nodes.length > 1) this.#dispatcher.renewOneWait()
+  }
+
+  #activate(connection: NodeConnection, type: "switch" | "move"): void {
+    const dispatcher = this.#dispatcher
+    this.#active = connection
+    // The streaming API sends a session's notices only on the connections that have used the session.
+    if (connection.state.node !== "") { for (const session of this.#sessions.inUse) session.renewEarly() }
+    dispatcher.connected(connection.channel, type)
+    dispatcher.nodeErrors.clear()
+    dispatcher.nodeErrors.set(connection.dial.address, "connected, awaiting a response")
+    connection.wake()
+    if (connection.dial.kind !== "http" || this.#fallbackWarning === null) return
+    this.#fork(Effect.logWarning(this.#fallbackWarning))
+    this.#fallbackWarning = null
+  }
+
+  /** Closing at once could withdraw a wait that has not moved yet, or lose the ID of a surplus session. */
+  #drain(connection: NodeConnection): void {
+    if (connection.drainsUntil < Infinity) return
+    const { now, size } = this.#dispatcher
+    this.#deactivate(connection)
+    connection.drainsUntil = now + drainMillis + size * constants.httpWaitMillis
+    const drained = connection.link?.drained
+    if (drained === undefined) this.#tickWithin(0)
+    else this.#fork(connection.whileOpen(Effect.map(drained, () => this.#close(connection))))
+  }
+
+  #close(connection: NodeConnection): void {
+    this.#deactivate(connection)
+    this.#connections.delete(connection.dial.id)
+    if (connection.link !== null) this.#dispatcher.channelLost(connection.channel)
+    connection.close()
+  }
+
+  #deactivate(connection: NodeConnection): void {
+    if (connection !== this.#active) return
+    this.#active = null
+    this.#dispatcher.disconnected()
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * What the package's own transports add to the public `ClientTransport` interface. A custom transport has none of it:
+ * its connections count as streams, and it gets no spare.
+ */
+import type { Effect, Scope } from "effect"
+import { NoAnswer } from "../ClientErrors.ts"
+import type { Failure, Kind, NodeState, Options } from "../manager/Events.ts"
+import type { ClientTransport, Link, OnOutcomes, Preference } from "./ClientTransport.ts"
+
+export interface NetworkTransport extends Omit<ClientTransport["Service"], "connect"> {
+  readonly capabilities?: Omit<Options, "seed">
+  readonly connect: (
+    address: string,
+    onOutcomes: OnOutcomes,
+    options?: DialOptions
+  ) => Effect.Effect<Link, NoAnswer, Scope.Scope>
+}
+
+export interface DialOptions extends Preference {
+  readonly kind?: Kind
+  readonly onNode?: (state: NodeState) => void
+  /** Called when one request has failed without a node's response, and the connection remains usable. */
+  readonly onRequestLost?: (id: number, why: string) => void
+}
+
+/** A failed dial of a stream, with its evidence for or against plain HTTP. */
+export class NoStream extends NoAnswer {
+  readonly failure: Failure
+
+  constructor(address: string, why: string, failure: Failure) {
+    super({ address, why })
+    this.failure = failure
+  }
+}
+
+export const failureOf = (error: NoAnswer): Failure => error instanceof NoStream ? error.failure : "failed"
