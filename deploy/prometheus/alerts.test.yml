@@ -527,8 +527,29 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: holdfast }
             exp_annotations:
-              summary: "20 locks were lost in ten minutes because their sessions expired"
-              description: "Clients are crashing, hanging, or unable to reach the cluster. `holdfast watch` shows which clients held the locks."
+              summary: "20 locks were lost in ten minutes"
+              description: "Clients are crashing, pausing, or unable to renew. `holdfast_lock_losses_total` has the causes that they reported."
+              runbook: docs/operate/runbook.md#holdfastlockslost
+
+  - name: HoldfastLocksLost sums the losses that clients report to all nodes, and ignores force-releases
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_losses_total{job="holdfast",instance="n1",cause="no-leader"}'
+        values: "0x48 10x10"
+      - series: 'holdfast_lock_losses_total{job="holdfast",instance="n2",cause="slow"}'
+        values: "0x48 10x10"
+      - series: 'holdfast_lock_losses_total{job="holdfast",instance="n1",cause="force-released"}'
+        values: "0+5x59"
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: HoldfastLocksLost
+      - eval_time: 13m
+        alertname: HoldfastLocksLost
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast }
+            exp_annotations:
+              summary: "20 locks were lost in ten minutes"
+              description: "Clients are crashing, pausing, or unable to renew. `holdfast_lock_losses_total` has the causes that they reported."
               runbook: docs/operate/runbook.md#holdfastlockslost
 
   - name: HoldfastEventLoopLags fires after two minutes above 100 ms

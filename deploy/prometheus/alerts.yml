@@ -186,12 +186,15 @@ groups:
           runbook: docs/operate/runbook.md#holdfastinboxfills
 
       - alert: HoldfastLocksLost
-        expr: max by (job) (increase(holdfast_lock_expiries_total{job="holdfast",reason="session-expired"}[10m])) > 10
+        # A client reports a loss to one node. A crashed client reports nothing, but every node counts the expiry.
+        expr: >-
+          sum by (job) (increase(holdfast_lock_losses_total{job="holdfast",cause!~"force-released|max-hold"}[10m])) > 10
+          or max by (job) (increase(holdfast_lock_expiries_total{job="holdfast",reason="session-expired"}[10m])) > 10
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanize }} locks were lost in ten minutes because their sessions expired"
-          description: "Clients are crashing, hanging, or unable to reach the cluster. `holdfast watch` shows which clients held the locks."
+          summary: "{{ $value | humanize }} locks were lost in ten minutes"
+          description: "Clients are crashing, pausing, or unable to renew. `holdfast_lock_losses_total` has the causes that they reported."
           runbook: docs/operate/runbook.md#holdfastlockslost
 
       - alert: HoldfastEventLoopLags

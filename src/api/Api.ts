@@ -7,6 +7,7 @@
 import { HttpApi, HttpApiMiddleware, OpenApi } from "effect/http-api"
 import { makeAccessGroup } from "./AccessEndpoints.ts"
 import { Authentication } from "./Authentication.ts"
+import { makeClientsGroup } from "./ClientEndpoints.ts"
 import { makeClusterGroup } from "./ClusterEndpoints.ts"
 import { makeEventsGroup } from "./Events.ts"
 import { makeFields } from "./FieldSchemas.ts"
@@ -30,6 +31,7 @@ export const makeApi = (limits: Limits) => {
       makeLocksGroup(fields),
       makeEventsGroup(fields),
       makeClusterGroup(fields),
+      makeClientsGroup(fields),
       makeAccessGroup(fields)
     )
     .middleware(Authentication)

@@ -4,9 +4,12 @@
  * An entry keyed by `field` applies in every schema, unless there is a more specific `Schema.field` entry. A test
  * checks that every field has an entry.
  */
+import { lossCauses } from "./LossReport.ts"
 
 export const fieldDescription = (schema: string, field: string): string | undefined =>
   descriptions[`${schema}.${field}`] ?? descriptions[field]
+
+const libraryVersion = "The version of the client's library; empty if it is unknown."
 
 const descriptions: Readonly<Record<string, string>> = {
   // Problems.
@@ -267,6 +270,32 @@ const descriptions: Readonly<Record<string, string>> = {
   agoMs: "The age of the sample in milliseconds.",
   view: "The node's own report; null if it does not respond.",
   silence: "Why the node does not respond; null if it does.",
+
+  // Clients and losses.
+  clients: "The clients on this page, ordered by label.",
+  connections: "The connections on this page, oldest first.",
+  clientId: "The ID that the client chose, or else one that the node derived. It is not a credential.",
+  library: "The name of the client's library; empty if it is unknown.",
+  "Client.version": libraryVersion,
+  "ClientConnection.version": libraryVersion,
+  "ClientGroup.version": libraryVersion,
+  transport: "The protocol of the client's connection.",
+  address: "The IP address of the client, or of its proxy.",
+  ageMs: "Milliseconds since the client connected.",
+  idleMs: "Milliseconds since the connection opened or renewed a session, or since the last plain HTTP request. Null " +
+    "if it has not, and for Redis and etcd.",
+  spareNodeIds: "The nodes to which the client has further connections.",
+  total: "The number of matching clients on all pages.",
+  summary: "The 50 largest groups of matching clients, by library, version and transport.",
+  count: "The number of clients in the group.",
+  search: "Selects the clients with this text in their label, account, library, version or address. Ignores case.",
+  missingNodes: "The members whose data is missing from this response.",
+  "MissingNode.reason": "Whether the node did not respond, or runs a release before 0.5.0.",
+  losses: "Lost locks, as their clients reported them.",
+  cause: `The cause according to the client: ${lossCauses.join(", ")}. Any other value counts as unknown.`,
+  "Loss.agoMs": "Milliseconds since the loss.",
+  "LossReport.agoMs": "Milliseconds since the loss.",
+  forceRelease: "Who force-released the session (`by`) and why (`reason`), if the node remembers that.",
 
   // Health.
   alive: "Always true: a dead node does not respond.",

@@ -10,6 +10,7 @@ import { LockOrder } from "../lock/LockSearch.ts"
 import { NodeId } from "../raft/Membership.ts"
 import { Address } from "./Address.ts"
 import type { Limits } from "./Limits.ts"
+import { detailLengthMax, lossesPerRequestMax, lossReports } from "./LossReport.ts"
 
 export { NodeId }
 
@@ -56,6 +57,14 @@ const withinMillisMax = 86_400_000
 const heldNamesMax = 64
 const reasonBytesMax = 512
 const renewalsMax = 1_000
+
+const clientConstraints = {
+  losses:
+    `a list of at most ${lossesPerRequestMax} objects, each with a lock's \`name\`, its \`token\`, a \`cause\`, ` +
+    `\`agoMs\`, and a \`detail\` of at most ${detailLengthMax} characters`,
+  search: "a string",
+  transport: `"stream", "rpc", "http", "redis" or "etcd"`
+}
 
 /** Describes the valid values of each request field, as a phrase that follows "must be". */
 export const describeConstraints = (limits: Limits) => ({
@@ -112,7 +121,8 @@ export const describeConstraints = (limits: Limits) => ({
   prune: "true or false",
   now: "true or false",
   raft: `the node's Raft address: host:port, or [host]:port for IPv6`,
-  to: nodeName
+  to: nodeName,
+  ...clientConstraints
 })
 
 const limitMax = 1_000_000_000
@@ -159,6 +169,7 @@ export const makeFields = (limits: Limits) => {
     resize: described("resize", Schema.Boolean),
     takeBackMs: described("takeBackMs", integer(0, withinMillisMax)),
     holding: described("holding", heldLocks(limits.nameBytesMax)),
+    losses: described("losses", lossReports(limits.nameBytesMax)),
     withinMs: described("withinMs", integer(0, withinMillisMax)),
     reason: described("reason", text(0, reasonBytesMax)),
     scope: described("scope", Schema.Literals(["lock", "session"])),

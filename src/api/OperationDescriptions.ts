@@ -67,6 +67,17 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
       "and a progress event follows 15 idle seconds. To resume after a disconnect, send the last ID you received."
   },
 
+  "clients.list": {
+    about: "This node queries all others, and reuses the result for one second plus 2 ms per client, at most a minute."
+  },
+  "clients.viewConnections": { about: "Includes the plain HTTP clients of the last five minutes." },
+  "clients.reportLosses": {
+    about: "For diagnostics only: it releases nothing. Duplicates and locks that you may not acquire are ignored.",
+    example: { losses: [{ name, token: 1, cause: "paused", detail: "this process did not run for 16 s", agoMs: 0 }] }
+  },
+  "clients.losses": { about: "The 32 most recent losses of one lock or, without `name`, of all locks." },
+  "clients.viewLosses": { about: "A node keeps its last 4,096 reports in memory." },
+
   "access.whoAmI": { about: "Without a key, it shows the permissions of unauthenticated requests." },
   "access.logIn": { about: "For the dashboard. Send the key as a bearer token, from the browser to log in." },
   "access.logOut": { about: "The key itself stays valid." },

@@ -28,10 +28,14 @@ const description = "An opaque cursor for the next page"
 /** The cursor for lists of locks. It encodes the name of the last lock on the page. */
 export const lockCursor = opaque.annotate({ description })
 
-/** The cursor for lists of sessions. It encodes the sequence number of the last session on the page. */
-export const sessionCursor = opaque.pipe(
-  Schema.decodeTo(Schema.Natural, SchemaTransformation.numberFromString)
-).annotate({ description })
+/** The cursor for lists of clients. It encodes the sort key of the last client on the page. */
+export const clientCursor = opaque.annotate({ description })
+
+const opaqueNumber = opaque.pipe(Schema.decodeTo(Schema.Natural, SchemaTransformation.numberFromString))
+
+/** The cursors for lists of sessions and connections. They encode the sequence number of the last entry on the page. */
+export const sessionCursor = opaqueNumber.annotate({ description })
+export const connectionCursor = opaqueNumber.annotate({ description })
 
 /** The query parameters of a paginated list: the page size, the cursor and the read consistency. */
 export const pageQuery = <Cursor extends Schema.Top>(fields: Fields, cursor: Cursor) => ({

@@ -7,6 +7,7 @@
 import { Context, Effect, Layer, Result, type Scope, Stream } from "effect"
 import type { RpcClientError } from "effect/rpc"
 import type { HostAndPort } from "../api/Address.ts"
+import type { ClientPage, ClientQuery, Losses } from "../api/ClientEndpoints.ts"
 import {
   firstRelease,
   type Leadership,
@@ -51,6 +52,10 @@ export class AdminClient extends Context.Service<AdminClient, {
   ) => Effect.Effect<LockPage, Unreadable | NotAllowed | NodeLost>
   readonly explainLock: (name: string) => Effect.Effect<Explanation, Unreadable | NotAllowed | NodeLost>
   readonly lockHistory: (name: string) => Effect.Effect<History, Unreadable | NotAllowed | NodeLost>
+  /** Whether the node supports `listClients` and `lockLosses`, which release 0.5.0 added. */
+  readonly listsClients: boolean
+  readonly listClients: (query: ClientQuery) => Effect.Effect<ClientPage, NotAllowed | NodeLost>
+  readonly lockLosses: (name: string) => Effect.Effect<Losses, NotAllowed | NodeLost>
   readonly addMember: (member: { readonly nodeId: NodeId; readonly raft: string }) => Effect.Effect<void, NotChanged>
   readonly removeMember: (nodeId: NodeId) => Effect.Effect<void, NotFound | NotChanged>
   readonly transferLeadership: (to: NodeId | null) => Effect.Effect<Leadership, NotFound | NotChanged>
@@ -102,7 +107,7 @@ export const connectToAny = Effect.fnUntraced(function*(
   return stalled ?? (yield* unreachableError(failures))
 })
 
-const clientOf = ({ address, rpc }: RpcNode): AdminClient["Service"] => {
+const clientOf = ({ address, rpc, status }: RpcNode): AdminClient["Service"] => {
   const read = orLost(address)
   const change = orUnknown(address)
   return {
@@ -115,6 +120,9 @@ const clientOf = ({ address, rpc }: RpcNode): AdminClient["Service"] => {
       ),
     explainLock: (name) => read(rpc.explainLock({ name, consistency: "linearizable" })),
     lockHistory: (name) => read(rpc.lockHistory({ name, consistency: "linearizable" })),
+    listsClients: !/^0\.[1-4]\./.test(status.version),
+    listClients: (query) => read(rpc.listClients(query)),
+    lockLosses: (name) => read(rpc.lockLosses({ name })),
     addMember: (member) => change(rpc.addMember(member)),
     removeMember: (nodeId) => change(rpc.removeMember({ nodeId })),
     transferLeadership: (to) => change(rpc.transferLeadership(to === null ? {} : { to })),

@@ -4,6 +4,7 @@
  * Paths are relative to the page, which may be served under a path prefix by a proxy.
  */
 import type { WhoAmI } from "../api/AccessEndpoints.ts"
+import type { ClientPage, Losses } from "../api/ClientEndpoints.ts"
 import type { Status, Transfer } from "../api/ClusterEndpoints.ts"
 import type { Overview, Past } from "../api/ClusterOverview.ts"
 import type { Explanation, History } from "../api/ExplainAndHistorySchemas.ts"
@@ -129,6 +130,9 @@ export const queries = {
   lock: (name: string) => get<LockView>(`${lockPath(name)}?consistency=stale`),
   explanation: (name: string) => get<Explanation>(`${lockPath(name)}/explain?consistency=stale`),
   lockHistory: (name: string) => get<History>(`${lockPath(name)}/history?consistency=stale${enumVersionParam()}`),
+  losses: (name: string) => get<Losses>(`v1/losses?name=${encodeURIComponent(name)}`),
+  clients: (query: Readonly<Record<string, string>>) =>
+    get<ClientPage>(`cluster/clients?${new URLSearchParams(Object.entries(query).filter(([, value]) => value))}`),
   sessions: (limit: number) => get<SessionPage>(`v1/sessions?consistency=stale&limit=${limit}`)
 }
 

@@ -8,6 +8,7 @@
 import { html } from "htm/preact"
 import { type ComponentChildren, h, render } from "preact"
 import { useMemo } from "preact/hooks"
+import { ClientsPage } from "./ClientsPage.ts"
 import { ClusterPage } from "./ClusterPage.ts"
 import { MembersContext, useClusterState } from "./ClusterState.ts"
 import { StatusLine } from "./HealthBanner.ts"
@@ -54,6 +55,7 @@ const Layout = (
         ${canSee && link("/", "Cluster")}
         ${permissions.prefixes.length > 0 && link("/locks", "Locks")}
         ${canSee && link("/sessions", "Sessions")}
+        ${canSee && link("/clients", "Clients")}
       </nav>
       ${status}${h(AccountMenu, identity)}
     </header>
@@ -74,6 +76,7 @@ const Pages = (props: Props) => {
     const name = lockNameIn(path)
     if (name !== "") return h(LockPage, { key: name, name })
     if (path === "/locks") return h(LockListPage, route)
+    if (path === "/clients") return h(ClientsPage, route)
     if (path === "/sessions") return h(SessionsPage, route)
     if (path === "/") return h(ClusterPage, { ...cluster, isLoggedIn: Boolean(identity.user?.account) })
     return html`<section class="card"><h1>Page not found</h1>

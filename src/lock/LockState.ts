@@ -28,6 +28,7 @@ import { recordLoss } from "./LossNotifications.ts"
 import { PendingRevocations } from "./PendingRevocations.ts"
 import { bytesOfParams, RecordList } from "./RecordList.ts"
 import { departureOutcome, grantedReply, grantOutcome } from "./ReplyBuilders.ts"
+import { RevokedSessions } from "./RevokedSessions.ts"
 import { Session } from "./Session.ts"
 import type { AcquireOutcome, DedupResult, Departure, Numbered, Outcome, ReleaseOutcome } from "./SessionDedup.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
@@ -64,6 +65,7 @@ export class LockState {
   /** The grants that are being force-released, and the sessions that have yet to be notified. */
   readonly noticed = new PendingRevocations()
   readonly sessionsToNotify = new Set<SessionHash>()
+  readonly revokedSessions = new RevokedSessions()
   held = 0
   waiting = 0
   #left: Array<Lock> = []
@@ -131,6 +133,7 @@ export class LockState {
   /** Ends a session with all its grants and waiters, if it has not ended already. Only an expiry starts lock-delays. */
   endSession(session: Session, how: "closed" | "expired"): void {
     if (!this.sessions.delete(session.hash)) return
+    if (session.revocation !== undefined) this.revokedSessions.add(session.hash, session.revocation)
     this.records.remove(this.changing(session))
     this.sessionOrder.remove(session.order)
     this.deadlines.cancel(session)

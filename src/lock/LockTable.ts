@@ -8,6 +8,7 @@
 import type { Revoked } from "./AccountRules.ts"
 import type { LimitsOf } from "./AccountUsage.ts"
 import { applyEntry, nextDeadline } from "./ApplyEntry.ts"
+import type { Notice } from "./Claim.ts"
 import { prepareForLog } from "./CommandRewriting.ts"
 import type { Note } from "./EventRecorder.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
@@ -80,6 +81,8 @@ export interface LockTable {
   readonly time: number
   readonly hasSessions: boolean
   readonly hasSession: (session: SessionHash) => boolean
+  /** Who force-released a session, if it still exists or ended recently. Nodes may differ: see `RevokedSessions`. */
+  readonly revocationOf: (session: SessionHash) => Notice | undefined
   /**
    * The remaining time for which grants are delayed after a restore. The leader must keep advancing the clock until the
    * delay ends.
@@ -213,6 +216,7 @@ const tableOf = (initial: LockState): LockTable => {
     get hasSessions() {
       return state.sessions.size > 0
     },
+    revocationOf: (session) => state.sessions.get(session)?.revocation ?? state.revokedSessions.get(session),
     hasSession: (session) => state.sessions.get(session) !== undefined,
     get heldBackMillis() {
       return Math.max(0, state.grantsAfter - state.time)

@@ -56,6 +56,7 @@ export class LockStore extends Context.Service<LockStore, {
   readonly readSize: LockTable["readSize"]
   readonly isSmallRange: LockTable["isSmallRange"]
   readonly hasSession: (session: SessionHash) => boolean
+  readonly revocationOf: LockTable["revocationOf"]
   /** The earliest expiry deadline, in replicated time. Any later log entry triggers the expiry, even an empty entry. */
   readonly nextDeadline: () => number | undefined
   readonly hasSessions: () => boolean
@@ -116,6 +117,7 @@ export class LockStore extends Context.Service<LockStore, {
       answer: (query, now) => LockQuery.answer(table, query, now),
       place: (lock, session, owner, now) => table.place(lock, session, owner, now),
       waitersAhead: (lock, session, owner) => table.waitersAhead(lock, session, owner),
+      revocationOf: (session) => table.revocationOf(session),
       hasSession: (session) => table.hasSession(session),
       ...figuresOf(() => table),
       format: () => table.format === 2 && accessTable.needsPersisting ? 3 : table.format,

@@ -111,6 +111,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
   /** Whether the session exists in this node's applied state. */
   readonly hasSession: (session: SessionHash) => boolean
+  readonly revocationOf: LockStore["Service"]["revocationOf"]
   /** The approximate number of records in the result of a query, according to this node's applied state. */
   readonly readSize: (query: LockQuery) => number
   /** Whether a range of etcd keys is cheap to scan in this node's applied state. */
@@ -225,6 +226,7 @@ const makeOperations = (
     untilDiverged: repair.untilDiverged,
     place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
     hasSession: (session) => lockStore.hasSession(session),
+    revocationOf: lockStore.revocationOf,
     readSize: lockStore.readSize,
     isSmallRange: lockStore.isSmallRange,
     heldBackMillis: () =>

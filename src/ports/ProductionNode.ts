@@ -16,6 +16,8 @@ import { PlainHttp } from "../server/access/Caller.ts"
 import * as ExpiryWarnings from "../server/access/ExpiryWarnings.ts"
 import * as GuardedServices from "../server/access/GuardedServices.ts"
 import * as NoAuthWarning from "../server/access/NoAuthWarning.ts"
+import { layerClientRegistry } from "../server/clients/ClientRegistry.ts"
+import { Clients } from "../server/clients/Clients.ts"
 import { ClusterAdmin } from "../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../server/cluster/DashboardOverview.ts"
@@ -115,11 +117,15 @@ const services = Layer.mergeAll(
   ClusterAdmin.layer,
   AccessAdmin.layer,
   Metrics.layer,
-  Layer.provide(DashboardOverview.layer, PeerHttp.layer)
+  Layer.provide(Layer.merge(DashboardOverview.layer, Clients.layer), PeerHttp.layer)
 ).pipe(Layer.provideMerge(status))
 
 /** The services that the client ports use, wrapped in permission checks. */
-const guarded = GuardedServices.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
+const guarded = GuardedServices.layer.pipe(
+  Layer.provide(services),
+  Layer.provideMerge(layerClientRegistry),
+  Layer.provideMerge(Guard.layer)
+)
 
 const layer = leadershipTransfer.pipe(
   Layer.provideMerge(

@@ -80,6 +80,7 @@ const readsOf = (table: LockTable, now: () => number) =>
     // Large reads may wait for a timer, which would never fire in a test with a frozen clock.
     readSize: () => 0,
     isSmallRange: table.isSmallRange,
+    revocationOf: table.revocationOf,
     hasSession: (session) => table.hasSession(session),
     heldBackMillis: () => table.heldBackMillis,
     lockSummaries: (after) => table.summaries(after, now())

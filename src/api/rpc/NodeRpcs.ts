@@ -7,6 +7,7 @@ import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { latestWords } from "../../older/api/EnumOptInHeader.ts"
 import { Address } from "../Address.ts"
+import { ClientFilter, ClientPage, Losses } from "../ClientEndpoints.ts"
 import { Leadership, Members, SnapshotTaken, Status } from "../ClusterEndpoints.ts"
 import { WatchEvent } from "../Events.ts"
 import { Explanation, History } from "../ExplainAndHistorySchemas.ts"
@@ -67,7 +68,7 @@ const oneLock = { name: Schema.String, consistency: Consistency }
 /** The page size of a list request. A node may reduce it to the node's own limit. */
 const limit = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 }))
 
-/** The read RPCs, equivalent to the HTTP GET endpoints for locks and sessions. */
+/** The read RPCs, equivalent to the HTTP GET endpoints for locks, sessions and clients. */
 export class ReadRpcs extends RpcGroup.make(
   Rpc.make("explainLock", { payload: oneLock, success: Explanation, error }),
   Rpc.make("lockHistory", { payload: oneLock, success: History, error }),
@@ -80,7 +81,13 @@ export class ReadRpcs extends RpcGroup.make(
     payload: { limit, cursor: Schema.optionalKey(Schema.Natural), consistency: Consistency },
     success: SessionPage,
     error
-  })
+  }),
+  // Nodes before release 0.5.0 lack these two requests.
+  Rpc.make("listClients", {
+    payload: { ...ClientFilter.fields, limit, cursor: Schema.optionalKey(Schema.String) },
+    success: ClientPage
+  }),
+  Rpc.make("lockLosses", { payload: { name: Schema.String }, success: Losses })
 ) {}
 
 /** The watch RPC, equivalent to `GET /v1/events`. After a disconnect, a watcher can resume on any node. */

@@ -9,6 +9,7 @@ import { Schema } from "effect"
 import { later } from "../../lock/AcquireParams.ts"
 import { LockMode, SessionId } from "../FieldSchemas.ts"
 import { LockView } from "../LockEndpoints.ts"
+import { LossReport } from "../LossReport.ts"
 import {
   Deadlock,
   InvalidRequest,
@@ -32,8 +33,11 @@ export { newerParamNames } from "../../lock/AcquireParams.ts"
 const id = Schema.Natural
 
 export const Operation = Schema.TaggedUnion({
-  /** A liveness check. The node responds immediately. */
-  Ping: { id },
+  /**
+   * A liveness check. The node responds immediately. A ping can also identify the client, in the format of the
+   * `Holdfast-Client` header, and report losses: an older node skips unknown fields, but rejects unknown operations.
+   */
+  Ping: { id, client: Schema.optionalKey(Schema.String), losses: Schema.optionalKey(Schema.Array(LossReport)) },
   /** Opens a session. The `notices` flag declares that the client handles revocation notices. */
   OpenSession: { id, ttlMs: Schema.Int, label: Schema.String, notices: Schema.optionalKey(Schema.Literal(true)) },
   /**

@@ -1,8 +1,9 @@
 /**
- * `holdfast explain`: shows why an acquire is waiting: the lock's holders, its queue and the estimated wait.
+ * `holdfast explain`: shows a lock's holders, its queue, the estimated wait, and the losses that clients reported.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
+import type { Losses } from "../../api/ClientEndpoints.ts"
 import type { Explanation } from "../../api/ExplainAndHistorySchemas.ts"
 import { deadlockMessage } from "../../client/LockErrorMessages.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
@@ -30,14 +31,16 @@ export const explain = Command.make(
     watched(
       watch,
       withAdminClient(nodes, (client) =>
-        Effect.flatMap(
-          client.explainLock(name),
-          (explained) => show(json, explained, textOf(explained, styleFor(process.stdout)))
-        ))
+        Effect.gen(function*() {
+          const lock = yield* client.explainLock(name)
+          const reported = client.listsClients ? yield* client.lockLosses(name) : {}
+          const explained = { ...lock, ...reported }
+          yield* show(json, explained, textOf(explained, styleFor(process.stdout)))
+        }))
     )
-).pipe(Command.withDescription("Show a lock's holders, waiters and estimated wait"))
+).pipe(Command.withDescription("Show a lock's holders, waiters, estimated wait and reported losses"))
 
-const textOf = (explained: Explanation, style: Style): string =>
+const textOf = (explained: Explanation & Partial<Losses>, style: Style): string =>
   [
     stateOf(explained, style),
     holdersOf(explained, style),
@@ -46,7 +49,8 @@ const textOf = (explained: Explanation, style: Style): string =>
     queueOf(explained, style),
     explained.circle === undefined
       ? estimateOf(explained)
-      : escapeForTerminal(deadlockMessage(explained.name, explained.circle))
+      : escapeForTerminal(deadlockMessage(explained.name, explained.circle)),
+    lossesOf(explained, style)
   ].filter((part) => part !== "").join("\n\n")
 
 const stateOf = (explained: Explanation, style: Style): string => {
@@ -120,6 +124,19 @@ const queueOf = ({ queue }: Explanation, style: Style): string => {
     })),
     style
   )
+}
+
+const lossesShownMax = 5
+
+const lossesOf = ({ losses = [], missingNodes = [] }: Partial<Losses>, style: Style): string => {
+  const lines = losses.slice(0, lossesShownMax).map(({ account, agoMs, cause, detail, label, token }) => {
+    const client = `${label || "a client"}${account === undefined ? "" : ` (account ${account})`}`
+    return escapeForTerminal(`  ${duration(agoMs)} ago, ${client} lost token ${token} (${cause}): ${detail}`)
+  })
+  if (lines.length > 0) lines.unshift(style("bold", "Latest losses, as reported by the clients:"))
+  const silent = missingNodes.filter(({ reason }) => reason !== "too-old").map(({ nodeId }) => nodeId)
+  if (silent.length > 0) lines.push(style("dim", `${silent.join(", ")} did not respond, so losses may be missing.`))
+  return lines.join("\n")
 }
 
 const estimateOf = ({ estimate, holders, queue }: Explanation): string => {

@@ -26,6 +26,7 @@ const commands = {
   check: () => import("./Check.ts").then(({ check }) => check),
   status: () => import("./Status.ts").then(({ status }) => status),
   locks: () => import("./Locks.ts").then(({ locks }) => locks),
+  clients: () => import("./Clients.ts").then(({ clients }) => clients),
   explain: () => import("./Explain.ts").then(({ explain }) => explain),
   watch: () => import("./Watch.ts").then(({ watch }) => watch),
   history: () => import("./History.ts").then(({ history }) => history),

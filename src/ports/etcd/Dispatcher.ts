@@ -13,8 +13,9 @@ import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 import type { Staleness } from "../../node/Freshness.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { Guard } from "../../server/access/AuthorizationGuard.ts"
-import { makeCallerOf } from "../../server/access/Caller.ts"
+import { type Caller, makeCallerOf } from "../../server/access/Caller.ts"
 import { noUser } from "../../server/access/DenialMessages.ts"
+import { boundedAgent } from "../../server/clients/ClientIdentity.ts"
 import { LocalNode } from "../../server/LocalNodeState.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
@@ -63,6 +64,8 @@ const publicMessageBytesMax = tokenBytesMax + 1_024
 
 interface Connection {
   readonly identity: TlsIdentity
+  /** The caller of the most recent call, for the list of clients. */
+  caller: Caller
   /** Records whether the most recent call on the connection failed authentication. */
   readonly setUnauthenticated: (isUnauthenticated: boolean) => void
 }
@@ -88,7 +91,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
       const messageBytesMax = method?.kind === "public" ? publicMessageBytesMax : limits.bodyBytesMax
       const call = new Call(stream, { buffers: own.buffers, messageBytesMax, pacer })
       const client: Client = {
-        caller: { needsKey: noUser, ...callerOf(identity, keyIn(headers)) },
+        caller: { needsKey: noUser, agent: boundedAgent(headers["user-agent"]), ...callerOf(identity, keyIn(headers)) },
         label: labelOf(headers["user-agent"], identity.from, limits.labelBytesMax),
         timeoutMillis: timeoutIn(headers["grpc-timeout"]),
         isEncrypted: identity.isEncrypted,
@@ -102,6 +105,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
             from: identity.from
           })
       }
+      connection.caller = client.caller
       if (method === undefined) return finish(call, client, unsupportedCall(name))
       traffic.etcdCalls += 1
       if (!admit(stream, method, own)) return finish(call, client, tooManyCalls())

@@ -8,6 +8,8 @@ import type { Socket } from "node:net"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
+import { callerOf } from "../../server/access/Caller.ts"
+import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { Pacer } from "../CpuPacer.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
@@ -37,6 +39,7 @@ const connectionSteps = 2_000
 
 const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: ConnectionLimiter) {
   const traffic = yield* Traffic
+  const registry = yield* CurrentClientRegistry
   const run = yield* FiberSet.makeRuntime()
   const pacer = new Pacer(yield* FairScheduler.make)
   const { dispatcherFor, logRejection } = yield* Dispatcher.make(pacer)
@@ -47,7 +50,11 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
     const setUnauthenticated = (isUnauthenticated: boolean) => limiter.setUnauthorized(socket, isUnauthenticated)
     // Until a call is authenticated, the connection may be evicted near the connection limit.
     setUnauthenticated(true)
-    const dispatch = dispatcherFor({ identity: identityOf(socket), setUnauthenticated })
+    const identity = identityOf(socket)
+    const connection = { identity, setUnauthenticated, caller: callerOf(identity, null) }
+    const dispatch = dispatcherFor(connection)
+    const registration = registry?.add("etcd", connection)
+    socket.once("close", () => registration?.close())
     server.once("session", (session) => {
       session.on("stream", (stream: ServerHttp2Stream, headers) => {
         stream.on("error", () => {})

@@ -7,10 +7,12 @@ import { HttpServerRequest } from "effect/http"
 import type { IncomingMessage } from "node:http"
 import { parse } from "../../access/AccessKeyFormat.ts"
 import { Authentication, cookieName, keyHeader } from "../../api/Authentication.ts"
+import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
 import { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { Logins } from "../../server/access/BrowserLogins.ts"
 import {
+  type Caller,
   type Credential,
   credentialIn,
   CurrentCaller,
@@ -19,6 +21,8 @@ import {
   tokenOf
 } from "../../server/access/Caller.ts"
 import * as DenialMessages from "../../server/access/DenialMessages.ts"
+import { boundedAgent } from "../../server/clients/ClientIdentity.ts"
+import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
 
 const makeAuthenticate = Effect.gen(function*() {
   const plainHttp = yield* PlainHttp
@@ -27,6 +31,7 @@ const makeAuthenticate = Effect.gen(function*() {
       "send X-Forwarded-Proto, or set --plain-http to proxied (accept such keys) or strict (reject them)"
   ))
   const guard = yield* Guard
+  const clients = yield* CurrentClientRegistry
   const logins = yield* Logins
   const callerOf = yield* makeCallerOf
   const keyOf = (cookie: string) =>
@@ -39,7 +44,8 @@ const makeAuthenticate = Effect.gen(function*() {
     const identity = identityOf((source as IncomingMessage).socket)
     const protocol = credential === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
     const wasPlaintext = protocol === "plain" || (protocol === "unknown" && plainHttp === "strict")
-    const caller = callerOf(identity, credential, wasPlaintext)
+    const caller: Mutable<Caller> = callerOf(identity, credential, wasPlaintext)
+    caller.agent = boundedAgent(headers["holdfast-client"] ?? headers["user-agent"])
     if (caller.key === null) Object.assign(caller, messagesFor(headers["authorization"]))
     const isUnconfirmed = protocol === "unknown" && plainHttp === "loopback" && caller.isPrivate
     return Effect.flatMapEager(
@@ -58,7 +64,11 @@ const makeAuthenticate = Effect.gen(function*() {
       const identified = cookie === undefined
         ? identify(request, sent)
         : Effect.flatMap(keyOf(cookie), (key) => identify(request, key ?? sent))
-      return Effect.flatMapEager(identified, (caller) => Effect.provideService(handle, CurrentCaller, caller))
+      return Effect.flatMapEager(identified, (caller) => {
+        // Dashboards, monitors and other nodes only read.
+        if (request.method === "POST" && request.url.startsWith("/v1/")) clients?.recordHttpRequest(caller)
+        return Effect.provideService(handle, CurrentCaller, caller)
+      })
     })
 })
 

@@ -18,6 +18,7 @@ import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
 import { AccessAdmin } from "../../server/access/AccessAdmin.ts"
 import { loginMillis, Logins } from "../../server/access/BrowserLogins.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
+import { Clients } from "../../server/clients/Clients.ts"
 import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../../server/cluster/DashboardOverview.ts"
@@ -34,6 +35,7 @@ export const layer = (api: Api) =>
     withLocksOnly(lockHandlers(api)),
     eventHandlers(api),
     clusterHandlers(api),
+    clientHandlers(api),
     accessHandlers(api),
     healthHandlers(api)
   )
@@ -134,6 +136,17 @@ const clusterHandlers = (api: Api) =>
       })
     })
   )
+
+const clientHandlers = (api: Api) =>
+  HttpApiBuilder.group(api, "clients", (handlers) =>
+    Effect.map(Clients, (clients) =>
+      handlers.handleAll({
+        list: ({ query }) => clients.clients(query),
+        viewConnections: ({ query }) => clients.viewConnections(query.cursor),
+        reportLosses: ({ payload }) => clients.reportLosses(payload.losses),
+        losses: ({ query }) => clients.losses(query.name),
+        viewLosses: ({ query }) => clients.viewLosses(query.name)
+      })))
 
 const revoked = { revoked: true as const }
 

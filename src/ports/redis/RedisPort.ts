@@ -10,6 +10,7 @@ import { readSocket } from "../../net/SocketReader.ts"
 import { identityOf, plainHost } from "../../net/TlsIdentity.ts"
 import { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { callerOf, credentialIn, makeCallerOf } from "../../server/access/Caller.ts"
+import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
 import { DevControl } from "../../server/DevControlEndpoint.ts"
 import { LocalNode } from "../../server/LocalNodeState.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
@@ -54,6 +55,7 @@ const makeShared = Effect.gen(function*() {
   return {
     traffic,
     guard,
+    registry: yield* CurrentClientRegistry,
     nowMillis: () => clock.currentTimeMillisUnsafe(),
     commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
     scripts: new ScriptCache(),
@@ -87,10 +89,12 @@ const serve = Effect.fnUntraced(
       publish: (channel, message) => connection.push(subscriptions.messagesFor(channel, message)),
       onQuorumLost: () => subscriptions.count === 0 ? connection.stop() : undefined
     })
+    const registration = shared.registry?.add("redis", client)
     traffic.redisConnections += 1
     yield* Effect.addFinalizer(() =>
       Effect.sync(() => {
         traffic.redisConnections -= 1
+        registration?.close()
         unlisten()
       })
     )

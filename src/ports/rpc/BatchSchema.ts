@@ -64,7 +64,7 @@ const withinLimits = (limits: Limits): Schema.Codec<Operation> => {
     Schema.Struct({ ...Check.fields, lock, token }),
     Schema.Struct({ ...Free.fields, lock, withinMs, label, ...optional("token", "reason") }),
     EndSession,
-    Ping
+    Schema.Struct({ ...Ping.fields, ...optional("losses") })
   ]))
 }
 

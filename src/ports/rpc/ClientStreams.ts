@@ -47,7 +47,7 @@ const make = Effect.gen(function*() {
   const decode = batchDecoder(limits)
   const decodeSync = (bytes: Uint8Array) =>
     Effect.runSync(Effect.mapErrorEager(decode(bytes), (issue) => new Schema.SchemaError(issue)))
-  const { add, end, flush } = yield* StreamSet.make<Outcome>(limits.waitMillisMax)
+  const { add, end, flush } = yield* StreamSet.make<Outcome>("rpc", limits.waitMillisMax)
   const { status } = yield* ClusterStatus
   const leaderSubscribers = new Set<ClientStream<Outcome>>()
   const leaderAddress = yield* watchLeader(status, leaderSubscribers)

@@ -13,6 +13,7 @@ import { enumVersionOf } from "../../older/api/EnumOptInHeader.ts"
 import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
 import { makeLegacyRejection } from "../../older/server/LegacyPermissionErrors.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
+import { Clients } from "../../server/clients/Clients.ts"
 import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { StatusHints } from "../../server/cluster/StatusHints.ts"
@@ -77,6 +78,7 @@ const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
 
 const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
   const locks = yield* Locks
+  const { clients, losses } = yield* Clients
   const { pageLengthMax } = yield* Limits
   return ReadRpcs.of({
     explainLock: ({ consistency, name }) => locks.explain(name, consistency),
@@ -84,6 +86,8 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
       const history = locks.history(name, consistency)
       return enumVersionOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
     },
+    lockLosses: ({ name }) => losses(name),
+    listClients: ({ limit, ...query }) => clients({ ...query, limit: Math.min(limit, pageLengthMax) }),
     listLocks: ({ limit, ...options }) => locks.list({ ...options, limit: Math.min(limit, pageLengthMax) }),
     listSessions: ({ limit, ...options }) => locks.sessions({ ...options, limit: Math.min(limit, pageLengthMax) })
   })

@@ -24,6 +24,8 @@ export interface Caller {
   readonly isPrivate: boolean
   /** The caller's address, for the logs. */
   readonly from: string
+  /** The `Holdfast-Client` or `User-Agent` header, for the list of clients. */
+  readonly agent?: string | undefined
   /** The error message for a missing key. The default explains how to configure Holdfast's own clients. */
   readonly needsKey?: string | undefined
   /** The error message for a missing administrator key. Defaults to `needsKey`. */

@@ -6,6 +6,7 @@ import { Context, Effect, Layer } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Permissions } from "../../access/Permissions.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
+import { Clients } from "../clients/Clients.ts"
 import { ClusterAdmin } from "../cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../cluster/DashboardOverview.ts"
@@ -41,7 +42,8 @@ type Unguarded =
   | "hasClaimHere"
   | "unready"
 
-type Services = (Locks | Events | ClusterAdmin | ClusterStatus | DashboardOverview | Metrics | AccessAdmin)["Service"]
+type Services =
+  (Locks | Events | ClusterAdmin | ClusterStatus | DashboardOverview | Clients | Metrics | AccessAdmin)["Service"]
 
 // A new operation does not compile until it has a required permission.
 required satisfies Record<OperationsOf<Services> | SessionOperation["_tag"], unknown>
@@ -56,6 +58,7 @@ export const layer = Layer.effectContext(Effect.gen(function*() {
     Context.add(ClusterAdmin, guardAdmin(guard, protect, yield* ClusterAdmin)),
     Context.add(ClusterStatus, guardStatus(protect, yield* ClusterStatus)),
     Context.add(DashboardOverview, guardView(protect, yield* DashboardOverview)),
+    Context.add(Clients, guardClients(guard, protect, yield* Clients)),
     Context.add(AccessAdmin, guardAccess(protect, yield* AccessAdmin)),
     Context.add(Metrics, { scrape: protect("scrape", (yield* Metrics).scrape) })
   )
@@ -105,6 +108,14 @@ const guardView = (protect: Protect, view: DashboardOverview["Service"]): Dashbo
   overview: protect("overview", view.overview),
   viewPast: protect("viewPast", view.viewPast),
   overviewPast: protect("overviewPast", view.overviewPast)
+})
+
+const guardClients = (guard: Guard["Service"], protect: Protect, clients: Clients["Service"]): Clients["Service"] => ({
+  clients: (query) => protect("clients", clients.clients(query)),
+  viewConnections: (cursor) => protect("viewConnections", clients.viewConnections(cursor)),
+  losses: (name) => allowed(guard, "losses", name ?? "*", clients.losses(name)),
+  viewLosses: (name) => allowed(guard, "viewLosses", name ?? "*", clients.viewLosses(name)),
+  reportLosses: (losses) => protect("reportLosses", clients.reportLosses(losses))
 })
 
 const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAdmin["Service"] => ({

@@ -7,7 +7,7 @@ import { SecureRandom } from "effect/crypto"
 import { describeConstraints, type Field, makeFields } from "../../api/FieldSchemas.ts"
 import { Limits } from "../../api/Limits.ts"
 import type { Free, Freed } from "../../api/LockEndpoints.ts"
-import { InvalidRequest, type NodeTooOld, NotHolder } from "../../api/Problems.ts"
+import { InvalidRequest, type NodeTooOld, NotHolder, SessionExpired } from "../../api/Problems.ts"
 import { FencingToken, LockName, Owner, type RequestId } from "../../lock/Identifiers.ts"
 import type * as LockCommand from "../../lock/LockCommand.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
@@ -15,10 +15,10 @@ import { accountOf, CurrentCaller } from "../access/Caller.ts"
 import { Draining } from "./Drain.ts"
 import { type LockPrimitives, Locks, makeLocks } from "./Locks.ts"
 import { explainRestore } from "./PostRestoreDelay.ts"
-import { awaitReply, propose } from "./Propose.ts"
+import { awaitReply, isProblem, propose } from "./Propose.ts"
 import { makeReads } from "./Reads.ts"
 import { makeNewSession, makeSessionOf } from "./SessionIds.ts"
-import { makePerform, makeWithdraw, type MayEnd } from "./SessionOperations.ts"
+import { makePerform, makeWithdraw, type MayEnd, type Perform } from "./SessionOperations.ts"
 
 export const layer = Layer.effect(
   Locks,
@@ -27,7 +27,7 @@ export const layer = Layer.effect(
     const draining = new Draining()
     const reads = makeReads(node, draining)
     return makeLocks({
-      perform: explainRestore(node, makePerform(node, draining, yield* makeWithdraw(node))),
+      perform: explainRestore(node, explainRevocation(node, makePerform(node, draining, yield* makeWithdraw(node)))),
       newSession: makeNewSession(node, yield* SecureRandom.SecureRandom),
       sessionOf: makeSessionOf(node),
       queuePosition: (name, session, owner) => node.place(LockName.make(name), session, Owner.make(owner)),
@@ -48,6 +48,18 @@ export const layer = Layer.effect(
     })
   })
 )
+
+/** Adds to the error of a renewal who force-released its session, if this node knows that. */
+const explainRevocation = (node: RaftNode["Service"], perform: Perform): Perform => (operation, inSession, settle) => {
+  if (operation._tag !== "RenewSession") return perform(operation, inSession, settle)
+  return perform(operation, inSession, (result) => {
+    if (result._tag !== "SessionExpired" || !isProblem(result)) return settle(result)
+    const notice = node.revocationOf(inSession.session)
+    if (notice === undefined) return settle(result)
+    const { by, reason } = notice
+    return settle(new SessionExpired({ detail: result.detail, forceRelease: { by, ...reason && { reason } } }))
+  })
+}
 
 /**
  * Creates the limit check for the Redis and etcd ports, with the same field schemas and error messages as the HTTP API.

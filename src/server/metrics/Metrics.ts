@@ -9,6 +9,7 @@ import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { FileStates } from "../../transport/keys/WatchedKeyFiles.ts"
 import { expiriesOf } from "../access/ExpiryWarnings.ts"
+import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
 import { TokenVerifier } from "../identity/TokenVerifier.ts"
 import { Exposition } from "./Exposition.ts"
 import { collectIssuers } from "./IssuerCollector.ts"
@@ -32,6 +33,7 @@ const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const traffic = yield* Traffic
   const clientMemory = yield* CurrentClientMemory
+  const clients = yield* CurrentClientRegistry
   const probe = yield* RuntimeProbe
   const { issuers } = yield* TokenVerifier
   const url = dashboardUrl(config)
@@ -44,6 +46,9 @@ const make = Effect.gen(function*() {
       exposition.gauge("build_info", "Always 1, labeled with the node and its version.", 1, { node: nodeId, version })
       exposition.gauge("dashboard_info", "Always 1, labeled with the dashboard's URL, for links in alerts.", 1, { url })
       for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, read)
+      for (const [cause, count] of clients?.losses.counts ?? []) {
+        exposition.counter("lock_losses_total", "Lost locks that clients have reported to this node.", count, { cause })
+      }
       collectLockGroups(exposition, groups)
       collectTraffic(exposition, traffic)
       if (clientMemory !== null) collectClientMemory(exposition, clientMemory)

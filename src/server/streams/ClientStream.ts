@@ -7,6 +7,7 @@
  */
 import { Effect, type Fiber, Iterable, Struct } from "effect"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
+import type { LossReport } from "../../api/LossReport.ts"
 import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
 import type { Operation, Problem, Release } from "../../api/rpc/StreamProtocol.ts"
 import type { SessionOpened } from "../../api/SessionEndpoints.ts"
@@ -14,6 +15,7 @@ import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import { FifoSemaphore } from "../../net/FifoSemaphore.ts"
 import { type Caller, CurrentCaller } from "../access/Caller.ts"
+import type { Registration } from "../clients/ClientRegistry.ts"
 import type { BudgetRead } from "../locks/BudgetedLocks.ts"
 import type { Cancel } from "../locks/Cancellation.ts"
 import type { Locks } from "../locks/Locks.ts"
@@ -34,6 +36,7 @@ export const concurrentReadsMax = 256
 export type StreamOperation =
   | Exclude<Operation, Release>
   | Omit<Release, "owner"> & { readonly owner?: string }
+  | { readonly _tag: "Report"; readonly id: number; readonly losses: ReadonlyArray<LossReport> }
   | { readonly _tag: "Rejected"; readonly id: number; readonly problem: InvalidRequest }
 
 type Tagged<Tag> = Extract<StreamOperation, { readonly _tag: Tag }>
@@ -67,6 +70,8 @@ export interface StreamObserver {
 
 export interface ClientStreamOptions<Item> {
   readonly observer?: StreamObserver | undefined
+  /** The entry in the list of clients, which closes with the stream. */
+  readonly registration?: Registration | undefined
   readonly encoding: Encoding<Item>
   readonly caller: Caller
   readonly locks: Locks["Service"]
@@ -109,13 +114,17 @@ export class ClientStream<Item> {
     if (this.#inFlight.size >= (waits ? waitingMax : inFlightMax)) return this.#respond(operation, tooManyOperations())
     switch (operation._tag) {
       case "Ping":
-        return this.#respond(operation, { _tag: "Pong" })
+      case "Report":
+        return this.#respond(operation, this.#recordDiagnostics(operation) ?? { _tag: "Pong" })
       case "OpenSession":
+        this.#options.registration?.touch(operation.label)
+        return this.#startSessionless(operation)
       case "Look":
       case "Check":
       case "Free":
         return this.#startSessionless(operation)
       default:
+        if (operation._tag === "RenewSession") this.#options.registration?.touch()
         return session === undefined
           ? this.#respond(operation, noSession)
           : this.#startInSession(operation, session, seqDone)
@@ -141,6 +150,7 @@ export class ClientStream<Item> {
   /** Discards all further responses, and abandons the reads of locks. */
   close(): void {
     this.#isClosed = true
+    this.#options.registration?.close()
     for (const fiber of this.#startedReads.values()) fiber.interruptUnsafe()
   }
 
@@ -157,6 +167,12 @@ export class ClientStream<Item> {
     const { encoding, observer } = this.#options
     observer?.responded(operation, result, startedAt === undefined ? 0 : observer.now() - startedAt)
     this.send(encoding.response(operation, result))
+  }
+
+  #recordDiagnostics({ client, losses }: Pick<Tagged<"Ping">, "client" | "losses">): Problem | null | undefined {
+    const { registration } = this.#options
+    if (client !== undefined) registration?.identify(client)
+    return losses && registration?.report(losses)
   }
 
   // These operations are rare, so each can have a fiber.

@@ -5,6 +5,7 @@
 import { Effect, FiberSet, type Scope } from "effect"
 import { Tracing } from "../../node/tracing/Tracing.ts"
 import type { Caller } from "../access/Caller.ts"
+import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
 import { makeBudgetRead } from "../locks/BudgetedLocks.ts"
 import { Locks } from "../locks/Locks.ts"
 import { aroundPerform } from "../ServerSpans.ts"
@@ -28,7 +29,8 @@ export interface StreamSet<Item> {
   readonly end: Effect.Effect<void>
 }
 
-export const make = Effect.fnUntraced(function*<Item>(waitMillisMax: number) {
+export const make = Effect.fnUntraced(function*<Item>(transport: "stream" | "rpc", waitMillisMax: number) {
+  const clients = yield* CurrentClientRegistry
   const locks = traced(yield* Locks, yield* Tracing)
   const budgetRead = yield* makeBudgetRead
   const fork = yield* FiberSet.makeRuntime()
@@ -51,7 +53,8 @@ export const make = Effect.fnUntraced(function*<Item>(waitMillisMax: number) {
       // An application's tests may have replaced `queueMicrotask` with a fake.
       if (pending.push(stream) === 1) void Promise.resolve().then(flush)
     }
-    const options = { encoding, observer, caller, locks, budgetRead, waitMillisMax, fork, onItems }
+    const registration = clients?.add(transport, connection)
+    const options = { encoding, registration, observer, caller, locks, budgetRead, waitMillisMax, fork, onItems }
     const stream: ClientStream<Item> = new ClientStream(options)
     if (hasEnded) connection.ended()
     else streams.set(stream, connection)

@@ -91,6 +91,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   answer: unsupported,
   place: unsupported,
   hasSession: unsupported,
+  revocationOf: unsupported,
   readSize: unsupported,
   isSmallRange: unsupported,
   access: unsupported,

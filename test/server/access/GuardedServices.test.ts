@@ -7,6 +7,7 @@ import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as GuardedServices from "../../../src/server/access/GuardedServices.ts"
+import { Clients } from "../../../src/server/clients/Clients.ts"
 import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../../../src/server/cluster/DashboardOverview.ts"
@@ -23,7 +24,7 @@ const setUp = Effect.fnUntraced(function*(name: string, operation: unknown) {
   const scripted = makeGuard()
   scripted.guard.isConfirmed.mockReturnValue(false)
   const inner = new Map<string, unknown>([[Guard.key, scripted.guard]])
-  for (const { key } of [...services, Events, Locks, RaftNode]) inner.set(key, { [name]: operation })
+  for (const { key } of [...services, Clients, Events, Locks, RaftNode]) inner.set(key, { [name]: operation })
   const context = yield* Layer.build(GuardedServices.layer).pipe(
     Effect.provide(Context.makeUnsafe<Layer.Services<typeof GuardedServices.layer>>(inner))
   )

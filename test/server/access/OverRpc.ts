@@ -27,6 +27,8 @@ const calls: Readonly<Record<Call, Case>> = {
   lockHistory: ["history", (node) => node.lockHistory(lock)],
   listLocks: ["list", (node) => node.listLocks({ prefix: "jobs/", ...page })],
   listSessions: ["sessions", (node) => node.listSessions(page)],
+  listClients: ["clients", (node) => node.listClients({ limit: 10 })],
+  lockLosses: ["losses", (node) => node.lockLosses({ name: lock.name })],
   watch: ["watch", (node) => Stream.runHead(node.watch({ prefix: "jobs/", after: "0.0" }))]
 }
 

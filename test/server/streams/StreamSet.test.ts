@@ -15,7 +15,7 @@ const setUp = Effect.fnUntraced(function*(service: object = {}) {
   const perform = vi.fn((_operation: object, _session: object, _settle: (result: object) => void) => cancel)
   const sessionOf = (id: Redacted.Redacted) => ({ session: `hash of ${Redacted.value(id)}` })
   const locks = stub<Locks["Service"]>({ onSettled, onNotice, perform, sessionOf, ...service })
-  const streams = yield* Effect.provideService(StreamSet.make<unknown>(1_000), Locks, locks)
+  const streams = yield* Effect.provideService(StreamSet.make<unknown>("rpc", 1_000), Locks, locks)
   const add = streams.add({
     caller: noCredentials,
     encoding: { response: (_, result) => result, notice: (session) => `notice for ${session}` },

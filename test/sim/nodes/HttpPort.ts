@@ -13,6 +13,7 @@ import * as Handlers from "../../../src/ports/http/Handlers.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
 import { Logins } from "../../../src/server/access/BrowserLogins.ts"
 import { type Caller, CurrentCaller } from "../../../src/server/access/Caller.ts"
+import { Clients } from "../../../src/server/clients/Clients.ts"
 import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../../../src/server/cluster/DashboardOverview.ts"
@@ -48,6 +49,7 @@ const router = await HttpApiBuilder.layer(api).pipe(
     Layer.mock(ClusterStatus, { status: onNode(({ clusterStatus }) => clusterStatus.status) }),
     Layer.mock(Events, { isStale: () => false }),
     Layer.mock(AccessAdmin, {}),
+    Layer.mock(Clients, {}),
     Layer.mock(ClusterAdmin, {}),
     Layer.mock(DashboardOverview, {}),
     Layer.mock(Logins, {}),

@@ -40,6 +40,7 @@ export const opNames: Readonly<Record<Request["_tag"], string>> = {
   Free: "free",
   Authenticate: "authenticate",
   Ping: "ping",
+  Report: "report",
   Rejected: "invalid"
 }
 
@@ -140,6 +141,7 @@ const requestDecoders = (limits: Limits) => {
       request({ key: Schema.String.check(Schema.isMaxLength(tokenBytesMax)) }),
       ({ id, key }) => ({ _tag: "Authenticate", id, key })
     ),
+    report: decoder(request({ losses: fields.losses }), ({ id, losses }) => ({ _tag: "Report", id, losses })),
     ping: decoder(request({}), ({ id }) => ({ _tag: "Ping", id }))
   }
 }

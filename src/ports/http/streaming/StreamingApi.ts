@@ -4,6 +4,7 @@
  */
 import { Clock, Context, Data, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
 import { Limits } from "../../../api/Limits.ts"
+import { lossesPerRequestMax } from "../../../api/LossReport.ts"
 import { InvalidRequest, Overloaded } from "../../../api/Problems.ts"
 import { Forbidden, Unauthenticated } from "../../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../../api/rpc/StreamProtocol.ts"
@@ -70,14 +71,15 @@ const makeShared = Effect.gen(function*() {
     guard: yield* Guard,
     node: yield* LocalNode,
     traffic,
-    streams: yield* StreamSet.make<string>(waitMs),
+    streams: yield* StreamSet.make<string>("stream", waitMs),
     subscribe: yield* NodeEvents.make({
       messageBytes: messageBytesMax,
       messageRequests: messageRequestsMax,
       waits: waitingMax,
       waitMs,
       idleMs: idleMillisMax,
-      graceMs: graceMillis
+      graceMs: graceMillis,
+      losses: lossesPerRequestMax
     }),
     // Built on first use, so that a node without streaming clients does not keep the Schemas.
     decoder: yield* Effect.cached(Effect.sync(() => messageDecoder(limits))),

@@ -1,0 +1,111 @@
+/**
+ * The HTTP endpoints that list clients and the losses that they have reported.
+ *
+ * Each node keeps this data in memory, for its own clients. The node that receives a request for the whole cluster
+ * queries the others under `/cluster/view`, so no request needs a leader.
+ */
+import { Schema } from "effect"
+import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
+import { type Fields, optionalAccount } from "./FieldSchemas.ts"
+import { LossReport } from "./LossReport.ts"
+import { openEnum } from "./OpenEnum.ts"
+import { clientCursor, connectionCursor } from "./Pagination.ts"
+import { bodyErrors, InvalidRequest } from "./Problems.ts"
+
+export const transports = ["stream", "rpc", "http", "redis", "etcd"] as const
+export type Transport = typeof transports[number]
+
+const kind = { library: Schema.String, version: Schema.String, transport: openEnum(transports) }
+
+/** A connection, or a recent plain HTTP client of one node. An unknown text is empty. */
+const ClientConnection = Schema.Struct({
+  clientId: Schema.String,
+  label: Schema.String,
+  account: optionalAccount,
+  ...kind,
+  address: Schema.String,
+  nodeId: Schema.String,
+  ageMs: Schema.Natural,
+  idleMs: Schema.NullOr(Schema.Natural)
+}).annotate({ identifier: "ClientConnection" })
+export type ClientConnection = typeof ClientConnection.Type
+
+export const ConnectionPage = Schema.Struct({
+  connections: Schema.Array(ClientConnection),
+  cursor: Schema.NullOr(connectionCursor)
+}).annotate({ identifier: "ConnectionPage" })
+export type ConnectionPage = typeof ConnectionPage.Type
+
+const Client = Schema.Struct({ ...ClientConnection.fields, spareNodeIds: Schema.Array(Schema.String) }).annotate({
+  identifier: "Client"
+})
+export type Client = typeof Client.Type
+
+const ClientGroup = Schema.Struct({ ...kind, count: Schema.Natural }).annotate({ identifier: "ClientGroup" })
+export type ClientGroup = typeof ClientGroup.Type
+
+const MissingNode = Schema.Struct({
+  nodeId: Schema.String,
+  reason: openEnum(["no-response", "too-old"])
+}).annotate({ identifier: "MissingNode" })
+export type MissingNode = typeof MissingNode.Type
+
+export const ClientPage = Schema.Struct({
+  total: Schema.Natural,
+  summary: Schema.Array(ClientGroup),
+  missingNodes: Schema.Array(MissingNode),
+  clients: Schema.Array(Client),
+  cursor: Schema.NullOr(clientCursor)
+}).annotate({ identifier: "ClientPage" })
+export type ClientPage = typeof ClientPage.Type
+
+/** An empty filter matches every client. */
+export const ClientFilter = Schema.Struct({
+  search: Schema.optionalKey(Schema.String),
+  transport: Schema.optionalKey(Schema.Literals(transports)),
+  nodeId: Schema.optionalKey(Schema.String)
+})
+export type ClientQuery = typeof ClientFilter.Type & { readonly limit: number; readonly cursor?: string }
+
+const Loss = Schema.Struct({ ...LossReport.fields, label: Schema.String, account: optionalAccount }).annotate({
+  identifier: "Loss"
+})
+export type Loss = typeof Loss.Type
+
+export const NodeLosses = Schema.Struct({ losses: Schema.Array(Loss) }).annotate({ identifier: "NodeLosses" })
+export type NodeLosses = typeof NodeLosses.Type
+
+export const Losses = Schema.Struct({ ...NodeLosses.fields, missingNodes: Schema.Array(MissingNode) }).annotate({
+  identifier: "Losses"
+})
+export type Losses = typeof Losses.Type
+
+export const makeClientsGroup = ({ limit, losses, name }: Fields) =>
+  HttpApiGroup.make("clients")
+    .annotate(OpenApi.Description, "Connected clients, and the locks that they have lost.")
+    .add(
+      HttpApiEndpoint.get("list", "/cluster/clients", {
+        query: { ...ClientFilter.fields, limit, cursor: Schema.optionalKey(clientCursor) },
+        success: ClientPage,
+        error: InvalidRequest
+      }).annotate(OpenApi.Summary, "List the clients of all nodes"),
+      HttpApiEndpoint.get("viewConnections", "/cluster/view/connections", {
+        query: { cursor: Schema.optionalKey(connectionCursor) },
+        success: ConnectionPage,
+        error: InvalidRequest
+      }).annotate(OpenApi.Summary, "List this node's client connections"),
+      HttpApiEndpoint.post("reportLosses", "/v1/losses", {
+        payload: Schema.Struct({ losses }).annotate({ identifier: "LossReports" }),
+        error: bodyErrors
+      }).annotate(OpenApi.Summary, "Report locks that this client has lost"),
+      HttpApiEndpoint.get("losses", "/v1/losses", {
+        query: { name: Schema.optionalKey(name) },
+        success: Losses,
+        error: InvalidRequest
+      }).annotate(OpenApi.Summary, "List the losses that clients have reported to any node"),
+      HttpApiEndpoint.get("viewLosses", "/cluster/view/losses", {
+        query: { name: Schema.optionalKey(name) },
+        success: NodeLosses,
+        error: InvalidRequest
+      }).annotate(OpenApi.Summary, "List the losses that clients have reported to this node")
+    )

@@ -1,0 +1,123 @@
+/**
+ * `holdfast clients`: lists the clients of all nodes, after a summary by library, version and transport.
+ */
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { type Client, type ClientGroup, type ClientQuery, transports } from "../../api/ClientEndpoints.ts"
+import type { AdminClient } from "../../client/AdminClient.ts"
+import { ExitWith } from "../CommandErrors.ts"
+import { failed } from "../ExitCodes.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { watched, watchFlag } from "../flags/WatchFlag.ts"
+import { duration } from "../output/Format.ts"
+import { show } from "../output/Print.ts"
+import { type Color, type Style, styleFor } from "../output/Style.ts"
+import { accountColumn, table } from "../output/Table.ts"
+import { withAdminClient } from "../requests/AdminClientSetup.ts"
+
+const flags = {
+  nodes: nodesFlag,
+  json: jsonFlag,
+  watch: watchFlag,
+  transport: Flag.Literals("transport", transports).pipe(
+    Flag.withDescription("Show only clients that use this transport"),
+    Flag.optional
+  ),
+  nodeId: Flag.String("connected-to").pipe(
+    Flag.withDescription("Show only clients whose active connection is to this node"),
+    Flag.withMetavar("node"),
+    Flag.withDefault("")
+  ),
+  limit: Flag.Int("limit").pipe(
+    Flag.withDescription("Maximum number of clients to show (default 50); the summary counts all of them"),
+    Flag.filter((limit) => limit >= 1, () => "a whole number above 0"),
+    Flag.withDefault(50)
+  ),
+  search: Argument.String("text").pipe(
+    Argument.withDescription("Show only clients with this text in their label, account, library, version or address"),
+    Argument.withDefault("")
+  )
+}
+
+export const clients = Command.make(
+  "clients",
+  flags,
+  ({ json, nodes, transport, watch, ...query }) =>
+    watched(
+      watch,
+      withAdminClient(nodes, (client) =>
+        Effect.flatMap(
+          readPages(client, Option.isSome(transport) ? { ...query, transport: transport.value } : query),
+          (listing) => show(json, listing, textOf(listing, styleFor(process.stdout)))
+        ))
+    )
+).pipe(Command.withDescription("List the clients of all nodes, with their versions and transports"))
+
+const pageLengthMax = 500
+
+const readPages = Effect.fnUntraced(function*(client: AdminClient["Service"], query: ClientQuery) {
+  if (!client.listsClients) {
+    const message = `${client.address} cannot list clients: that requires release 0.5.0 or later`
+    return yield* new ExitWith({ code: failed, message })
+  }
+  let page = yield* client.listClients({ ...query, limit: Math.min(query.limit, pageLengthMax) })
+  const { summary, total } = page
+  const [clients, missingNodes] = [[...page.clients], [...page.missingNodes]]
+  while (page.cursor !== null && clients.length < query.limit) {
+    const limit = Math.min(query.limit - clients.length, pageLengthMax)
+    page = yield* client.listClients({ ...query, limit, cursor: page.cursor })
+    clients.push(...page.clients)
+    missingNodes.push(...page.missingNodes.filter((node) => missingNodes.every(({ nodeId }) => nodeId !== node.nodeId)))
+  }
+  return { total, summary, missingNodes, clients, more: page.cursor !== null }
+})
+
+type Listing = Effect.Success<ReturnType<typeof readPages>>
+
+const textOf = ({ clients, missingNodes, more, summary, total }: Listing, style: Style): string => {
+  const heading = [
+    total === 0 ? "No clients found." : `${total} ${total === 1 ? "client" : "clients"}`,
+    ...missingNodes.map(({ nodeId, reason }) =>
+      style(
+        "yellow",
+        `${nodeId} ${reason === "too-old" ? "runs an older release" : "did not respond"}, so its clients are missing.`
+      )
+    )
+  ].join("\n")
+  if (total === 0) return heading
+  const text = [heading, summaryTable(summary, style), clientTable(clients, style)].join("\n\n")
+  return more ? `${text}\n${style("dim", "… and more; raise --limit to see them")}` : text
+}
+
+const colorOf = (transport: string): Color => transport === "http" ? "yellow" : "green"
+
+const summaryTable = (summary: ReadonlyArray<ClientGroup>, style: Style): string =>
+  table(
+    ["library", "version", "transport", "clients"],
+    summary.map(({ count, library, transport, version }) => ({
+      color: colorOf(transport),
+      cells: [library || "-", version || "-", transport, String(count)]
+    })),
+    style
+  )
+
+const clientTable = (clients: ReadonlyArray<Client>, style: Style): string => {
+  const account = accountColumn(clients)
+  return table(
+    ["client", "library", "address", "node", "spare", "transport", "age", ...account.header],
+    clients.map((client) => ({
+      color: colorOf(client.transport),
+      cells: [
+        client.label || "-",
+        `${client.library} ${client.version}`.trim() || "-",
+        client.address,
+        client.nodeId,
+        client.spareNodeIds.join(",") || "-",
+        client.transport,
+        duration(client.ageMs),
+        ...account.cell(client)
+      ]
+    })),
+    style
+  )
+}

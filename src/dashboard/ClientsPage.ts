@@ -1,0 +1,98 @@
+/**
+ * The page that lists the clients of all nodes. The serving node filters, counts and pages them.
+ */
+import { html } from "htm/preact"
+import { h } from "preact"
+import { useRef } from "preact/hooks"
+import type { Client, ClientGroup, ClientPage } from "../api/ClientEndpoints.ts"
+import { queries } from "./Api.ts"
+import { count, enumerate, shortDuration } from "./Format.ts"
+import { usePolling } from "./Polling.ts"
+import { replaceRoute, type Route, routeHref } from "./Router.ts"
+import { errorAlert, note, onValue, preventDefault } from "./SharedComponents.ts"
+import { Staleness } from "./Staleness.ts"
+import { colored, type Column, Table } from "./Table.ts"
+
+type Query = Readonly<Record<"search" | "transport" | "nodeId" | "cursor", string>>
+
+const transportNames = new Map([["http", "plain HTTP"], ["rpc", "RPC"], ["redis", "Redis"]])
+const transportName = (transport: string) => transportNames.get(transport) ?? transport
+
+const libraryOf = ({ library, version }: Client | ClientGroup) => `${library} ${version}`.trim()
+
+/** Renders a link that changes the filter, and returns to the first page unless it sets the cursor. */
+const link = (query: Query, change: Partial<Query>, text: string) =>
+  html`<a href=${routeHref("/clients", { ...query, cursor: "", ...change })}>${text}</a>`
+
+export const ClientsPage = ({ params }: Pick<Route, "params">) => {
+  const query: Query = {
+    search: params.get("search") ?? "",
+    transport: params.get("transport") ?? "",
+    nodeId: params.get("nodeId") ?? "",
+    cursor: params.get("cursor") ?? ""
+  }
+  const { nodeId, search, transport } = query
+  const polled = usePolling(queries.clients(query), 3000)
+  // While the user types, the previous result stays until the next one arrives.
+  const shown = useRef(polled)
+  if (polled.data !== undefined || polled.error !== undefined) shown.current = polled
+  const source = shown.current
+  const page = source.data
+  return html`<section class="card">
+    ${(search || transport || nodeId) && html`<p class="back"><a href="#/clients">All clients</a></p>`}
+    <h1>Clients${nodeId && ` of ${nodeId}`}${transport && ` over ${transportName(transport)}`}</h1>
+    <form role="search" onSubmit=${preventDefault}>
+      <label>Search <input type="search" value=${search} autocomplete="off" placeholder="label, library or address"
+        onInput=${onValue((value) => replaceRoute("/clients", { ...query, cursor: "", search: value }))} /></label>
+    </form>
+    ${errorAlert(source.error)}
+    ${page ? h(Staleness, { source }, summary(page, query)) : source.error === undefined && note("Loading…")}
+  </section>
+  ${page && page.total > 0 && h(Staleness, { source, isQuiet: true }, list(page, query))}`
+}
+
+const summary = ({ missingNodes, summary: items }: ClientPage, query: Query) => {
+  const columns: ReadonlyArray<Column<ClientGroup>> = [
+    {
+      name: "Library",
+      cell: (group) =>
+        group.library === "" ? colored("unknown", "quiet") : link(query, { search: libraryOf(group) }, libraryOf(group))
+    },
+    { name: "Transport", cell: ({ transport }) => link(query, { transport }, transportName(transport)) },
+    { name: "Clients", isNumeric: true, cell: (group) => count(group.count) }
+  ]
+  return [
+    missingNodes.map(({ nodeId, reason }) =>
+      html`<p class="warn" role="status">${nodeId} ${
+        reason === "too-old" ? "runs an older release" : "did not respond"
+      }, so its clients are missing.</p>`
+    ),
+    items.length === 0 ? note("No clients found.") : h(Table<ClientGroup>, { id: "client-summary", columns, items })
+  ]
+}
+
+const list = ({ clients: items, cursor, total }: ClientPage, query: Query) => {
+  const accountColumn: Column<Client> = { name: "Account", cell: ({ account }) => account ?? "–" }
+  const columns: ReadonlyArray<Column<Client>> = [
+    { name: "Label", cell: ({ label }) => label || colored("no label", "quiet") },
+    ...items.some(({ account }) => account !== undefined) ? [accountColumn] : [],
+    { name: "Library", cell: (client) => libraryOf(client) || colored("unknown", "quiet") },
+    { name: "Address", cell: ({ address }) => address },
+    { name: "Node", cell: ({ nodeId }) => link(query, { nodeId }, nodeId) },
+    { name: "Spare", cell: ({ spareNodeIds }) => enumerate(spareNodeIds) || "–" },
+    {
+      name: "Transport",
+      cell: ({ transport }) => colored(transportName(transport), transport === "http" ? "warn" : "")
+    },
+    { name: "Age", isNumeric: true, cell: ({ ageMs }) => shortDuration(ageMs) }
+  ]
+  return html`<section class="card"><h2>By label <small>${count(items.length)} of ${count(total)}</small></h2>
+    ${
+    (query.cursor || cursor) &&
+    html`<p>${query.cursor && link(query, {}, "First page")}${query.cursor && cursor && " · "}${
+      cursor && link(query, { cursor }, "Next page")
+    }</p>`
+  }
+    ${h(Table<Client>, { id: "clients", columns, items })}
+  </section>`
+}

@@ -1,0 +1,86 @@
+/**
+ * Merges the connections of all nodes into clients, and serves filtered pages of them in the order of their labels.
+ */
+import { Effect } from "effect"
+import type { Client, ClientConnection, ClientGroup, ClientQuery } from "../../api/ClientEndpoints.ts"
+import { OrderedIndex } from "../../data/OrderedIndex.ts"
+
+interface Entry {
+  readonly key: string
+  /** The connection that was used last. */
+  active: ClientConnection
+  ageMs: number
+  readonly spareNodeIds: Array<string>
+}
+
+/** Clients choose their library and version, so the number of groups needs a limit. */
+const groupsMax = 50
+const clientsPerTurn = 1_000
+
+export class ClientList {
+  readonly #entries = new Map<string, Entry>()
+  readonly #order = new OrderedIndex<string, Entry>(({ key }) => key, (a, b) => a < b ? -1 : Number(a > b))
+
+  get size(): number {
+    return this.#entries.size
+  }
+
+  add(connection: ClientConnection): void {
+    const { account = "", ageMs, clientId, label } = connection
+    // With the account in the key, a client cannot hide another account's client. Clients without a label come last.
+    const key = `${label || "\uffff"}\0${account}\0${clientId}`
+    const known = this.#entries.get(key)
+    if (known !== undefined) return merge(known, connection)
+    const entry = { key, active: connection, ageMs, spareNodeIds: [] }
+    this.#entries.set(key, entry)
+    this.#order.add(entry)
+  }
+
+  /** The total and the summary cover all clients that match the filter. */
+  readonly page = Effect.fnUntraced(function*(this: ClientList, query: ClientQuery) {
+    const { cursor = "", limit } = query
+    const matches = matcherFor(query)
+    const groups = new Map<string, ClientGroup>()
+    const found: Array<Entry> = []
+    let [scanned, total] = [0, 0]
+    for (const entry of this.#order.from("")) {
+      if (++scanned % clientsPerTurn === 0) yield* Effect.yieldNow
+      if (!matches(entry.active)) continue
+      const { library, transport, version } = entry.active
+      const group = `${library}\0${version}\0${transport}`
+      groups.set(group, { library, version, transport, count: (groups.get(group)?.count ?? 0) + 1 })
+      total += 1
+      if (found.length <= limit && entry.key > cursor) found.push(entry)
+    }
+    return {
+      total,
+      summary: [...groups.values()].toSorted((left, right) => right.count - left.count).slice(0, groupsMax),
+      clients: found.slice(0, limit).map(({ active, ageMs, spareNodeIds }): Client => ({
+        ...active,
+        ageMs,
+        spareNodeIds
+      })),
+      cursor: found.length > limit ? found[limit - 1]!.key : null
+    }
+  })
+}
+
+const merge = (entry: Entry, connection: ClientConnection): void => {
+  const { active, spareNodeIds } = entry
+  const isActive = connection.idleMs === active.idleMs
+    ? connection.ageMs > active.ageMs
+    : (connection.idleMs ?? Infinity) < (active.idleMs ?? Infinity)
+  const other = isActive ? active : connection
+  if (isActive) entry.active = connection
+  entry.ageMs = Math.max(entry.ageMs, connection.ageMs)
+  if (other.transport !== "http" && !spareNodeIds.includes(other.nodeId)) spareNodeIds.push(other.nodeId)
+}
+
+const matcherFor = ({ nodeId, search = "", transport }: ClientQuery) => {
+  const text = search.toLowerCase()
+  return (client: ClientConnection): boolean => {
+    if ((nodeId && client.nodeId !== nodeId) || (transport && client.transport !== transport)) return false
+    const { account = "", address, label, library, version } = client
+    return text === "" || `${label}\n${account}\n${library} ${version}\n${address}`.toLowerCase().includes(text)
+  }
+}

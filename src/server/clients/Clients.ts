@@ -1,0 +1,124 @@
+/**
+ * Lists the clients and the reported losses of the whole cluster, by querying each member over HTTP. The result names
+ * every member whose data is missing.
+ */
+import { Context, Effect, Fiber, FiberSet, Layer, Schema } from "effect"
+import { HttpClientRequest, HttpClientResponse } from "effect/http"
+import {
+  type ClientPage,
+  type ClientQuery,
+  ConnectionPage,
+  type Loss,
+  type Losses,
+  type MissingNode,
+  NodeLosses
+} from "../../api/ClientEndpoints.ts"
+import type { LossReport } from "../../api/LossReport.ts"
+import { connectionCursor } from "../../api/Pagination.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
+import { CurrentCaller } from "../access/Caller.ts"
+import { PeerHttp } from "../cluster/PeerHttp.ts"
+import { parseIdentity } from "./ClientIdentity.ts"
+import { ClientList } from "./ClientList.ts"
+import { CurrentClientRegistry } from "./ClientRegistry.ts"
+import { newestLosses } from "./LossLog.ts"
+
+export class Clients extends Context.Service<Clients, {
+  readonly clients: (query: ClientQuery) => Effect.Effect<ClientPage>
+  /** Returns the newest losses of one lock, or of all locks. */
+  readonly losses: (name: string | undefined) => Effect.Effect<Losses>
+  /** Returns only this node's data, as does `viewLosses`. */
+  readonly viewConnections: (cursor: number | undefined) => Effect.Effect<ConnectionPage>
+  readonly viewLosses: (name: string | undefined) => Effect.Effect<NodeLosses>
+  readonly reportLosses: (losses: ReadonlyArray<LossReport>) => Effect.Effect<void>
+}>()("server/Clients") {
+  static readonly layer = Layer.effect(Clients, Effect.suspend(() => make))
+}
+
+const peerTimeoutMillis = 2_000
+
+/** A longer list is reused for longer, so that collecting it takes a small share of each node's time. */
+const reuseMillisOf = ({ size }: ClientList): number => Math.min(1_000 + 2 * size, 60_000)
+
+const encodeCursor = Schema.encodeSync(connectionCursor)
+
+const make = Effect.gen(function*() {
+  const registry = (yield* CurrentClientRegistry) ?? (yield* Effect.die("Clients requires a client registry"))
+  const { status } = yield* RaftNode
+  const forEachMember = yield* makeForEachMember
+  const fork = yield* FiberSet.makeRuntime()
+  const viewConnections = (cursor?: number) => Effect.map(status, ({ nodeId }) => registry.page(nodeId, cursor))
+  const viewLosses = (name?: string) => Effect.sync(() => ({ losses: registry.losses.list(name, registry.now()) }))
+
+  const collect = Effect.gen(function*() {
+    const list = new ClientList()
+    const missingNodes = yield* forEachMember(Effect.fnUntraced(function*(get) {
+      for (let cursor: number | null = 0; cursor !== null;) {
+        const page: ConnectionPage = yield* get === null
+          ? viewConnections(cursor)
+          : get("/cluster/view/connections", { cursor: encodeCursor(cursor) }, ConnectionPage)
+        for (const connection of page.connections) list.add(connection)
+        cursor = page.cursor
+        yield* Effect.yieldNow
+      }
+    }))
+    fork(Effect.delay(Effect.sync(() => collection = undefined), reuseMillisOf(list)))
+    return { list, missingNodes }
+  })
+  // All requests share this fiber, which continues if one of them is canceled.
+  let collection: Fiber.Fiber<{ list: ClientList; missingNodes: ReadonlyArray<MissingNode> }> | undefined
+
+  return Clients.of({
+    viewConnections,
+    viewLosses,
+    clients: Effect.fnUntraced(function*(query) {
+      const { list, missingNodes } = yield* Fiber.join(collection ??= fork(collect))
+      return { ...yield* list.page(query), missingNodes }
+    }),
+    losses: Effect.fnUntraced(function*(name) {
+      const all: Array<Loss> = []
+      const missingNodes = yield* forEachMember((get) =>
+        Effect.map(
+          get === null ? viewLosses(name) : get("/cluster/view/losses", { name }, NodeLosses),
+          ({ losses }) => void all.push(...losses)
+        )
+      )
+      return { losses: newestLosses(all), missingNodes }
+    }),
+    reportLosses: (losses) =>
+      Effect.map(CurrentCaller, (caller) => void registry.report(caller, parseIdentity(caller.agent).label, losses))
+  })
+})
+
+type Get = <A>(
+  path: string,
+  query: Readonly<Record<string, string | undefined>>,
+  schema: Schema.Codec<A, unknown>
+) => Effect.Effect<A, MissingNode["reason"]>
+
+/** Creates a function that queries all members concurrently, and returns those that failed. */
+const makeForEachMember = Effect.gen(function*() {
+  const { status } = yield* RaftNode
+  const peers = yield* PeerHttp
+  const getFrom = (http: string | null): Get => (path, urlParams, schema) =>
+    Effect.gen(function*() {
+      const response = yield* peers.send(yield* Effect.fromNullishOr(http), HttpClientRequest.get(path, { urlParams }))
+      // Reading the body frees the connection.
+      if (response.status === 404) return yield* Effect.andThen(response.text, Effect.fail("too-old" as const))
+      return yield* HttpClientResponse.schemaBodyJson(schema)(response)
+    }).pipe(Effect.timeout(peerTimeoutMillis), Effect.mapError((error) => error === "too-old" ? error : "no-response"))
+  // `get` is null for this node.
+  return Effect.fnUntraced(function*(query: (get: Get | null) => Effect.Effect<void, MissingNode["reason"]>) {
+    const { members, nodeId: self } = yield* status
+    const missing = yield* Effect.forEach(
+      members,
+      ({ http, nodeId }) =>
+        Effect.match(query(nodeId === self ? null : getFrom(http)), {
+          onSuccess: () => [],
+          onFailure: (reason): ReadonlyArray<MissingNode> => [{ nodeId, reason }]
+        }),
+      { concurrency: "unbounded" }
+    )
+    return missing.flat()
+  })
+})

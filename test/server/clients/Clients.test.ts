@@ -1,0 +1,57 @@
+/** Collecting the clients of all members. */
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer } from "effect"
+import { type HttpClientRequest, HttpClientResponse } from "effect/http"
+import { TestClock } from "effect/testing"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
+import { ClientRegistry, CurrentClientRegistry } from "../../../src/server/clients/ClientRegistry.ts"
+import { Clients } from "../../../src/server/clients/Clients.ts"
+import { PeerHttp } from "../../../src/server/cluster/PeerHttp.ts"
+import { stub } from "../../support/Stub.ts"
+
+/** The peer `old` responds with 404, and any other peer never responds. */
+const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
+  const registry = new ClientRegistry(stub({ now: () => 0, accountOf: () => null }))
+  const members = ["self", ...peers].map((nodeId) => ({ nodeId, http: nodeId }))
+  const send = (http: string, request: HttpClientRequest.HttpClientRequest) =>
+    http === "old"
+      ? Effect.succeed(HttpClientResponse.fromWeb(request, new Response("", { status: 404 })))
+      : Effect.never
+  const context = yield* Layer.build(Layer.provide(Clients.layer, [
+    Layer.succeed(CurrentClientRegistry, registry),
+    Layer.succeed(RaftNode, stub({ status: Effect.succeed({ nodeId: "self", members }) })),
+    Layer.succeed(PeerHttp, { send })
+  ]))
+  const list = Context.get(context, Clients).clients({ limit: 1 })
+  return { list, connect: () => registry.add("rpc", { caller: noCredentials }) }
+})
+
+it.effect("the list names a member of an older release", () =>
+  Effect.gen(function*() {
+    const { list } = yield* setUp("old")
+    assert.deepStrictEqual((yield* list).missingNodes, [{ nodeId: "old", reason: "too-old" }])
+  }))
+
+it.effect("the list names a silent member after two seconds, even if the first request was canceled", () =>
+  Effect.gen(function*() {
+    const { list } = yield* setUp("frozen")
+    yield* Effect.forkChild(Effect.timeoutOption(list, 100))
+    const listing = yield* Effect.forkChild(list)
+    yield* TestClock.adjust(1_999)
+    assert.isUndefined(listing.pollUnsafe())
+    yield* TestClock.adjust(1)
+    assert.deepStrictEqual((yield* Fiber.join(listing)).missingNodes, [{ nodeId: "frozen", reason: "no-response" }])
+  }))
+
+it.effect("a list of 1,000 clients is reused for three seconds", () =>
+  Effect.gen(function*() {
+    const { connect, list } = yield* setUp()
+    for (let count = 0; count < 1_000; count++) connect()
+    yield* list
+    connect()
+    yield* TestClock.adjust(2_999)
+    assert.strictEqual((yield* list).total, 1_000)
+    yield* TestClock.adjust(1)
+    assert.strictEqual((yield* list).total, 1_001)
+  }))
