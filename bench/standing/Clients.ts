@@ -8,6 +8,7 @@ import type { Command } from "../../test/support/Process.ts"
 import { installationOf, previous, type Release, unpack } from "../../test/support/Release.ts"
 import { tempDir } from "../../test/support/TempDir.ts"
 import { Etcd } from "../peers/etcd/Etcd.ts"
+import { Python } from "../peers/python/Python.ts"
 import { output, type Requirements } from "../peers/System.ts"
 import type { SystemName } from "./Systems.ts"
 
@@ -37,11 +38,21 @@ const buildTypeScript: Client["build"] = (release) =>
     ({ library }) => [process.execPath, join(import.meta.dirname, "typescript/main.ts"), library]
   )
 
+const python = process.env["PYTHON"] || "python3"
+
+const buildPython: Client["build"] = Effect.fnUntraced(function*(release) {
+  const sources = "clients/python/src"
+  const tree = release === "current" ? join(import.meta.dirname, "../..") : yield* tempDir
+  if (release !== "current") unpack(release === "previous" ? previous : release, tree, sources)
+  return ["env", `PYTHONPATH=${join(tree, sources)}`, python, "-B", join(import.meta.dirname, "fleet.py")]
+})
+
 const go = { needs: ["go"], hint: "install Go" }
 
 export const clients = {
   minimal: { ...go, system: "holdfast", build: buildGo("minimal") },
   go: { ...go, system: "holdfast", build: buildGo("holdfast") },
   typescript: { needs: [], hint: "", system: "holdfast", build: buildTypeScript },
+  python: { needs: [python], hint: Python.hint, system: "holdfast", build: buildPython },
   etcd: { needs: Etcd.needs, hint: Etcd.hint, system: "etcd", build: buildGo("etcd") }
 } satisfies Record<string, Client>

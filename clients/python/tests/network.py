@@ -14,21 +14,25 @@ from wsproto.utilities import LocalProtocolError
 
 from holdfast import LockOptions
 from holdfast._acquisition import Caller
+from holdfast._channel import ROUTES
 from holdfast._claim import Claim
 from holdfast._credential_cache import CredentialCache
 from holdfast._credentials import Credentials, Trust
+from holdfast._driver import Driver
 from holdfast._engine import Engine
-from holdfast._failover import Nodes
 from holdfast._http import Address, Connection
 from holdfast._http_transport import HttpTransport
 from holdfast._memory import MemoryServer
 from holdfast._runtime import now, spawn
 from holdfast._session import Session
-from holdfast._stream_transport import _OPERATIONS, StreamTransport
-from holdfast._transport import RENEW, Node, Request
+from holdfast._stream_transport import StreamTransport
+from holdfast._transport import RENEW_MANY, Node, Request
 from holdfast._types import Json
 
-PATHS = {operation: path for path, operation in _OPERATIONS.items()} | {"renew": RENEW}
+PATHS = {operation: path for operation, (_, path) in ROUTES.items()}
+OPERATIONS = {path: operation for operation, path in PATHS.items()} | {RENEW_MANY: "renew"}
+SEED = 121
+"""With this seed, the client dials a, b and c in that order, and searches for a spare after about 8 seconds."""
 
 
 def problem(status: int, kind: str) -> Json:
@@ -41,7 +45,7 @@ class Network:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.server = MemoryServer()
         self.credentials = Credentials("eyJ.first.token")
-        self.limits: Json = {"messageBytes": 2**20, "messageRequests": 1024, "sessions": None}
+        self.limits: Json = {"messageBytes": 2**20, "messageRequests": 1024, "idleMs": 30_000, "sessions": None}
         self.leader = "a"
         self.backends: Iterator[str] = itertools.cycle("abc")
         self.frozen: set[str] = set()
@@ -73,7 +77,7 @@ class Network:
 
     def connect(self, *hosts: str, transport: type[HttpTransport] = StreamTransport) -> None:
         cache = CredentialCache(self.credentials, Credentials, now)
-        self.engine = Engine(Nodes([f"https://{host}" for host in hosts], transport(cache)), "test")
+        self.engine = Engine(Driver([f"https://{host}" for host in hosts], transport(cache), SEED), "test")
 
     async def acquire(self, name: str = "lock", *held: Session, **options: Unpack[LockOptions]) -> Session:
         return (await self.engine.acquire(Claim.parse([name], 30, options), Caller(holding=held)))[0]
@@ -189,7 +193,7 @@ class Peer(asyncio.Protocol):
         self.push({"id": request["id"], **response})
 
     async def _serve_http(self, path: str, body: Json) -> None:
-        request = {**body, "op": _OPERATIONS.get(path), "node": self.node, "via": "http"}
+        request = {**body, "op": OPERATIONS.get(path), "node": self.node, "via": "http"}
         self._write_http(await self._net.respond(path, request))
 
     def _write_http(self, response: Json) -> None:

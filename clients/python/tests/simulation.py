@@ -11,12 +11,12 @@ from typing import Any, NamedTuple, Unpack
 from holdfast import LockOptions
 from holdfast._acquisition import Caller
 from holdfast._claim import Claim
+from holdfast._driver import Driver
 from holdfast._engine import Engine
-from holdfast._failover import Nodes
 from holdfast._http import Address
 from holdfast._memory import MemoryServer
 from holdfast._session import Session
-from holdfast._transport import RENEW_MANY, Node, NoResponse, Request, Response
+from holdfast._transport import RENEW_MANY, Node, NoResponse, Request, Response, Unreachable
 
 OPEN, ACQUIRE, END = "/v1/sessions", "/v1/locks/acquire", "/v1/sessions/end"
 
@@ -36,7 +36,7 @@ class Simulation:
 
     def __init__(self, *urls: str) -> None:
         self.server = MemoryServer()
-        self.engine = Engine(Nodes([*urls] or ["a", "b", "c"], self), "test")
+        self.engine = Engine(Driver([*urls] or ["a", "b", "c"], self, seed=1), "test")
         self.dns: dict[str, list[str]] = {}
         """The nodes by URL. Any other URL is the name of a node."""
         self.old: set[str] = set()
@@ -100,7 +100,7 @@ class Simulation:
         sent = Sent(self.now(), name, request)
         self.sent.append(sent)
         if name in self.down:
-            raise NoResponse("connection refused")
+            raise Unreachable("connection refused")
         if (scripted := self.script(request)) is not None:
             return scripted
         if request.path in self.gateway:
@@ -135,6 +135,7 @@ class _SkippingSelector(selectors.SelectSelector):
             return ready
         assert timeout is not None, "deadlock: no timer is pending"
         self.now += timeout
+        self.now = max(self.now, round(self.now, 9))  # Otherwise, rounding errors of periodic timers accumulate.
         assert self.now < 10_000, "the test does not end"
         return []
 

@@ -98,7 +98,7 @@ async def test_wait_of_a_caller_that_is_gone_ends_within_2_seconds(sim: Simulati
     await sim.acquire()
     with pytest.raises(Cancelled, match=r"^the caller is no longer waiting$"):
         await sim.engine.acquire(Claim.parse(["lock"], 30, {}), Caller(is_gone=lambda: now() > 1))
-    assert now() == pytest.approx(2.5)
+    assert now() == pytest.approx(2)
 
 
 @simulated
@@ -187,7 +187,7 @@ async def test_slow_grant_with_a_max_hold_is_requested_again_only_once(sim: Simu
     assert sim.times(ACQUIRE) == [0.06, 0.12]
 
 
-@pytest.mark.parametrize(("has_other_response", "renewals"), [(False, [0.5]), (True, [])])
+@pytest.mark.parametrize(("has_other_response", "renewals"), [(False, [0.6]), (True, [])])
 @simulated
 async def test_waiter_renews_after_half_a_second_without_any_response(
     sim: Simulation, has_other_response: bool, renewals: list[float]

@@ -173,5 +173,5 @@ def test_streaming_argument_overrides_the_variable_and_an_unknown_value_warns(
     streams: bool,
 ) -> None:
     monkeypatch.setenv("HOLDFAST_STREAMING", variable)
-    assert (Client(["http://a"], streaming=argument)._engine._nodes.streams is not None) == streams
+    assert (Client(["http://a"], streaming=argument)._engine._driver.streams is not None) == streams
     assert ("HOLDFAST_STREAMING" in caplog.text) == (variable == "no")

@@ -239,7 +239,7 @@ def test_forked_child_shares_no_connection_or_idle_session_with_its_parent() -> 
                 return lock._session.id
 
         eventually(lambda: cycle() == cycle())
-        session, inherited = cycle(), client._engine._nodes.stream._socket._connection.socket
+        session, inherited = cycle(), client._engine._dispatcher.stream._socket._connection.socket
         if (child := os.fork()) == 0:
             print(inherited.fileno(), cycle() == session, flush=True)
             client.close()

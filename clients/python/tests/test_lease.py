@@ -149,7 +149,7 @@ async def test_close_returns_at_its_timeout(sim: Simulation) -> None:
 
 
 @simulated
-async def test_2500_locks_acquired_at_different_times_are_renewed_in_three_batches(sim: Simulation) -> None:
+async def test_2500_locks_acquired_at_different_times_are_renewed_in_five_batches(sim: Simulation) -> None:
     sessions = []
     for index in range(2500):
         sessions.append(await sim.acquire(f"lock-{index}"))
@@ -157,7 +157,7 @@ async def test_2500_locks_acquired_at_different_times_are_renewed_in_three_batch
     await asyncio.sleep(40)
     sim.sent.clear()
     await asyncio.sleep(10)
-    assert sorted(len(sent.request.body["sessions"]) for sent in sim.sent) == [500, 1000, 1000]
+    assert sorted(len(sent.request.body["sessions"]) for sent in sim.sent) == [500] * 5
     assert not any(session.loss for session in sessions)
 
 
@@ -207,7 +207,7 @@ async def test_batch_without_any_definite_result_fails_over(sim: Simulation) -> 
     sessions = [await sim.acquire(name) for name in "xy"]
     sim.responses = {"a": Response(200, {"results": [{"type": "/problems/no-leader", "status": 503}] * 2}, api=4)}
     await asyncio.sleep(45)
-    assert [sent.node for sent in sim.requests("/renew-many")] == ["a", "b", "b", "b", "b"]
+    assert [sent.node for sent in sim.requests("/renew-many")] == ["a", "a", "b", "b", "b", "b"]
     assert not any(session.loss for session in sessions)
 
 

@@ -13,9 +13,8 @@ from holdfast._base import _default_label
 from holdfast._http import Address, Connection
 from holdfast._http_transport import HttpTransport
 from holdfast._memory import _EventLog, _Watcher
-from holdfast._runtime import _Loop, now, spawn
+from holdfast._runtime import _Loop, now
 from holdfast._session import end_surplus
-from holdfast._stream import NodeStream
 from holdfast._stream_transport import StreamTransport
 from holdfast._transport import Node, Request
 
@@ -29,85 +28,23 @@ def _high_file_limit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def first_node(net: Network) -> Node:
-    return await net.engine._nodes.directory.resolve(net.engine._nodes.current)
-
-
-async def open_streams(net: Network, hosts: str) -> list[NodeStream]:
-    net.connect(*hosts)
-    nodes, monitor = net.engine._nodes, net.engine._monitor
-    assert monitor is not None
-    assert nodes.streams is not None
-    await net.acquire()
-    for node in nodes.directory.nodes:
-        await monitor._ping(node)
-    return list(nodes.streams.open_streams())
+    return Node("https://a", (await net.engine._driver.transport.resolve("https://a"))[0])
 
 
 @simulated
 async def test_surplus_sessions_are_ended_two_at_a_time(sim: Simulation) -> None:
     sim.latency = 0.01
     for index in range(5):
-        end_surplus(sim.engine._nodes, {"session": str(index)})
+        end_surplus(sim.engine._dispatcher, {"session": str(index)})
     await sim.engine.close()
     assert sim.times(END) == [0, 0, 0.01, 0.01, 0.02]
-
-
-@pytest.mark.parametrize(("hosts", "remaining"), [("abc", "abc"), ("abcd", "a")])
-@simulated
-async def test_idle_spare_streams_are_closed_early_if_more_than_3_streams_are_open(
-    net: Network, hosts: str, remaining: str
-) -> None:
-    await open_streams(net, hosts)
-    await asyncio.sleep(1)
-    assert "".join(peer.node for peer in net.peers) == remaining
-
-
-@simulated
-async def test_only_the_2_busiest_spare_streams_keep_their_waits(net: Network) -> None:
-    _, *spares = await open_streams(net, "abcd")
-    net.delays = dict.fromkeys("bcd", 60)
-    waits = [
-        [stream.request("acquire", {}) for _ in range(count)] for stream, count in zip(spares, [2, 1, 3], strict=True)
-    ]
-    await asyncio.sleep(0.4)
-    assert [sum(wait.done() for wait in each) for each in waits] == [0, 1, 0]
-
-
-@simulated
-async def test_8_requests_at_a_time_use_http_while_the_stream_is_reopened(net: Network) -> None:
-    net.connect("a")
-    await net.engine.holders("lock")
-    net.upgrade, net.delays = "hang", {"a": 0.01}
-    net.peers[0].transport.close()
-    await asyncio.sleep(0.2)
-    check = Request("/v1/locks/check", {"name": "lock", "token": 1})
-    node = await first_node(net)
-    responses = await asyncio.gather(*(net.engine._nodes.transport.send(node, check) for _ in range(20)))
-    assert [response.status for response in responses] == [200] * 20
-    assert sum(peer._websocket is None for peer in net.peers) - (net.handshakes - 1) == 8
-
-
-@simulated
-async def test_64_waiters_use_http_before_the_first_stream_opens_and_the_others_follow_after_a_refusal(
-    net: Network,
-) -> None:
-    net.connect("a")
-    net.upgrade = "hang"
-    await net.acquire()
-    for _ in range(70):
-        spawn(net.acquire())
-        await asyncio.sleep(0.001)
-    await asyncio.sleep(1)
-    assert net.server.waiters("lock") == 64
-    await asyncio.sleep(10)
-    assert net.server.waiters("lock") == 70
 
 
 @simulated
 async def test_64_idle_connections_are_kept_after_a_larger_burst(net: Network) -> None:
     net.connect("a", transport=HttpTransport)
     net.delays, node = {"a": 0.01}, await first_node(net)
-    await asyncio.gather(*(net.engine._nodes.transport.send(node, Request(END, {"session": ""})) for _ in range(70)))
+    await asyncio.gather(*(net.engine._driver.transport.send(node, Request(END, {"session": ""})) for _ in range(70)))
     await asyncio.sleep(1)
     assert (len(net.received), len(net.peers)) == (70, 64)
 
@@ -122,7 +59,7 @@ async def test_long_polls_open_16_connections_at_a_time_and_delay_no_other_reque
     started_at: list[float] = []
     net.connect("a", transport=HttpTransport)
     requests = [*(Request(ACQUIRE, {"session": ""}, blocks=10) for _ in range(20)), Request(END, {"session": ""})]
-    send = partial(net.engine._nodes.transport.send, await first_node(net))
+    send = partial(net.engine._driver.transport.send, await first_node(net))
     with patch.object(Connection, "open", open_slowly):
         await asyncio.gather(*map(send, requests))
     assert started_at == [0] * 17 + [1] * 4

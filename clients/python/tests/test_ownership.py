@@ -24,7 +24,7 @@ async def test_rejected_request_for_several_locks_raises_after_the_releases(sim:
 
 
 @simulated
-async def test_surplus_session_of_a_hedged_open_is_ended(sim: Simulation) -> None:
+async def test_surplus_session_of_a_resent_open_is_ended(sim: Simulation) -> None:
     sim.delays = {"a": 5}
     session = await sim.acquire()
     assert len(sim.server._sessions) == 2
@@ -33,13 +33,16 @@ async def test_surplus_session_of_a_hedged_open_is_ended(sim: Simulation) -> Non
 
 
 @simulated
-async def test_cancelled_opens_at_a_frozen_node_are_limited_in_number_and_time(sim: Simulation) -> None:
+async def test_cancelled_opens_at_a_frozen_node_are_limited_in_number_and_time(
+    sim: Simulation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("holdfast._dispatcher._MAX_LATE_ATTEMPTS", 32)
     sim.frozen = ALL
     for _ in range(200):
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(sim.acquire(), 0.01)
     await asyncio.sleep(1)
-    assert len(sim.sent) - len(sim.abandoned) == 128
+    assert len(sim.sent) - len(sim.abandoned) == 32
     await asyncio.sleep(30)
     assert len(sim.sent) == len(sim.abandoned)
 

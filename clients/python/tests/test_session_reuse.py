@@ -221,7 +221,7 @@ async def test_session_whose_stream_has_closed_is_not_reused_and_is_ended_only_b
         await net.release(first)
     net.peers[0].transport.close()
     await asyncio.sleep(2)
-    assert net.engine._nodes.stream is not None
+    assert net.engine._dispatcher.stream is not None
     await net.release(first)
     assert (await net.acquire()).id != first.id
     await asyncio.sleep(30)

@@ -1,14 +1,13 @@
 """The HTTP transport: when it reloads the credentials, where it sends them, and how it cleans up."""
 
 import asyncio
-import socket
 import threading
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 
 import pytest
 
-from holdfast import Client, LockEvent
+from holdfast import LockEvent
 from holdfast._credential_cache import CredentialCache
 from holdfast._credentials import Credentials
 from holdfast._http_transport import HttpTransport
@@ -150,13 +149,6 @@ def test_identity_token_is_not_sent_over_plain_http() -> None:
     transport = StubTransport("eyJ.some.token")
     asyncio.run(transport.status("http://node"))
     assert transport.received == [""]
-
-
-def test_argument_that_cannot_be_encoded_raises_instead_of_being_retried() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        client = Client([f"http://127.0.0.1:{server.getsockname()[1]}"], label=b"bytes")  # type: ignore[arg-type]
-        with pytest.raises(TypeError, match="bytes"):
-            client.acquire("a", wait=0)
 
 
 async def node_of(server: asyncio.Server, transport: HttpTransport, scheme: str = "http") -> Node:

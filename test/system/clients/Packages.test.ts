@@ -25,6 +25,7 @@ import { assertSamplesFailOver } from "./samples.ts"
 const modules = [...pythonDependencies, "pytest", "ruff", "mypy"]
 const python = findPython(...modules) ?? "python3"
 const debianPython = "/usr/bin/python3"
+const fleet = join(root, "bench/standing/fleet.py")
 const peers = join(root, "bench/peers")
 
 const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
@@ -33,7 +34,7 @@ const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-bu
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
 
 describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
-  const sources = ["src", "tests", join(adapters, "python"), join(peers, "python"), apiListers]
+  const sources = ["src", "tests", join(adapters, "python"), join(peers, "python"), fleet, apiListers]
   const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
   itSucceeds(
     "passes ruff",

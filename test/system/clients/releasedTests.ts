@@ -33,14 +33,47 @@ const privateTests = new Set([
 /** The private test files that define values for the other tests of their release. */
 const requiredFiles: Readonly<Record<string, ReadonlyArray<string>>> = { "0.4.0": ["credentials_test.go"] }
 
-/** The Python tests that expect a wrong result, or a limit that a later release has raised. */
+/** Prefixes of the Python tests that expect a wrong result, or a limit or heuristic that has since changed. */
 const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   // An identity token may now have more than 4,000 bytes.
   "0.2.0": ["tests/test_config.py::test_malformed_identity_token_is_rejected_without_being_quoted[too long]"],
   // Rejecting a result dropped the minimum hold, so the job ran again on another host.
   "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"],
-  // Retrying the end of an idle session on another connection could free the lock of a cloned machine's original.
-  "0.4.0": ["tests/test_session_reuse.py::test_end_of_an_idle_session_is_retried_for_10_seconds"]
+  "0.4.0": [
+    // Retrying the end of an idle session on another connection could free the lock of a cloned machine's original.
+    "tests/test_session_reuse.py::test_end_of_an_idle_session_is_retried_for_10_seconds",
+    // These test mechanisms that the connection manager has replaced.
+    "tests/test_limits.py::test_idle_spare_streams",
+    "tests/test_limits.py::test_only_the_2_busiest_spare_streams",
+    "tests/test_limits.py::test_8_requests_at_a_time_use_http",
+    "tests/test_limits.py::test_64_waiters_use_http_before_the_first_stream",
+    "tests/test_renewer.py::test_unanswered_batch_is_resent",
+    "tests/test_streaming.py::test_many_waiters_stay_after_a_lost_hedge",
+    "tests/test_streaming.py::test_client_prefers_the_leader",
+    // The current tests include versions of all the following. These expect the former timing of dials and retries.
+    "tests/test_acquisition.py::test_wait_of_a_caller_that_is_gone",
+    "tests/test_acquisition.py::test_waiter_renews_after_half_a_second",
+    "tests/test_renewer.py::test_only_the_failed_renewal_of_a_batch",
+    "tests/test_renewer.py::test_retry_of_a_batch_omits",
+    "tests/test_renewer.py::test_overdue_batch_is_renewed_singly",
+    "tests/test_streaming.py::test_backlog_respects_the_limits",
+    "tests/test_streaming.py::test_holder_keeps_its_lock_on_a_node_with_another_id",
+    "tests/test_streaming.py::test_idle_stream_is_closed",
+    // These expect the former rules for using HTTP.
+    "tests/test_streaming.py::test_without_upgrades",
+    "tests/test_streaming.py::test_waiter_uses_a_stream_that_recovers",
+    "tests/test_streaming.py::test_waiter_leaves_a_silent_stream",
+    "tests/test_streaming.py::test_waiter_gets_the_rejection_of_a_handshake",
+    // These count connections, and expect no spare.
+    "tests/test_streaming.py::test_waiter_with_a_long_ttl",
+    "tests/test_streaming.py::test_new_token_is_sent_on_the_same_connection",
+    "tests/test_streaming.py::test_another_account_or_trust",
+    // These use private code that has been removed.
+    "tests/test_limits.py::test_64_idle_connections_are_kept",
+    "tests/test_limits.py::test_long_polls_open_16_connections",
+    "tests/test_renewer.py::test_many_locks_stay_held",
+    "tests/test_streaming.py::test_wait_is_resent_only_before"
+  ]
 }
 
 /** The Go tests that expect a wrong result, or that depend on private code or timing. */
@@ -98,9 +131,15 @@ const unpackTests = Effect.fnUntraced(function*({ commit, version }: Released, l
   return directory
 })
 
+const withCurrentPrivateNames = (source: string) =>
+  source.replaceAll("engine._nodes.streams", "engine._driver.streams").replaceAll("engine._nodes", "engine._dispatcher")
+
 export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "python", "tests")
+    for (const path of globSync(join(directory, "tests/test_*.py"))) {
+      writeFileSync(path, withCurrentPrivateNames(readFileSync(path, "utf8")))
+    }
     // conftest.py imports the simulation and the network, which depend on private code.
     for (const path of ["src", "pyproject.toml", "tests/simulation.py", "tests/network.py"]) {
       cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })

@@ -4,7 +4,6 @@ A session has one lock at a time, and its acquires are numbered. A repeated acqu
 queue or gets the same grant, and the cluster rejects a duplicate that arrives after the release.
 """
 
-import asyncio
 import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -12,6 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from ._claim import Claim
+from ._dispatcher import REQUEST_TIMEOUT, Dispatcher
 from ._errors import (
     Cancelled,
     Deadlock,
@@ -24,20 +24,18 @@ from ._errors import (
     Unavailable,
     WaitTimeout,
 )
-from ._failover import REQUEST_TIMEOUT, Nodes, Reply
+from ._operation import Operation, Reply, Wait
 from ._renewer import Renewer
 from ._runtime import CANCEL_GRACE, now, unless
 from ._session import RELEASE_TIMEOUT, Session, end_surplus
 from ._session_pool import Lease, SessionPool
-from ._transport import MIN_POLL, Request, poll_fields
+from ._transport import MIN_POLL
 from ._types import millis
 
 _WAIT_GRACE = 2.0
 """How long to wait for the response after the `wait` limit has passed."""
-_MAX_POLL = 30.0
 _REFRESH_AFTER = 0.02
 """The fraction of its TTL after which a reused session is renewed together with the acquire."""
-_PROBE_AFTER = 0.5
 _MAX_HOLDING = 64
 
 
@@ -52,9 +50,9 @@ class Caller:
 
 class Acquisition:
     def __init__(
-        self, nodes: Nodes, renewer: Renewer, pool: SessionPool, label: str, claim: Claim, caller: Caller
+        self, dispatcher: Dispatcher, renewer: Renewer, pool: SessionPool, label: str, claim: Claim, caller: Caller
     ) -> None:
-        self._nodes = nodes
+        self._dispatcher = dispatcher
         self._renewer = renewer
         self._pool = pool
         self._label = label
@@ -101,8 +99,8 @@ class Acquisition:
 
     async def _open(self, deadline: float) -> Lease:
         fields = {"ttlMs": millis(self._claim.ttl), "label": self._label, "notices": True}
-        request = Request("/v1/sessions", fields, undo=partial(end_surplus, self._nodes))
-        opened = await self._nodes.call(request, self._claim.ttl, deadline)
+        request = Operation("open", fields, undo=partial(end_surplus, self._dispatcher))
+        opened = await self._dispatcher.call(request, self._claim.ttl, deadline)
         return Lease(opened.body["session"], self._claim.ttl, opened.sent_at)
 
     async def _acquire_in_session(self, name: str, deadline: float, idle: Lease | None) -> Session | None:
@@ -110,7 +108,7 @@ class Acquisition:
         claim, earlier = self._claim, [held.stopped for held in self._held]
         if (lease := idle or await unless(earlier, self._open(deadline))) is None:
             return None
-        session = self._latest = Session(self._nodes, self._pool, name, lease)
+        session = self._latest = Session(self._dispatcher, self._pool, name, lease)
         session.is_abandoned = self._caller.is_gone
         self._renewer.add(session)
         try:
@@ -139,48 +137,31 @@ class Acquisition:
         """Returns None if a retry has returned a grant that has ended."""
         if self._claim.at_least:
             await session.check_can_keep(self._claim.at_least, deadline)
-        probe = asyncio.get_running_loop().call_later(_PROBE_AFTER, self._probe, session, now())
-        try:
-            # Most waits are short, so the first poll omits the held locks, which the cluster would have to store.
-            reply = await self._poll(session, deadline, MIN_POLL if self._holding else math.inf, [])
-            token = None
-            while reply.response.status == 202 or (reply.body["token"] != token and self._is_imprecise(reply)):
-                token = reply.body.get("token")
-                try:
-                    reply = await self._poll(session, deadline, math.inf, self._holding)
-                except NodeTooOld:  # The cluster cannot detect deadlocks until all members are upgraded.
-                    reply = await self._poll(session, deadline, math.inf, [])
-        finally:
-            probe.cancel()
+        # Most waits are short, so the first request omits the held locks, which the cluster would have to store.
+        wait = Wait(self._wait_until, MIN_POLL if self._holding else math.inf, is_resumed=False)
+        reply = await self._request(session, deadline, wait, [])
+        token = None
+        while reply.response.status == 202 or (reply.body["token"] != token and self._is_imprecise(reply)):
+            token, wait = reply.body.get("token"), Wait(self._wait_until, math.inf, is_resumed=True)
+            try:
+                reply = await self._request(session, deadline, wait, self._holding)
+            except NodeTooOld:  # The cluster cannot detect deadlocks until all members are upgraded.
+                reply = await self._request(session, deadline, wait, [])
         if reply.body["expiresInMs"] == 0:
             return None
         if is_reused:
             await session.confirm_lease(reply.body, self._claim.max_hold, deadline)
         return reply
 
-    async def _poll(self, session: Session, deadline: float, resume_after: float, holding: list[Session]) -> Reply:
-        # If a grant's response is lost, the lock is idle until the next poll. A crashed holder costs as much time.
-        poll = min(max(session.ttl, MIN_POLL), _MAX_POLL, resume_after)
-        fields = {**self._claim.fields, "name": session.name, "session": session.id}
+    async def _request(self, session: Session, deadline: float, wait: Wait, holding: list[Session]) -> Reply:
+        fields = {**self._claim.fields, "name": session.name, "session": session.id, "waitMs": 0}
         if holding:
             fields["holding"] = [{"name": held.name, "token": held.token} for held in holding]
-
-        def request() -> Request:
-            left = max(self._wait_until - now(), 0.001) if self._claim.wait else 0
-            body = {**fields, **poll_fields(left, poll), "seq": session.seq}
-            if session.seq > 1:
-                body["seqDone"] = session.seq - 1
-            return Request(
-                "/v1/locks/acquire",
-                body,
-                blocks=min(left, poll),
-                wait_until=self._wait_until,
-                resume_after=resume_after,
-            )
-
         while True:
+            numbers = {"seq": session.seq, "seqDone": session.seq - 1} if session.seq > 1 else {"seq": 1}
+            request = Operation("acquire", fields | numbers, wait if self._claim.wait else None)
             try:
-                return await self._nodes.call(request, session.ttl, deadline)
+                return await self._dispatcher.call(request, session.ttl, deadline)
             except LockHeld:
                 if not self._claim.wait:
                     raise
@@ -193,9 +174,3 @@ class Acquisition:
     def _is_imprecise(self, grant: Reply) -> bool:
         """`max_hold` counts from before the request. After a long wait, a repeated request gives a later bound."""
         return now() - grant.sent_at > self._claim.max_hold / 20
-
-    def _probe(self, session: Session, since: float) -> None:
-        """Silence is normal for a long poll. An early renewal shows whether the node is slow, and then fails over."""
-        if self._nodes.replied_at <= since:
-            session.renew_at = now()
-            self._renewer.scan_by(now())

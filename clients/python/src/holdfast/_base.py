@@ -15,9 +15,9 @@ from ._block import enclosing_locks
 from ._claim import Claim, in_lock_order
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials, KeySource, StrPath, has_identity_token, load_credentials
+from ._driver import Driver
 from ._engine import Engine
 from ._errors import ConfigError
-from ._failover import Nodes
 from ._host import lease_clock
 from ._http_transport import HttpTransport
 from ._lock import BaseLock
@@ -85,7 +85,7 @@ class BaseClient:
             kind = StreamTransport if self._streaming else HttpTransport
             transport = self._transport or kind(CredentialCache(self._credentials, self._reload, lease_clock))
             label = _default_label() if self._label is None else self._label
-            self._engines.setdefault(pid, Engine(Nodes(self._urls, transport), label))
+            self._engines.setdefault(pid, Engine(Driver(self._urls, transport), label))
         return self._engines[pid]
 
     def _acquisition(

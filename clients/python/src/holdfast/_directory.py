@@ -3,48 +3,55 @@
 import asyncio
 import itertools
 import math
+from collections.abc import Callable
 
-from ._runtime import now, spawn
+from ._runtime import Tasks, now
 from ._transport import Node, NoResponse, Transport
 
 MAX_AGE = 30.0
 MAX_AGE_AFTER_FAILURE = 1.0
+_MAX_DELAY = 0.1
+"""How long a slow lookup delays the results of the others. Otherwise, every client would dial the fastest name."""
 
 
 class Directory:
-    """Lookups run in the background, so a slow or failed one delays no request to a known address."""
+    """Lookups run in the background, and a failed one keeps the known addresses."""
 
-    def __init__(self, urls: list[str], transport: Transport) -> None:
+    def __init__(
+        self,
+        urls: list[str],
+        transport: Transport,
+        tasks: Tasks,
+        publish: Callable[[list[Node], dict[Node, str]], None],
+    ) -> None:
         self._transport = transport
-        self._by_url = {url: [Node(url)] for url in urls}
-        self._lookups: dict[str, asyncio.Task[str | None]] = {}
-        self._started_at = dict.fromkeys(urls, -math.inf)
-        self.nodes = [Node(url) for url in self._by_url]
-        """The URLs take turns, because consecutive addresses of one name may belong to one machine."""
+        self._tasks = tasks
+        self._publish = publish
+        self._by_url: dict[str, list[Node]] = {url: [] for url in urls}
+        self._errors = {Node(url): "no response" for url in urls}
+        """Why each URL without an address has none."""
+        self._lookups: dict[str, asyncio.Task[None]] = {}
+        self._started_at = -math.inf
 
-    def has(self, node: Node) -> bool:
-        return node.primary in self.nodes
+    def refresh(self, max_age: float) -> None:
+        if now() - self._started_at >= max_age:
+            self._started_at = now()
+            self._tasks.spawn(self._look_up_all())
 
-    async def resolve(self, node: Node) -> Node:
-        """Returns the node with an address, or raises `NoResponse`."""
-        if node.address is not None:
-            self.refresh(node.url, MAX_AGE)
-            return node
-        if self._by_url[node.url][0].address is None:
-            self.refresh(node.url, MAX_AGE_AFTER_FAILURE)
-            if (error := await asyncio.shield(self._lookups[node.url])) is not None:
-                raise NoResponse(error)
-        return self._by_url[node.url][0]
+    async def _look_up_all(self) -> None:
+        urls = [url for url in self._by_url if url not in self._lookups or self._lookups[url].done()]
+        self._lookups |= {url: self._tasks.spawn(self._look_up(url)) for url in urls}
+        pending = {self._lookups[url] for url in urls}
+        while pending:
+            _, pending = await asyncio.wait(pending, timeout=_MAX_DELAY)
+            # The URLs take turns, because consecutive addresses of one name may belong to one machine.
+            turns = itertools.zip_longest(*self._by_url.values())
+            self._publish([node for turn in turns for node in turn if node], self._errors)
 
-    def refresh(self, url: str, max_age: float) -> None:
-        if now() - self._started_at[url] >= max_age and (url not in self._lookups or self._lookups[url].done()):
-            self._started_at[url] = now()
-            self._lookups[url] = spawn(self._look_up(url))
-
-    async def _look_up(self, url: str) -> str | None:
+    async def _look_up(self, url: str) -> None:
         try:
             self._by_url[url] = [Node(url, address) for address in await self._transport.resolve(url)]
+            self._errors.pop(Node(url), None)
         except NoResponse as error:
-            return str(error)
-        self.nodes = [node for turn in itertools.zip_longest(*self._by_url.values()) for node in turn if node]
-        return None
+            if not self._by_url[url]:
+                self._errors[Node(url)] = str(error)

@@ -8,15 +8,15 @@ from typing import Generic, Protocol, TypeVar
 
 from ._acquisition import Acquisition, Caller
 from ._claim import Claim
+from ._dispatcher import REQUEST_TIMEOUT
+from ._driver import Driver
 from ._errors import ClientClosed
-from ._failover import REQUEST_TIMEOUT, Nodes
 from ._lifetime import Lifetime
-from ._monitor import Monitor
+from ._operation import Operation
 from ._renewer import Renewer
 from ._runtime import call_soon, now, unless
 from ._session import Session
 from ._session_pool import SessionPool
-from ._transport import Request
 from ._types import Holder, LockEvent, LossReason
 from ._watch import Observation, Watch
 
@@ -25,36 +25,33 @@ T_co = TypeVar("T_co", covariant=True)
 
 
 class Engine:
-    def __init__(self, nodes: Nodes, label: str) -> None:
-        self._lifetime = nodes.lifetime
-        self._nodes = nodes
-        self._renewer = Renewer(nodes)
-        self._pool = SessionPool(nodes)
+    def __init__(self, driver: Driver, label: str) -> None:
+        self._driver = driver
+        self._dispatcher = driver.dispatcher
+        self._lifetime = self._dispatcher.lifetime
+        self._pool = SessionPool(self._dispatcher)
+        self._renewer = driver.sessions = Renewer(self._dispatcher, self._pool)
         self._label = label
-        self._monitor: Monitor | None = None
-        if nodes.streams is not None:
-            self._monitor = Monitor(nodes, nodes.streams, self._renewer)
-            nodes.streams.on_dial, nodes.streams.on_notice = self._monitor.start, self._on_notice
 
     async def acquire(self, claim: Claim, caller: Caller) -> list[Session]:
-        acquisition = Acquisition(self._nodes, self._renewer, self._pool, self._label, claim, caller)
+        acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, self._label, claim, caller)
         return await self._lifetime.while_open(acquisition.run)
 
     async def holders(self, name: str, timeout: float = REQUEST_TIMEOUT) -> list[Holder]:
-        request = Request("/v1/lock", {"name": name}, method="GET", expect="holders")
-        reply = await self._lifetime.while_open(partial(self._nodes.call, request, deadline=now() + timeout))
+        get = Operation("get", {"name": name})
+        reply = await self._lifetime.while_open(partial(self._dispatcher.call, get, deadline=now() + timeout))
         return [Holder._parse(holder) for holder in reply.body["holders"]]
 
     async def check(self, name: str, token: int) -> bool:
-        request = Request("/v1/locks/check", {"name": name, "token": token}, expect="valid")
-        reply = await self._lifetime.while_open(partial(self._nodes.call, request, deadline=now() + REQUEST_TIMEOUT))
+        check = Operation("check", {"name": name, "token": token})
+        reply = await self._lifetime.while_open(partial(self._dispatcher.call, check, deadline=now() + REQUEST_TIMEOUT))
         return reply.body["valid"] is True
 
     def watch(self, prefix: str) -> "Stream[LockEvent]":
-        return Stream(self._lifetime, lambda: Watch(self._nodes, prefix))
+        return Stream(self._lifetime, lambda: Watch(self._dispatcher, prefix))
 
     def observe(self, name: str) -> "Stream[Holder | None]":
-        return Stream(self._lifetime, lambda: Observation(self._nodes, name, partial(self.holders, name)))
+        return Stream(self._lifetime, lambda: Observation(self._dispatcher, name, partial(self.holders, name)))
 
     async def renew_all(self) -> None:
         sessions = list(self._renewer.sessions)
@@ -72,15 +69,10 @@ class Engine:
             if session.needs_end:
                 session.end()
         self._pool.clear()
-        self._nodes.transport.close()
+        self._driver.transport.close()
         others = [session for session in sessions if session.worker is None or session.worker != worker]
         await unless((), self._drain(others), now() + timeout)
-        if self._monitor is not None:
-            self._monitor.close()
-
-    def _on_notice(self, session: str) -> None:
-        self._pool.discard(session)
-        self._renewer.fetch_notice(session)
+        await self._driver.close()
 
     async def _drain(self, sessions: list[Session]) -> None:
         """Waits until the work of each session has ended or its lease has expired, and then for the releases."""

@@ -21,7 +21,7 @@ from ._credentials import Credentials, Trust
 from ._host import original
 from ._http import ERRORS, MAX_MESSAGE_BYTES, Address, Connection
 from ._runtime import in_thread, now
-from ._transport import MIN_POLL, Node, NoResponse, Request, Response, poll_fields
+from ._transport import MIN_POLL, Node, NoResponse, Request, Response, Unreachable, poll_fields
 from ._types import Json, LockEvent
 
 _MAX_IDLE_CONNECTIONS = 64
@@ -90,7 +90,7 @@ class _Pool:
             else:
                 self._contexts = [context, *(other for other in self._contexts if other is not context)]
                 return connection
-        raise errors[0]
+        raise Unreachable(str(errors[0]) or type(errors[0]).__name__) from errors[0]
 
 
 class HttpTransport:
@@ -124,10 +124,7 @@ class HttpTransport:
             raise
         if response.status != 401:
             return response
-        try:
-            current = await self._credentials.reload()
-        except Exception as error:  # The file may be half written. A rejection would end the lease, so retry instead.
-            raise NoResponse(f"the credentials were rejected, and cannot be reloaded: {error}") from error
+        current = await self._credentials.reload()
         # Resend only once, because the application's function may return a new identity token on every call.
         return response if current == used else await self._send(node, request, current)
 

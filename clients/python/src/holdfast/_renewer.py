@@ -1,46 +1,44 @@
 """Renews all sessions of a client, and notifies their holders of a loss.
 
-When one session is due, the request also takes the sessions that are halfway to being due. Their renewals thereby
+When one session is due, the sessions that are halfway to being due are renewed with it. Their renewals thereby
 converge, and any number of locks with one TTL costs one request per period and batch.
 """
 
 import asyncio
 import math
+from collections import Counter
 
-from ._errors import Rejected, SessionExpired, Unauthenticated, rejection
-from ._failover import Nodes, is_transient
-from ._latch import Latch
-from ._runtime import now, spawn, unless, warn
+from ._dispatcher import Dispatcher
+from ._errors import SessionExpired, Unauthenticated
+from ._operation import Call, Lane, Operation, Reply
+from ._runtime import now, warn
 from ._session import Session
-from ._transport import RENEW, RENEW_MANY, Request
+from ._session_pool import SessionPool
 from ._types import LossReason
 
 _TICK = 0.25
 """The longest sleep. The operating system does not count a suspend toward a timeout, but the lease clock does."""
 _MAX_SCAN_INTERVAL = 2.0
 """How long a lock can outlast a block whose exit was interrupted."""
-_MAX_BATCH = 1000
-_FIRST_API_WITH_BATCHES = 4
-_MAX_FALLBACK_DELAY = 5.0
-
-
-class _NothingToRenew(Exception):
-    pass
 
 
 class Renewer:
-    def __init__(self, nodes: Nodes) -> None:
+    def __init__(self, dispatcher: Dispatcher, pool: SessionPool) -> None:
         self.sessions: dict[Session, None] = {}
         """The sessions that the cluster may still have, in order of creation."""
         self._by_id: dict[str, Session] = {}
-        self._nodes = nodes
+        self._dispatcher = dispatcher
         self._renewing: set[Session] = set()
-        self._batch_size = _MAX_BATCH
+        self._pool = pool
+        self._ttls: Counter[float] = Counter()
+        """The TTLs of the sessions that hold or await a lock."""
         self._scan_at = math.inf
         self._timer: asyncio.TimerHandle | None = None
 
     def add(self, session: Session) -> None:
         self.sessions[session], self._by_id[session.id] = None, session
+        self._ttls[session.ttl] += 1
+        session.stopped.subscribe(lambda: self._uncount(session.ttl))
         session.ended.subscribe(lambda: self._remove(session))
         self.scan_by(min(session.renew_at, now() + _MAX_SCAN_INTERVAL))
 
@@ -53,30 +51,36 @@ class Renewer:
                 self._timer.cancel()
             self._timer = asyncio.get_running_loop().call_at(wake_at, self._tick)
 
+    def summarize(self) -> tuple[int, float]:
+        return self._ttls.total(), min(self._ttls, default=math.inf)
+
     async def renew(self, sessions: list[Session]) -> None:
         """Renews the sessions. Returns when each has a result or no longer needs one."""
-        size = self._batch_size if self._nodes.api >= _FIRST_API_WITH_BATCHES else 1
-        groups = [sessions]
-        if self._nodes.stream is not None:  # A batch costs no extra request, so the holders need not wait for waiters.
-            groups = [[each for each in sessions if each.token], [each for each in sessions if not each.token]]
-        batches = [group[start : start + size] for group in groups for start in range(0, len(group), size)]
-        await asyncio.gather(*map(self._renew_batch, batches))
+        if results := self._start(sessions):
+            await asyncio.wait(results)
 
     def renew_now(self, session: Session) -> None:
         """Starts a renewal, even if another one is in flight."""
-        self._nodes.lifetime.spawn(lambda: self._renew_batch([session]))
+        self._start([session])
 
-    def renew_holders(self) -> None:
-        """A stream receives notices only for the sessions that it has used."""
-        for session in self.sessions:
-            if session.token:
-                session.renew_at = now()
-        self.scan_by(now())
+    def renew_in_use(self, skips_pending: bool) -> None:
+        self._start([session for session in self.sessions if not (skips_pending and session in self._renewing)])
+
+    def renew_one_waiter(self) -> None:
+        waiters = (session for session in reversed(self.sessions) if not (session.token or session.loss))
+        if (newest := next(waiters, None)) is not None:
+            self.renew_now(newest)
 
     def fetch_notice(self, session_id: str) -> None:
+        self._pool.discard(session_id)
         if (session := self._by_id.get(session_id)) is not None:
             session.is_reusable = False
             self.renew_now(session)
+
+    def _uncount(self, ttl: float) -> None:
+        self._ttls[ttl] -= 1
+        if self._ttls[ttl] == 0:
+            del self._ttls[ttl]
 
     def _remove(self, session: Session) -> None:
         self.sessions.pop(session, None)
@@ -118,84 +122,36 @@ class Renewer:
                 if session.renew_at - session.ttl / 6 <= time:
                     candidates.append(session)
         if is_due:
-            if self._nodes.api < _FIRST_API_WITH_BATCHES:  # Single renewals stay spread out.
+            if not self._dispatcher.has_batches:  # Single renewals stay spread out.
                 candidates = [session for session in candidates if session.renew_at <= time + _TICK]
-            self._renewing.update(candidates)
-            self._nodes.lifetime.spawn(lambda: self.renew(candidates))
+            self._start(candidates)
         return scan_at
 
-    async def _renew_batch(self, batch: list[Session]) -> None:
-        try:
-            await (self._renew_one(batch[0]) if len(batch) == 1 else self._renew_many(batch))
-        finally:
-            self._renewing.difference_update(batch)
-            self.scan_by(min(min(session.renew_at, session.deadline) for session in batch))
+    def _start(self, sessions: list[Session]) -> list[asyncio.Future[Reply]]:
+        """The holders are renewed before the waiters."""
+        return [self._submit(each) for each in sorted(sessions, key=lambda each: not each.token) if not each.loss]
 
-    async def _renew_one(self, session: Session) -> None:
-        try:
-            await self._send([session])
-        except Exception as error:
-            _failed(session, error)
+    def _submit(self, session: Session) -> asyncio.Future[Reply]:
+        def build() -> Operation | None:
+            return None if session.loss or session.is_stalled else Operation("renew", {"session": session.id})
 
-    async def _renew_many(self, batch: list[Session]) -> None:
-        renewed_singly: Latch[bool] = Latch()
-        fallback = spawn(self._fall_back(batch, renewed_singly))
-        try:
-            await unless([renewed_singly], self._send(batch))
-            return
-        except Exception as error:
-            failure = error
-        finally:
-            fallback.cancel()
-        if isinstance(failure, Unauthenticated):
-            for session in batch:
-                _failed(session, failure)
-        elif isinstance(failure, Rejected) and failure.problem["status"] == 413:
-            self._batch_size = len(batch) // 2
-            await self.renew(batch)
-        else:  # The node or a proxy does not have the route.
-            await asyncio.gather(*(self._renew_batch([session]) for session in batch))
+        def finished(result: asyncio.Future[Reply]) -> None:
+            unsubscribe()
+            self._renewing.discard(session)
+            try:
+                if not result.cancelled():
+                    (reply := result.result()).raise_if_rejected()
+                    session.renewed(reply.sent_at, reply.body)
+            except Exception as error:
+                _failed(session, error)
+            self.scan_by(min(session.renew_at, session.deadline))
 
-    async def _fall_back(self, batch: list[Session], done: Latch[bool]) -> None:
-        """Renews singly while a batch is overdue, because a proxy that blocks the route can look like an outage."""
-        await asyncio.sleep(min(_MAX_FALLBACK_DELAY, *(session.remaining / 4 for session in batch)))
-        # On a stream, a batch already consists of single renewals.
-        while self._nodes.stream is not None:  # noqa: ASYNC110
-            await asyncio.sleep(_TICK)
-        sessions = iter(batch)
-        for probe in sessions:  # In a real outage, this adds one request to the batch, and not one per session.
-            await self._renew_one(probe)
-            if not (probe.loss or probe.is_stalled):
-                break
-        await asyncio.gather(*map(self._renew_one, sessions))
-        done.set(True)
-
-    async def _send(self, batch: list[Session]) -> None:
-        by_id = {session.id: session for session in batch}
-
-        def request() -> Request:
-            held = [session for session in batch if not (session.loss or session.is_stalled)]
-            items = [{"session": session.id} for session in held]
-            if not items:
-                raise _NothingToRenew
-            if len(batch) == 1:
-                return Request(RENEW, items[0])
-            lease_left = min(session.remaining for session in held)
-            return Request(RENEW_MANY, {"sessions": items}, expect="results", lease_left=lease_left)
-
-        try:
-            reply = await self._nodes.call(request, min(session.ttl for session in batch))
-        except _NothingToRenew:
-            return None
-        if len(batch) == 1:
-            return batch[0].renewed(reply.sent_at, reply.body)
-        for item, result in zip(reply.request.body["sessions"], reply.body["results"], strict=True):
-            session = by_id[item["session"]]
-            if "type" not in result:
-                session.renewed(reply.sent_at, result)
-            elif not is_transient(result["status"]):
-                _failed(session, rejection(result))
-        return None
+        call = Call(build, Lane.RENEWAL, session.ttl, session.lease_end)
+        self._dispatcher.submit(call)
+        self._renewing.add(session)
+        unsubscribe = session.stopped.subscribe(lambda: self._dispatcher.finish(call))
+        call.result.add_done_callback(finished)
+        return call.result
 
 
 def _failed(session: Session, error: Exception) -> None:

@@ -32,7 +32,6 @@ CANCEL_GRACE = 0.5
 _MAX_QUEUED_WARNINGS = 1000
 _RESTART_DELAY = 0.1
 _MIN_POLL_INTERVAL = 0.001
-_PACED_PER_ITERATION = 64
 _native_sleep: Callable[[float], None] = original("time", "sleep")
 _native_thread_id: Callable[[], int] = original("_thread", "get_ident")
 _native_poll: "Callable[[], select.poll] | None" = original("select", "poll")
@@ -220,31 +219,28 @@ def spawn(coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
     return task
 
 
-class Pacer:
-    """Spreads thousands of callbacks over many iterations of the loop, so that renewals run in between."""
+class Tasks:
+    """Tasks that are cancelled together."""
 
     def __init__(self) -> None:
-        self._queue: deque[Callable[[], object]] = deque()
+        self._running: set[asyncio.Task[None]] = set()
 
-    def call(self, callback: Callable[[], object]) -> None:
-        if not self._queue:
-            asyncio.get_running_loop().call_soon(self._run)
-        self._queue.append(callback)
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        self._running.add(task := spawn(coroutine))
+        task.add_done_callback(self._running.discard)
+        return task
 
-    def _run(self) -> None:
-        loop = asyncio.get_running_loop()
-        for _ in range(min(len(self._queue), _PACED_PER_ITERATION)):
-            loop.call_soon(self._queue.popleft())
-        if self._queue:
-            loop.call_soon(self._run)
+    def cancel(self) -> None:
+        for task in self._running:
+            task.cancel()
+
+    async def wait(self) -> None:
+        if self._running:
+            await asyncio.wait(self._running)
 
 
 def warn(message: str, *args: object) -> None:
     _loop().log(partial(log.warning, message, *args))
-
-
-def inform(message: str, *args: object) -> None:
-    _loop().log(partial(log.info, message, *args))
 
 
 async def unless(

@@ -12,13 +12,13 @@ import math
 from collections.abc import Callable
 from contextlib import suppress
 
+from ._dispatcher import SURPLUS_GRACE, SURPLUS_TIMEOUT, Dispatcher
 from ._errors import HoldfastError, InvalidRequest, Rejected
-from ._failover import SURPLUS_GRACE, SURPLUS_TIMEOUT, Nodes, Reply
 from ._latch import Latch
+from ._operation import Operation, Reply
 from ._runtime import now, unless, warn
 from ._session_pool import RENEW_AFTER, Lease, SessionPool
 from ._stream import NodeStream
-from ._transport import RENEW, Request
 from ._types import Json, LossReason, Notice, millis
 
 _LOST_AFTER = 0.9
@@ -34,7 +34,7 @@ _MAX_OUTAGE = 3600.0
 class Session:
     """Any thread can use attributes, properties, `beat`, `lose` and `start_work`. The rest needs the I/O loop."""
 
-    def __init__(self, nodes: Nodes, pool: SessionPool, name: str, lease: Lease) -> None:
+    def __init__(self, dispatcher: Dispatcher, pool: SessionPool, name: str, lease: Lease) -> None:
         self.id = lease.session
         self.name = name
         self.ttl = lease.ttl
@@ -56,7 +56,7 @@ class Session:
         """Set when the I/O loop has observed the loss or the release."""
         self.ending: Latch[asyncio.Task[None]] = Latch()
         self.ended: Latch[bool] = Latch()
-        self._nodes = nodes
+        self._dispatcher = dispatcher
         self._pool = pool
         self._stream: NodeStream | None = None
         """The stream at the time of the grant. A later stream may have missed a revocation of the session."""
@@ -78,8 +78,12 @@ class Session:
         return self._loss.get(None)
 
     @property
+    def lease_end(self) -> float:
+        return self._renewed_at + self.ttl * _LOST_AFTER
+
+    @property
     def deadline(self) -> float:
-        return min(self._renewed_at + self.ttl * _LOST_AFTER, self._limit[0])
+        return min(self.lease_end, self._limit[0])
 
     @property
     def remaining(self) -> float:
@@ -114,7 +118,7 @@ class Session:
 
     def granted(self, reply: Reply, at_least: float, max_hold: float) -> None:
         self.token = int(reply.body["token"])
-        self._stream = self._nodes.stream
+        self._stream = self._dispatcher.stream
         self.keep_until = self._clock() + at_least
         if max_hold != math.inf:
             lost_at = reply.sent_at + reply.body["holdEndsInMs"] / 1000 - max_hold * (1 - _LOST_AFTER)
@@ -127,7 +131,7 @@ class Session:
         """
         is_short = grant["expiresInMs"] / 1000 < self.expires_at - now() - self.ttl * _LEASE_TOLERANCE
         if is_short and (max_hold == math.inf or grant["expiresInMs"] < grant["holdEndsInMs"]):
-            reply = await self._nodes.call(Request(RENEW, {"session": self.id}), self.ttl, deadline)
+            reply = await self._dispatcher.call(Operation("renew", {"session": self.id}), self.ttl, deadline)
             self.renewed(reply.sent_at, reply.body)
 
     def start_work(self, worker: object, progress: float) -> None:
@@ -153,13 +157,13 @@ class Session:
     async def check_can_keep(self, duration: float, deadline: float) -> None:
         """Raises before the work starts if the cluster would reject this `at_least` duration."""
         # The node validates the TTL, but does not apply it, because the sequence number is marked as done.
-        await self._nodes.call(self._renewal(max(duration, self.ttl), seq=1, seqDone=1), self.ttl, deadline)
+        await self._dispatcher.call(self._renewal(max(duration, self.ttl), seq=1, seqDone=1), self.ttl, deadline)
 
     def end(self) -> None:
         """Releases the lock or leaves the queue, in the background. It is safe to call this again."""
         self.stop(LossReason.RELEASED)
         if self.ending.value is None:
-            self.ending.set(self._nodes.lifetime.spawn(self._end, RELEASE_TIMEOUT))
+            self.ending.set(self._dispatcher.lifetime.spawn(self._end, RELEASE_TIMEOUT))
 
     async def _end(self) -> None:
         deadline = max(self.expires_at, now()) + _MAX_OUTAGE
@@ -170,7 +174,7 @@ class Session:
             else:
                 is_done = bool(is_ordinary) and self._can_reuse and await self._release(deadline)
             if not is_done:
-                await self._nodes.call(end_request(self.id), self.ttl, deadline)
+                await self._dispatcher.call(_end_of(self.id), self.ttl, deadline)
         except asyncio.CancelledError:
             self._warn_unreleased("the client is closed")
             raise
@@ -186,19 +190,19 @@ class Session:
     async def _release(self, deadline: float) -> bool:
         """Releases the lock, and returns the session to the pool. Returns False if the session must still be ended."""
         fields = {"session": self.id, "name": self.name, "token": self.token, "seq": self.seq + 1, "seqDone": self.seq}
-        release = Request("/v1/locks/release", fields, expect="released")
+        release = Operation("release", fields)
 
-        def request() -> Request:
+        def request() -> Operation:
             # Without a stream, this ends the session. That request may arrive late, so the decision is permanent.
             self.is_reusable = self._can_reuse
-            return release if self.is_reusable else end_request(self.id)
+            return release if self.is_reusable else _end_of(self.id)
 
         try:
-            reply = await self._nodes.call(request, self.ttl, deadline)
+            reply = await self._dispatcher.call(request, self.ttl, deadline)
         except Rejected:
             return False
         if not self._can_reuse:
-            return reply.request is not release
+            return reply.operation is not release
         assert self._stream is not None
         self._pool.put(Lease(self.id, self.ttl, self._renewed_at, self.seq + 1, (self.name, self.token)), self._stream)
         return True
@@ -210,30 +214,30 @@ class Session:
     async def _leave(self, deadline: float) -> bool:
         """Asks the cluster to keep the lock without this client. Returns False if the lock is being revoked."""
 
-        def request(min_ttl: float) -> Request:
+        def request(min_ttl: float) -> Operation:
             return self._renewal(max(self.keep_until - now(), min_ttl), leaves=True)
 
         try:
-            reply = await self._nodes.call(lambda: request(_MIN_TTL), self.ttl, deadline)
+            reply = await self._dispatcher.call(lambda: request(_MIN_TTL), self.ttl, deadline)
         except InvalidRequest:
             # The cluster has a higher minimum TTL. It has accepted the session's own.
-            reply = await self._nodes.call(lambda: request(self.ttl), self.ttl, deadline)
+            reply = await self._dispatcher.call(lambda: request(self.ttl), self.ttl, deadline)
         return not reply.body.get("notices")
 
-    def _renewal(self, ttl: float, **fields: object) -> Request:
-        return Request(RENEW, {"session": self.id, "ttlMs": millis(ttl), **fields})
+    def _renewal(self, ttl: float, **fields: object) -> Operation:
+        return Operation("renew", {"session": self.id, "ttlMs": millis(ttl), **fields})
 
 
-def end_request(session: str) -> Request:
-    return Request("/v1/sessions/end", {"session": session}, expect=None)
+def _end_of(session: str) -> Operation:
+    return Operation("end", {"session": session})
 
 
-def end_surplus(nodes: Nodes, opened: Json) -> None:
+def end_surplus(dispatcher: Dispatcher, opened: Json) -> None:
     """Ends a session that a duplicate or cancelled request has opened. It would count toward the account's limit."""
 
     async def end() -> None:
         with suppress(HoldfastError):  # The session holds no lock, and expires by itself.
-            async with nodes.undo_calls:
-                await nodes.call(end_request(opened["session"]))
+            async with dispatcher.undo_calls:
+                await dispatcher.call(_end_of(opened["session"]))
 
-    nodes.lifetime.spawn(lambda: unless((), end(), now() + SURPLUS_TIMEOUT), SURPLUS_GRACE)
+    dispatcher.lifetime.spawn(lambda: unless((), end(), now() + SURPLUS_TIMEOUT), SURPLUS_GRACE)

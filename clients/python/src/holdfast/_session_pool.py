@@ -11,7 +11,7 @@ import asyncio
 from contextlib import suppress
 from typing import NamedTuple
 
-from ._failover import REQUEST_TIMEOUT, SURPLUS_GRACE, Nodes
+from ._dispatcher import REQUEST_TIMEOUT, SURPLUS_GRACE, Dispatcher
 from ._runtime import now, unless
 from ._stream import NodeStream
 from ._transport import NoResponse
@@ -38,14 +38,14 @@ class Lease(NamedTuple):
 
 
 class SessionPool:
-    def __init__(self, nodes: Nodes) -> None:
-        self._nodes = nodes
+    def __init__(self, dispatcher: Dispatcher) -> None:
+        self._dispatcher = dispatcher
         self._idle: dict[str, tuple[Lease, NodeStream]] = {}
         self._timer: asyncio.TimerHandle | None = None
 
     def accepts(self, ttl: float, stream: NodeStream) -> bool:
-        is_allowed = not (stream.has_session_limit or self._nodes.lifetime.closed.value)
-        return is_allowed and stream is self._nodes.stream and ttl <= _MAX_TTL and len(self._idle) < _MAX_SESSIONS
+        is_allowed = not (stream.has_session_limit or self._dispatcher.lifetime.closed.value)
+        return is_allowed and stream is self._dispatcher.stream and ttl <= _MAX_TTL and len(self._idle) < _MAX_SESSIONS
 
     def put(self, lease: Lease, stream: NodeStream) -> None:
         self._idle[lease.session] = lease, stream
@@ -53,7 +53,7 @@ class SessionPool:
 
     def take(self, ttl: float) -> Lease | None:
         """Returns the most recently used session, so that the surplus after a burst is ended."""
-        current = self._nodes.stream
+        current = self._dispatcher.stream
         for lease, stream in reversed(self._idle.values()):
             if stream is current and lease.ttl == ttl and now() < lease.renew_at:
                 del self._idle[lease.session]
@@ -69,7 +69,7 @@ class SessionPool:
 
         if session in self._idle:
             _, stream = self._idle.pop(session)
-            self._nodes.lifetime.spawn(end, SURPLUS_GRACE)
+            self._dispatcher.lifetime.spawn(end, SURPLUS_GRACE)
 
     def clear(self) -> None:
         for session in list(self._idle):

@@ -1,213 +1,199 @@
-"""One connection of the streaming API: batches requests, matches responses, and tracks the state of the node."""
+"""One connection of the streaming API: batches requests, matches responses, and keeps its credentials current."""
 
 import asyncio
+import itertools
 import json
 import math
-from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
+from typing import TYPE_CHECKING
 
+from ._channel import Channel
+from ._credential_cache import CredentialCache
 from ._credentials import Credentials
-from ._http import Connection
-from ._latch import Latch
-from ._runtime import Pacer
-from ._transport import NoResponse, Response
-from ._types import Json
+from ._manager.events import ConnectionEvent, NodeState
+from ._operation import Attempt, Lane
+from ._runtime import now
+from ._stream_transport import Upgraded
+from ._transport import Node, NoResponse, Response
+from ._types import Json, millis
 from ._websocket import WebSocket
 
-API = 5
-"""The first API version with streams."""
-TICK = 0.25
+if TYPE_CHECKING:
+    from ._driver import Driver
 
-_PING_AFTER, _PING_TIMEOUT = 1.0, 0.5
-_RESEND_COST = 0.0002
-_RETRY_AFTER_OVERLOAD = 1.0
+_API = 5
+"""The first API version with streams."""
+_BATCH_BYTES = 32_768
+_WINDOWS = {Lane.RENEWAL: math.inf, Lane.REQUEST: 256, Lane.OPEN: 128, Lane.WAIT: 512}
+"""The limits on unanswered attempts, and on the waits that the node may not have read yet."""
+_MAX_WAIT, _RESUME_AFTER = 3600.0, 3000.0
+"""Every node accepts a wait of an hour. A longer wait is resumed well before that."""
+_RETRY_AFTER = 1.0
+_STILL_QUEUED = Response(202, {"expiresInMs": None}, _API)
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
 
-class Unsendable(Exception):
-    """A request is too large or is not valid JSON, so the node would close the connection."""
-
-
-class NodeStream:
-    """It can be used when `greeted` is True."""
-
-    def __init__(
-        self, connection: Connection, credentials: Credentials, round_trip: float, on_notice: Callable[[str], None]
-    ) -> None:
-        self._loop = asyncio.get_running_loop()
-        self.credentials = credentials
-        self.greeted: Latch[bool] = Latch()
-        """True after the first `node` event, or False if the connection has closed before that."""
-        self.node_id = ""
-        self.leader_id: str | None = None
-        self.is_ready = False
+class NodeStream(Channel):
+    def __init__(self, driver: "Driver", id: int, node: Node, upgraded: Upgraded) -> None:
+        super().__init__(driver, id, node)
         self.has_session_limit = True
-        self.error: str | None = None
-        """Why the connection has closed."""
-        self.used_at = self._loop.time()
-        self._on_notice = on_notice
+        self._state: NodeState | None = None
         self._max_bytes = self._max_requests = self._last_id = 0
-        self._pending: dict[int, tuple[str, asyncio.Future[Response]]] = {}
-        """The operation and the response of each unanswered request."""
-        self._urgent: deque[tuple[int, bytes]] = deque()
-        self._bulk: deque[tuple[int, bytes]] = deque()
-        """Unsent opens and acquires, which must not delay renewals and releases."""
-        self._is_flush_due = False
-        self._barrier: asyncio.Future[Response] | None = None
-        """A ping behind a full message. Its response shows that the node has read that message."""
-        self._authentication: asyncio.Future[Response] | None = None
-        self._offered = credentials
-        self._pacer = Pacer()
-        self._ping_timeout = _PING_TIMEOUT + round_trip
-        # Silence is counted in ticks and not by the clock, so that a busy client does not blame the node.
-        self._silence, self._max_silence = 0.0, math.inf
-        self._socket = WebSocket(connection, self._receive, self.close)
+        self._handlers: dict[int, Callable[[Response], None]] = {}
+        self._closed = self._loop.create_future()
+        self._message: list[bytes] = []
+        self._message_bytes = self._sent_waits = self._read_waits = 0
+        self._cache, self._credentials = upgraded.cache, upgraded.credentials
+        self._authenticating = asyncio.Lock()
+        self._authenticate_at = -math.inf
+        self._socket = WebSocket(upgraded.connection, self._receive, self._on_error)
 
-    @property
-    def is_responsive(self) -> bool:
-        return self.error is None and self._silence <= self._max_silence
+    def has_room(self, lane: Lane) -> bool:
+        used = self._sent_waits - self._read_waits if lane is Lane.WAIT else len(self._attempts[lane])
+        return used < _WINDOWS[lane]
 
-    @property
-    def is_healthy(self) -> bool:
-        return self.is_ready and self.is_responsive
+    def flush(self) -> None:
+        items, self._message, self._message_bytes = self._message, [], 0
+        if items and not self.is_closed:
+            self._socket.send(f"[{b','.join(items).decode()}]")
 
-    @property
-    def is_busy(self) -> bool:
-        return any(operation != "ping" and not response.done() for operation, response in self._pending.values())
+    def ping(self, on_pong: Callable[[], None]) -> None:
+        self._append("ping", {}, lambda _: on_pong())
+        self.flush()
 
-    @property
-    def failover_cost(self) -> float:
-        """About how many seconds it takes to resend the unanswered requests. A shorter delay is not worth a move."""
-        return len(self._pending) * _RESEND_COST
-
-    def request(self, operation: str, fields: Json) -> asyncio.Future[Response]:
-        """Queues a request for the next message. Its future fails with `NoResponse` if the connection closes."""
-        if self.error is not None:
-            raise NoResponse(self.error)
-        self._last_id += 1
-        try:
-            data = _encode({"id": self._last_id, "op": operation, **fields}).encode()
-        except (TypeError, ValueError) as error:
-            raise Unsendable from error
-        if len(data) + 2 > self._max_bytes:
-            raise Unsendable
-        (self._bulk if operation in ("open", "acquire") else self._urgent).append((self._last_id, data))
-        self._pending[self._last_id] = operation, (response := self._loop.create_future())
-        if operation != "ping":
-            self.used_at = self._loop.time()
-        self._schedule_flush()
-        return response
-
-    async def authenticate(self, credentials: Credentials) -> Response | None:
-        """Replaces the connection's key, one replacement at a time. Returns the response if the node rejects it."""
-
-        def finished(response: asyncio.Future[Response]) -> None:
-            self._authentication = None
-            if response.exception() is None and response.result().status == 204:
-                self.credentials = credentials
-
-        while self.credentials != credentials:
-            if self._authentication is None:
-                self._offered = credentials
-                self._authentication = self.request("authenticate", {"key": credentials.key})
-                self._authentication.add_done_callback(finished)
-            is_ours, authentication = self._offered == credentials, self._authentication
-            await asyncio.wait([authentication])
-            if is_ours:
-                return None if authentication.result().status == 204 else authentication.result()
-        return None
+    async def request(self, name: str, fields: Json) -> Response:
+        """Sends a request once, and only on this connection. Raises `NoResponse` if the connection closes."""
+        response: asyncio.Future[Response] = self._loop.create_future()
+        if self.is_closed or not self._append(name, fields, response.set_result):
+            raise NoResponse("the request cannot be sent")
+        self._loop.call_soon(self.flush)
+        await asyncio.wait([response, self._closed], return_when=asyncio.FIRST_COMPLETED)
+        if not response.done():
+            raise NoResponse("the connection was closed")
+        return response.result()
 
     def tick(self) -> None:
-        """Must be called every `TICK` seconds."""
-        self._silence += TICK
-        if self._silence >= _PING_AFTER and self._pending:
-            self.probe()
-
-    def probe(self) -> None:
-        """Sends a ping. If no message follows in time, the stream is unresponsive until the next message."""
-        if self._max_silence == math.inf and self.error is None:
-            self._max_silence = self._silence + self._ping_timeout + self.failover_cost
-            self._ping()
-
-    def abandon_acquires(self) -> None:
-        """Fails the unanswered acquires, so that they are resent. The waiters keep their places."""
-        for key in [key for key, (operation, _) in self._pending.items() if operation == "acquire"]:
-            self._fail(key, "no response")
-
-    def close(self, reason: str = "the connection was closed") -> None:
-        if self.error is None:
-            self.error = reason
-            self._socket.close()
-            self.greeted.set(False)
-            for key in list(self._pending):
-                self._fail(key, reason)
-
-    def _fail(self, key: int, reason: str) -> None:
-        operation, response = self._pending.pop(key)
-        if operation == "acquire":
-            self._pacer.call(partial(_set_failure, response, reason))
-        else:
-            _set_failure(response, reason)
-
-    def _ping(self) -> asyncio.Future[Response]:
-        return self.request("ping", {})
-
-    def _schedule_flush(self) -> None:
-        if not self._is_flush_due:
-            self._loop.call_soon(self._flush)
-            self._is_flush_due = True
-
-    def _flush(self) -> None:
-        """Sends one message. A backlog stays here, and not in the socket, where renewals could not overtake it."""
-        self._is_flush_due = False
-        if self.error is not None:
+        due = now() - _RESUME_AFTER
+        for attempt in list(itertools.takewhile(lambda each: each.sent_at <= due, self._attempts[Lane.WAIT])):
+            self._resume(attempt)
+        if (cache := self._cache) is None or self._state is None or now() < self._authenticate_at:
             return
-        sends_bulk = self._barrier is None or self._barrier.done()
-        items: list[bytes] = []
-        size = 1
-        for queue in (self._urgent, self._bulk) if sends_bulk else (self._urgent,):
-            while queue and len(items) < self._max_requests and size + len(queue[0][1]) < self._max_bytes:
-                key, data = queue.popleft()
-                if key in self._pending and not self._pending[key][1].done():
-                    items.append(data)
-                    size += len(data) + 1
-                else:
-                    self._pending.pop(key, None)
-        if items:
-            self._socket.send(f"[{b','.join(items).decode()}]")
-        if self._urgent:
-            self._schedule_flush()
-        elif self._bulk and sends_bulk:
-            self._barrier = self._ping()
-            self._barrier.add_done_callback(lambda _: self._schedule_flush())
+        if not cache.is_fresh or cache.latest != self._credentials:
+            self._authenticate_at = math.inf
+            self._driver.tasks.spawn(self._refresh(cache))
+
+    def close(self) -> None:
+        if not self.is_closed:
+            super().close()
+            self._socket.close()
+            self._handlers.clear()
+            self._closed.cancel()
+
+    def _on_error(self, error: str) -> None:
+        if not self.is_closed:
+            self.close()
+            self._driver.report_closed(self.id, self.node, "failed", error)
+
+    def _write(self, attempt: Attempt) -> None:
+        name, fields, wait = attempt.operation.name, attempt.operation.fields, attempt.operation.wait
+        if wait is not None:
+            fields = {**fields, "waitMs": millis(min(max(wait.until - attempt.sent_at, 0.001), _MAX_WAIT))}
+        handler = partial(self._on_response, attempt, self._credentials)
+        if name in ("watch", "ready") or not self._append(name, fields, handler):
+            self._start_exchange([attempt], self._send_over_http(attempt))
+        elif wait is not None:
+            if wait.resume_after < wait.until - attempt.sent_at:
+                self._loop.call_later(wait.resume_after, self._resume, attempt)
+            self._sent_waits += 1
+            if self._sent_waits % (_WINDOWS[Lane.WAIT] // 2) == 0:  # A wait has no acknowledgment of its own.
+                self.ping(partial(self._acknowledge, self._sent_waits))
+
+    def _append(self, name: str, fields: Json, handler: Callable[[Response], None]) -> bool:
+        """Returns False if the request is too large or is not valid JSON, so the node would close the connection."""
+        self._last_id += 1
+        try:
+            data = _encode({"id": self._last_id, "op": name, **fields}).encode()
+        except (TypeError, ValueError):
+            return False
+        if len(data) + 2 > self._max_bytes:
+            return False
+        is_full = self._message_bytes + len(data) + 2 >= min(self._max_bytes, _BATCH_BYTES)
+        if is_full or len(self._message) >= self._max_requests:
+            self.flush()
+        self._message.append(data)
+        self._message_bytes += len(data) + 1
+        self._handlers[self._last_id] = handler
+        return True
+
+    def _acknowledge(self, waits: int) -> None:
+        self._read_waits = max(self._read_waits, waits)
+        self._dispatcher.flush_soon()
+
+    def _resume(self, attempt: Attempt) -> None:
+        if attempt in self._attempts[Lane.WAIT]:
+            self._respond(attempt, _STILL_QUEUED)
 
     def _receive(self, message: str) -> None:
-        self._silence, self._max_silence = 0, math.inf
         for item in json.loads(message):
             if "id" not in item:
                 self._handle_event(item)
                 continue
             status = int(item["status"])
-            _, response = self._pending.pop(item.pop("id"), (None, None))
-            if response is not None and not response.done():
-                response.set_result(Response(status, item, API, _RETRY_AFTER_OVERLOAD if status == 429 else 0))
+            if (handler := self._handlers.pop(item.pop("id"), None)) is not None:
+                handler(Response(status, item, _API, _RETRY_AFTER if status == 429 else 0))
+
+    def _on_response(self, attempt: Attempt, used: Credentials, response: Response) -> None:
+        if response.status == 401 and self._cache is not None:
+            self._driver.tasks.spawn(self._reload(self._cache, attempt, used, response))
+        else:
+            self._respond(attempt, response)
 
     def _handle_event(self, event: Json) -> None:
         match event["event"]:
             case "node":
-                limits = event["limits"]
-                self.node_id, self.leader_id, self.is_ready = event["nodeId"], event["leaderId"], event["ready"]
+                limits, previous = event["limits"], self._state
                 self._max_bytes, self._max_requests = limits["messageBytes"], limits["messageRequests"]
                 self.has_session_limit = limits["sessions"] is not None
-                self.greeted.set(True)
+                state = NodeState(event["nodeId"], event["leaderId"] or "", event["ready"], limits["idleMs"])
+                self._state = state
+                if previous is None:
+                    self._driver.failures.pop(self.node, None)
+                elif self._driver.active is self and state.leader not in ("", previous.leader):
+                    self._dispatcher.end_backoffs()
+                self._driver.report(ConnectionEvent("opened" if previous is None else "node", self.id, state))
             case "notice":
-                self._on_notice(event["session"])
+                self._driver.sessions.fetch_notice(event["session"])
             case "closing":
                 raise ConnectionError(event.get("detail", "the node has closed the connection"))
 
+    async def _refresh(self, cache: CredentialCache) -> None:
+        with suppress(NoResponse):
+            await self._authenticate(await cache.get())
+        self._authenticate_at = now() + _RETRY_AFTER
 
-def _set_failure(response: asyncio.Future[Response], reason: str) -> None:
-    if not response.done():
-        response.set_exception(NoResponse(reason))
-        response.exception()  # Otherwise, asyncio logs the failure of a request that no task awaits.
+    async def _reload(self, cache: CredentialCache, attempt: Attempt, used: Credentials, rejection: Response) -> None:
+        """Retries a rejected attempt if there are other credentials, unless the node rejects those too."""
+        try:
+            current = await cache.reload()
+            if current != used and await self._authenticate(current):
+                raise NoResponse("the credentials have changed")
+        except NoResponse as error:
+            self._fail([attempt], error)
+        else:
+            self._respond(attempt, rejection)
+
+    async def _authenticate(self, credentials: Credentials) -> bool:
+        """Replaces the connection's key, or asks for a new connection. Returns False if the key is invalid."""
+        async with self._authenticating:
+            if credentials == self._credentials:
+                return True
+            if credentials.trust == self._credentials.trust and credentials.key is not None:
+                status = (await self.request("authenticate", {"key": credentials.key})).status
+                if status == 204:
+                    self._credentials = credentials
+                if status != 403:  # Another account needs its own connection.
+                    return status != 401
+            self._driver.report(ConnectionEvent("outdated", self.id))
+            return True

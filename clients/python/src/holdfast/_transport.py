@@ -1,7 +1,6 @@
-"""The interface between the client's core and the network: one request to one node. `_failover` adds retries."""
+"""The interface between the client's core and the network: one HTTP request to one node."""
 
 import math
-from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
@@ -18,13 +17,7 @@ class Node(NamedTuple):
 
     url: str
     address: Address | None = None
-    """None until the host name is resolved."""
-    is_spare: bool = False
-    """Marks a second stream to the address, which reaches another node if the address is a load balancer."""
-
-    @property
-    def primary(self) -> "Node":
-        return Node(self.url, self.address) if self.is_spare else self
+    """None if the host name cannot be resolved."""
 
     def __str__(self) -> str:
         host = "" if self.address is None else self.address.sockaddr[0]
@@ -37,20 +30,12 @@ class Request:
     body: Json
     """The JSON body, or the query parameters of a GET."""
     method: str = "POST"
-    expect: str | None = "expiresInMs"
-    """A field that every successful response has, or None if success is a 204 or an event stream."""
     blocks: float = 0
     """The length of the long poll: how many seconds the node may wait before it responds."""
     responds_by: float = -math.inf
     """Set by a transport that expects the response later than `blocks` implies."""
     wait_until: float = math.inf
     """When the whole wait ends."""
-    resume_after: float = math.inf
-    """After how many seconds the caller needs to resend the request, even on a stream."""
-    lease_left: float = 0
-    """For a batch renewal: the time until the first of its leases ends."""
-    undo: Callable[[Json], None] | None = None
-    """For a request that is not idempotent: receives each successful response that the caller does not get."""
 
 
 def poll_fields(wait: float, poll: float) -> Json:
@@ -75,9 +60,25 @@ class Response:
     events: EventStream | None = None
     """The body of a successful watch. The receiver must close it."""
 
+    @property
+    def is_problem(self) -> bool:
+        return str(self.body.get("type")).startswith("/problems/")
+
+    @property
+    def is_transient(self) -> bool:
+        return self.status == 429 or not 400 <= self.status < 500
+
+    @property
+    def summary(self) -> str:
+        return f"{self.status} {self.body.get('detail', 'not a Holdfast response')}"
+
 
 class NoResponse(Exception):
     """An attempt failed and can be retried. The request may or may not have taken effect."""
+
+
+class Unreachable(NoResponse):
+    """No socket could be opened."""
 
 
 class Transport(Protocol):

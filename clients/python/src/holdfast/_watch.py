@@ -6,10 +6,11 @@ import random
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
+from ._dispatcher import REQUEST_TIMEOUT, Dispatcher
 from ._errors import HoldfastError
-from ._failover import REQUEST_TIMEOUT, Nodes
+from ._operation import Operation
 from ._runtime import now, unless
-from ._transport import EventStream, NoResponse, Request
+from ._transport import EventStream, NoResponse
 from ._types import Holder, LockEvent
 
 _MAX_SILENCE = 20.0
@@ -19,21 +20,21 @@ _READINESS_TIMEOUT = 2.0
 
 
 class Watch:
-    """Resumes after the last event when its node fails, or when another request has failed over."""
+    """Resumes after the last event when its node fails, or when the client switches to another connection."""
 
-    def __init__(self, nodes: Nodes, prefix: str) -> None:
-        self._nodes = nodes
+    def __init__(self, dispatcher: Dispatcher, prefix: str) -> None:
+        self._dispatcher = dispatcher
         self._query = {"words": "2", **({"prefix": prefix} if prefix else {})}
         self._events: EventStream | None = None
-        self._moved = nodes.moved
+        self._moved = dispatcher.moved
         self._start_by = now() + REQUEST_TIMEOUT
 
     async def next(self) -> LockEvent:
         while True:
             if is_first := self._events is None:
-                request = Request("/v1/events", self._query, method="GET", expect=None)
-                self._events = (await self._nodes.call(request, deadline=self._start_by)).response.events
-                self._moved = self._nodes.moved
+                request = Operation("watch", self._query)
+                self._events = (await self._dispatcher.call(request, deadline=self._start_by)).response.events
+                self._moved = self._dispatcher.moved
             assert self._events is not None
             event = None
             with suppress(NoResponse):
@@ -41,7 +42,7 @@ class Watch:
             if event is not None and event.type != "cut-off":
                 self._query["lastEventId"], self._start_by = event.id, math.inf
                 if event.type == "at" and not is_first:
-                    self._nodes.lifetime.spawn(self._leave_if_not_ready)
+                    self._dispatcher.lifetime.spawn(self._leave_if_not_ready)
                 return event
             self.close()
             await asyncio.sleep(random.uniform(0, _MAX_RECONNECT_DELAY))
@@ -54,15 +55,14 @@ class Watch:
     async def _leave_if_not_ready(self) -> None:
         """A partitioned node keeps its streams open, but has no new events. Its 503 makes the client fail over."""
         with suppress(HoldfastError):
-            request = Request("/readyz", {}, method="GET", expect="ready")
-            await self._nodes.call(request, deadline=now() + _READINESS_TIMEOUT)
+            await self._dispatcher.call(Operation("ready", {}), deadline=now() + _READINESS_TIMEOUT)
 
 
 class Observation:
     """Reads the leader whenever an event shows that it may have changed, because events lack the leader's value."""
 
-    def __init__(self, nodes: Nodes, name: str, holders: Callable[[float], Awaitable[list[Holder]]]) -> None:
-        self._watch = Watch(nodes, name)
+    def __init__(self, dispatcher: Dispatcher, name: str, holders: Callable[[float], Awaitable[list[Holder]]]) -> None:
+        self._watch = Watch(dispatcher, name)
         self._name = name
         self._holders = holders
         self._token: int | None = None

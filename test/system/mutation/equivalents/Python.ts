@@ -21,18 +21,6 @@ export const equivalents: ReadonlyArray<Equivalent> = [
     reason: "Only the truth value is used."
   },
   {
-    file: "_renewer.py",
-    source: "done.set(True)",
-    change: "True -> False",
-    reason: "Any value sets the latch, and the value is not read."
-  },
-  {
-    file: "_renewer.py",
-    source: "strict=True",
-    change: "True -> False",
-    reason: "The failover has already rejected a response with another number of results."
-  },
-  {
     file: "_session.py",
     source: "self.keep_until = -math.inf",
     change: "self.keep_until = -math.inf -> self.keep_until = None",

@@ -1,0 +1,45 @@
+"""Runs separate clients, each of which holds or awaits one lock. Fleet.ts describes the argument and the output."""
+
+import asyncio
+import json
+import sys
+import time
+
+from holdfast import AsyncClient, HoldfastError
+
+plan = json.loads(sys.argv[-1])
+counts = {"granted": 0, "lost": 0, "failed": 0}
+
+
+async def hold(name: str, starting: asyncio.Semaphore) -> None:
+    try:
+        async with starting:
+            lock = await AsyncClient(plan["urls"]).acquire(name, ttl=plan["ttlSeconds"])
+    except HoldfastError as error:
+        print(error, file=sys.stderr)
+        counts["failed"] += 1
+        return
+    counts["granted"] += 1
+    lost = asyncio.Event()
+    lock.on_lost(lambda _: lost.set())
+    await lost.wait()
+    counts["lost"] += 1
+
+
+async def report() -> None:
+    while True:
+        print(json.dumps(counts), flush=True)
+        await asyncio.sleep(0.1)
+
+
+async def main() -> None:
+    starting, began = asyncio.Semaphore(plan["concurrency"]), time.monotonic()
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(report())
+        for index in range(plan["clients"]):
+            if plan["perSecond"] > 0:
+                await asyncio.sleep(began + index / plan["perSecond"] - time.monotonic())
+            tasks.create_task(hold(f"{plan['prefix']}/{index // plan['clientsPerLock']}", starting))
+
+
+asyncio.run(main())

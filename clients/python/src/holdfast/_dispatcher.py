@@ -1,0 +1,300 @@
+"""Sends the pending operations on the active connection, and retries them until a node accepts or rejects them.
+
+Every operation is idempotent or can be undone, so it can have several attempts in flight. The success of any attempt
+completes it, but only the error of the latest does. Earlier attempts stay open: a node withdraws a waiter whose HTTP
+request closes, unless a newer attempt has taken its place. The dispatcher never selects a node.
+"""
+
+import asyncio
+import math
+import random
+from collections import OrderedDict
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
+
+from ._errors import HoldfastError, Overloaded, Unavailable
+from ._latch import Latch
+from ._lifetime import Lifetime
+from ._manager.constants import NEVER
+from ._manager.events import Load
+from ._operation import LANES, Attempt, Call, Lane, Operation, Reply
+from ._runtime import now, unless, warn
+from ._transport import Response
+
+if TYPE_CHECKING:
+    from ._channel import Channel
+    from ._driver import Driver
+    from ._stream import NodeStream
+
+REQUEST_TIMEOUT = 10.0
+"""How long to retry a request that does not wait for a lock."""
+SURPLUS_TIMEOUT, SURPLUS_GRACE = 30.0, 1.0
+"""How long an open and a closed client wait for a late response, and then for the request that undoes it."""
+
+_FIRST_BACKOFF, _MAX_BACKOFF, _FAILURE_RESET = 0.05, 1.0, 5.0
+_MIN_TTL = 1.0
+"""A shorter TTL does not shorten the timeouts any further."""
+_WARN_AFTER, _RECENT_REPLY = 3.0, 1.0
+_FIRST_API_WITH_BATCHES = 4
+_MAX_ATTEMPTS_IN_FLIGHT = 6
+_MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 128, 2
+
+
+class Dispatcher:
+    def __init__(self, driver: "Driver") -> None:
+        self.lifetime = Lifetime()
+        self.moved: Latch[bool] = Latch()
+        """Set, and replaced, when another connection becomes active."""
+        self.has_batches = False
+        """Whether the node that responded last can renew many sessions at once."""
+        self.undo_calls = asyncio.Semaphore(_MAX_UNDO_CALLS)
+        """Duplicates arise when the nodes are slow, so undoing them must add little load."""
+        self._driver = driver
+        self._requests: dict[Call, None] = {}
+        """Also contains each wait whose poll is overdue."""
+        self._waits: dict[Call, None] = {}
+        self._queues: dict[Lane, OrderedDict[Call, None]] = {lane: OrderedDict() for lane in LANES}
+        self._backoffs: dict[float, list[Attempt]] = {}
+        """The failed attempts by delay. They share a timer, so that a batch is retried as a batch."""
+        self._late_attempts: dict[Attempt, asyncio.Event] = {}
+        self._replied_at = -math.inf
+        self._is_flush_due = self._has_progress = self._has_new_wait = self._has_warned = False
+
+    # For the callers
+
+    @property
+    def stream(self) -> "NodeStream | None":
+        return self._driver.stream
+
+    async def call(
+        self, operation: Operation | Callable[[], Operation], ttl: float = math.inf, deadline: float = math.inf
+    ) -> Reply:
+        """Returns a successful reply, or raises `Rejected`. At the deadline, raises `Unavailable` or `Overloaded`.
+
+        A function is called for each attempt. `ttl` is that of the session, and limits the delay between attempts.
+        """
+        build = operation if callable(operation) else lambda: operation
+        first, reply = build(), None
+        call = Call(build, Lane.WAIT if first.wait else Lane.OPEN if first.name == "open" else Lane.REQUEST, ttl)
+        result = call.result
+        try:
+            self.submit(call)
+            reply = await (result if deadline == math.inf else unless((), result, deadline))
+        finally:
+            if reply is None:
+                self.finish(call)
+                if not result.cancelled() and result.exception() is None:  # The cancellation came too late.
+                    result.result().operation.discard(result.result().response)
+        if reply is None:
+            raise self._error(call)
+        reply.raise_if_rejected()
+        return reply
+
+    def submit(self, call: Call) -> None:
+        self._driver.tick_soon()
+        (self._waits if call.lane is Lane.WAIT else self._requests)[call] = None
+        self._queues[call.lane][call] = None
+        self.flush_soon()
+
+    def finish(self, call: Call) -> None:
+        """Forgets a call, and cancels it if it has no result."""
+        call.result.cancel()
+        for calls in self._requests, self._waits, self._queues[call.lane]:
+            calls.pop(call, None)
+        if call.pause is not None:
+            call.pause.cancel()
+        for attempt in call.in_flight.copy():
+            if attempt.operation.undo is not None and len(self._late_attempts) < _MAX_LATE_ATTEMPTS:
+                self._await_late_response(attempt)
+            elif attempt.exchange is not None:  # On a stream, the response shows when the connection has drained.
+                attempt.channel.remove(attempt)
+        self._driver.disconnect_if_done()
+
+    # For the driver
+
+    @property
+    def is_idle(self) -> bool:
+        return not (self._requests or self._waits or self._late_attempts)
+
+    def tick(self, sessions: int, session_ttl: float, undrained: list[int]) -> Load:
+        """Summarizes the pending operations. The cost does not depend on the number of waits."""
+        time, requests = now(), self._requests
+        if stuck := requests or (self._waits if self._driver.active is None else None):
+            self._warn_if_stuck(next(iter(stuck)))
+        lease_ends = [call.lease_end for call in requests if call.lane is Lane.RENEWAL]
+        load = Load(
+            sessions=sessions,
+            waits=len(self._waits),
+            requests=len(requests),
+            renewals=len(lease_ends),
+            has_progress=self._has_progress,
+            has_new_wait=self._has_new_wait,
+            oldest_millis=_millis(time - min((call.first_sent_at for call in requests), default=time)),
+            ttl_millis=_millis(max(_MIN_TTL, min([session_ttl, *(call.ttl for call in requests)]))),
+            lease_millis=_millis(min(lease_ends, default=math.inf) - time),
+            undrained=undrained,
+        )
+        self._has_progress = self._has_new_wait = False
+        return load
+
+    def switched(self, resends_unanswered: bool) -> None:
+        for call in (*self._requests, *self._waits):
+            call.failures = 0
+        self.resend(call for call in self._requests if resends_unanswered or call.latest not in call.in_flight)
+        self.resend(self._waits)
+        self._has_progress = False
+        moved, self.moved = self.moved, Latch()
+        moved.set(True)
+
+    def resend_unanswered(self, age: float) -> None:
+        attempts = [each for call in self._requests for each in call.in_flight if each is call.latest]
+        self.resend(attempt.call for attempt in attempts if now() - attempt.sent_at >= age)
+
+    def end_backoffs(self) -> None:
+        for attempts in self._backoffs.values():
+            self.retry(attempts)
+
+    # For the connections
+
+    def resend(self, calls: Iterable[Call]) -> None:
+        for call in calls:
+            if call.pause is None and not call.result.done():
+                self._queues[call.lane][call] = None
+        self.flush_soon()
+
+    def retry(self, attempts: Iterable[Attempt]) -> None:
+        """Resends the operations, unless they have newer attempts."""
+        self.resend(attempt.call for attempt in attempts if attempt is attempt.call.latest)
+
+    def flush_soon(self) -> None:
+        if not self._is_flush_due and any(self._queues.values()):
+            asyncio.get_running_loop().call_soon(self._flush)
+            self._is_flush_due = True
+
+    def poll_overdue(self, attempt: Attempt) -> None:
+        """Counts a wait as an unanswered request until it is resent. HTTP has no pings that would show the fault."""
+        if attempt is attempt.call.latest and attempt.call in self._waits:
+            self._requests[attempt.call] = None
+            self._driver.tick_soon()
+
+    def received(self, attempt: Attempt, response: Response) -> None:
+        call, operation = attempt.call, attempt.operation
+        is_success = response.status < 300 and response.status != 202
+        if not operation.is_decided_by(response):
+            operation.discard(response)
+            self.failed(attempt, response.summary, response if response.status == 429 else None)
+        elif call.result.done() or not (is_success or attempt is call.latest):
+            operation.discard(response)
+        else:
+            call.result.set_result(Reply(operation, response, attempt.sent_at))
+            call.latest = None  # Breaks a reference cycle.
+            if response.status != 202:
+                self._record_progress(attempt, response)
+            self.finish(call)
+
+    def removed(self, attempt: Attempt) -> None:
+        if attempt in self._late_attempts:
+            self._late_attempts[attempt].set()
+        self.flush_soon()
+
+    def failed(self, attempt: Attempt, error: str, limit: Response | None = None) -> None:
+        """Retries after a transient error. `limit` is the response if its status is 429."""
+        call, loop = attempt.call, asyncio.get_running_loop()
+        if attempt is not call.latest or call.result.done():
+            return
+        if now() - attempt.sent_at >= _FAILURE_RESET:
+            call.backoff = call.failures = 0
+        call.error, call.failures = error, call.failures + 1
+        backoff = call.backoff = min(2 * call.backoff or _FIRST_BACKOFF, _MAX_BACKOFF, max(call.ttl, _MIN_TTL) / 6)
+        if limit is not None and limit.body.get("type") == "/problems/overloaded":
+            call.overloaded = limit.body, now() + limit.retry_after * 1.2 + REQUEST_TIMEOUT / 2
+        if limit is not None and attempt.operation.name != "renew":  # The limits of an account apply at every node.
+            self._queues[call.lane].pop(call, None)
+            call.first_sent_at = math.inf
+            call.pause = loop.call_later(max(limit.retry_after, backoff) * random.uniform(1, 1.2), self._unpause, call)
+        else:
+            if backoff not in self._backoffs:
+                loop.call_later(backoff * random.uniform(0.5, 1), lambda: self.retry(self._backoffs.pop(backoff)))
+            self._backoffs.setdefault(backoff, []).append(attempt)
+        self._driver.record_failure(attempt.channel.node, error)
+        self._warn_if_stuck(call)
+        if limit is None and call.failures >= 2:
+            attempt.channel.report_failing()
+
+    def abort(self, call: Call, error: Exception) -> None:
+        """Ends a call for which a retry would not help: for example, an argument cannot be encoded."""
+        if not call.result.done():
+            call.result.set_exception(error)
+            self.finish(call)
+
+    def _unpause(self, call: Call) -> None:
+        call.pause = None
+        self.resend([call])
+
+    def _flush(self) -> None:
+        """A backlog stays in the queues, and not in a socket, where renewals could not overtake it."""
+        self._is_flush_due = False
+        if (channel := self._driver.active) is not None:
+            for lane, queue in self._queues.items():
+                while queue and channel.has_room(lane):
+                    self._send(channel, queue.popitem(last=False)[0])
+            channel.flush()
+
+    def _send(self, channel: "Channel", call: Call) -> None:
+        if call.result.done():  # The caller has been cancelled, and is about to finish the call.
+            return
+        if (operation := call.build()) is None:
+            self.finish(call)
+            return
+        attempt = call.latest = Attempt(call, operation, channel, now(), is_first=call.latest is None)
+        call.first_sent_at = min(call.first_sent_at, attempt.sent_at)
+        if len(call.in_flight) == _MAX_ATTEMPTS_IN_FLIGHT:
+            # The oldest attempt stays open. Otherwise, no attempt would last long enough if all nodes were slow.
+            call.in_flight[1].channel.remove(call.in_flight[1])
+        if operation.wait is not None:
+            self._requests.pop(call, None)
+            self._has_new_wait |= not (operation.wait.is_resumed and attempt.is_first)
+        channel.send(attempt)
+
+    def _record_progress(self, attempt: Attempt, response: Response) -> None:
+        self.has_batches = response.api >= _FIRST_API_WITH_BATCHES
+        self._replied_at, self._has_warned = now(), False
+        if attempt.channel is self._driver.active:
+            self._has_progress = True
+            self._has_new_wait &= attempt.call.lane is Lane.WAIT
+
+    def _await_late_response(self, attempt: Attempt) -> None:
+        """Keeps an attempt open after its call has ended, because only the response identifies what to undo."""
+
+        async def wait() -> None:
+            try:
+                await unless((), answered.wait(), now() + SURPLUS_TIMEOUT)
+            finally:
+                attempt.channel.remove(attempt)
+                del self._late_attempts[attempt]
+                self._driver.disconnect_if_done()
+
+        if attempt not in self._late_attempts:
+            answered = self._late_attempts[attempt] = asyncio.Event()
+            self.lifetime.spawn(wait, SURPLUS_GRACE)
+
+    def _warn_if_stuck(self, call: Call) -> None:
+        call.warn_at = min(call.warn_at, now() + _WARN_AFTER)
+        if now() >= max(call.warn_at, self._replied_at + _WARN_AFTER) and not self._has_warned:
+            self._has_warned = True
+            warn("%s; still trying", self._error(call))
+
+    def _error(self, call: Call) -> HoldfastError:
+        if call.overloaded is not None and now() < call.overloaded[1]:
+            return Overloaded(call.overloaded[0])
+        if call.latest is None and self._driver.active is not None and now() - self._replied_at < _RECENT_REPLY:
+            return Overloaded({"type": "/problems/overloaded", "detail": "this client has too many requests queued"})
+        failures = dict(self._driver.failures)
+        if call.latest is not None:
+            failures.setdefault(call.latest.channel.node, call.error)
+        errors = ", ".join(f"{node} ({error})" for node, error in failures.items())
+        return Unavailable(f"no node is available: {errors or 'earlier requests have had no response'}")
+
+
+def _millis(seconds: float) -> int:
+    return round(max(0, min(seconds * 1000, NEVER)))

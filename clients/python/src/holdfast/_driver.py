@@ -1,0 +1,208 @@
+"""Owns the connections and the timer of a client: reports events to the connection manager, and performs its actions.
+
+`docs/reference/connections.md` specifies both.
+"""
+
+import asyncio
+import secrets
+from collections import deque
+from typing import Protocol
+
+from ._channel import Channel
+from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
+from ._dispatcher import Dispatcher
+from ._http_channel import HttpChannel
+from ._manager.constants import NEVER
+from ._manager.events import Action, Addresses, ConnectionEvent, Event, Failure, Options
+from ._manager.manager import ConnectionManager
+from ._runtime import Tasks, now, warn
+from ._stream import NodeStream
+from ._stream_transport import UPGRADE, StreamTransport, Upgraded
+from ._transport import Node, NoResponse, Request, Transport, Unreachable
+
+_PROBE = Request("/readyz", {}, "GET")
+
+
+class Sessions(Protocol):
+    """What the driver needs from the owner of the sessions."""
+
+    def summarize(self) -> tuple[int, float]:
+        """Returns the number of sessions in use, and their shortest TTL."""
+
+    def renew_in_use(self, skips_pending: bool) -> None: ...
+
+    def renew_one_waiter(self) -> None: ...
+
+    def fetch_notice(self, session_id: str) -> None: ...
+
+
+class Driver:
+    sessions: Sessions
+
+    def __init__(self, urls: list[str], transport: Transport, seed: int | None = None) -> None:
+        self.transport = transport
+        self.streams = transport if isinstance(transport, StreamTransport) else None
+        self.dispatcher = Dispatcher(self)
+        self.tasks = Tasks()
+        self.active: Channel | None = None
+        self.channels: dict[int, Channel] = {}
+        self.failures: dict[Node, str] = {}
+        """The latest failure at each address that has not worked since."""
+        self._seed = seed or 1 + secrets.randbelow(2**31 - 2)  # The application may have seeded `random`.
+        self._manager = self._new_manager(can_stream=self.streams is not None)
+        self._directory = Directory(urls, transport, self.tasks, self._set_addresses)
+        self._nodes: dict[str, Node] = {}
+        """By the manager's name for the address."""
+        self._dials: dict[int, asyncio.Task[None]] = {}
+        self._events: deque[Event] = deque()
+        self._timer: asyncio.TimerHandle | None = None
+        self._is_closed = self._is_stepping = False
+
+    @property
+    def stream(self) -> NodeStream | None:
+        return self.active if isinstance(self.active, NodeStream) else None
+
+    def report(self, event: Event) -> None:
+        """An event that an action causes is queued until the current step has ended."""
+        self._events.append(event)
+        if self._is_stepping:
+            return
+        self._is_stepping = True
+        try:
+            while self._events:
+                for action in self._manager.step(round(now() * 1000), self._events.popleft()):
+                    self._perform(action)
+        finally:
+            self._is_stepping = False
+            self._tick_within(self._manager.tick_millis)
+
+    def report_closed(self, id: int, node: Node, failure: Failure, error: str) -> None:
+        self.record_failure(node, error)
+        self.report(ConnectionEvent("closed", id, failure=failure))
+        if self.active is None:
+            self._tick_within(0)
+
+    def record_failure(self, node: Node, error: str) -> None:
+        self.failures[node] = error
+        self._directory.refresh(MAX_AGE_AFTER_FAILURE)
+
+    def tick_soon(self) -> None:
+        """Must be called before each new operation."""
+        self._tick_within(0 if self.active is None and self.dispatcher.is_idle else self._manager.request_tick_millis)
+
+    async def close(self) -> None:
+        """Disconnects as soon as no operation is pending. Later operations use HTTP, and leave no connection open."""
+        self._is_closed = True
+        if self.dispatcher.is_idle:
+            self._disconnect()
+            await self.tasks.wait()
+
+    def disconnect_if_done(self) -> None:
+        if self._is_closed:
+            asyncio.get_running_loop().call_soon(self._disconnect)
+
+    def _disconnect(self) -> None:
+        if not self.dispatcher.is_idle:
+            return
+        for channel in list(self.channels.values()):
+            channel.close()
+        self.tasks.cancel()
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer, self._manager = None, self._new_manager(can_stream=False)
+        self.report(Addresses(list(self._nodes)))
+
+    def _new_manager(self, can_stream: bool) -> ConnectionManager:
+        return ConnectionManager(Options(can_stream, can_fall_back=True, keeps_spare=can_stream, seed=self._seed))
+
+    def _set_addresses(self, nodes: list[Node], errors: dict[Node, str]) -> None:
+        self.failures = {node: error for node, error in self.failures.items() if node in nodes} | errors
+        if nodes != list(self._nodes.values()):
+            self._nodes = {repr(node): node for node in nodes}
+            self.report(Addresses(list(self._nodes)))
+            for channel in [channel for channel in self.channels.values() if channel.node not in nodes]:
+                self.report(ConnectionEvent("outdated", channel.id))
+
+    def _tick_within(self, millis: int) -> None:
+        when = now() + millis / 1000
+        if millis < NEVER and (self._timer is None or when < self._timer.when()):
+            if self._timer is not None:
+                self._timer.cancel()
+            self._timer = asyncio.get_running_loop().call_at(when, self._tick)
+
+    def _tick(self) -> None:
+        self._timer = None
+        try:
+            if not self.dispatcher.is_idle or self.active is not None:
+                self._directory.refresh(MAX_AGE_AFTER_FAILURE if self.active is None else MAX_AGE)
+            for stream in [channel for channel in self.channels.values() if isinstance(channel, NodeStream)]:
+                stream.tick()
+            undrained = [id for id, channel in self.channels.items() if channel.has_requests]
+            load = self.dispatcher.tick(*self.sessions.summarize(), undrained)
+            if load.has_progress and self.active is not None:
+                self.failures.pop(self.active.node, None)
+            self.report(load)
+        finally:  # The ticks continue after a failure, such as a `MemoryError`.
+            self._tick_within(self._manager.tick_millis)
+
+    def _perform(self, action: Action) -> None:
+        # The manager may name a connection or an address that is gone. It learns that from a queued event.
+        channel, node = self.channels.get(action.id), self._nodes.get(action.address)
+        match action.type:
+            case "dial" if node is None:
+                self.report(ConnectionEvent("closed", action.id, failure="unreachable"))
+            case "dial" if node is not None:
+                self._dial(action, node)
+            case "switch" | "move" if channel is not None:
+                self._activate(channel, has_failed=action.type == "switch")
+            case "resend":
+                self.dispatcher.resend_unanswered(action.age_millis / 1000)
+            case "renew":
+                self.sessions.renew_one_waiter()
+            case "ping" if isinstance(channel, NodeStream):
+                channel.ping(lambda: self.report(ConnectionEvent("pong", action.id)))
+            case "drain" if channel is not None:
+                channel.drain()
+            case "close" if channel is not None:
+                channel.close()
+            case "close" if action.id in self._dials:
+                self._dials[action.id].cancel()
+            case "fallback" if node is not None:
+                warn("streaming is not available at %s (%s); using HTTP", node, self.failures.get(node, "no response"))
+
+    def _activate(self, channel: Channel, has_failed: bool) -> None:
+        if has_failed and self.active is not None:
+            self.record_failure(self.active.node, self.failures.get(self.active.node, "no response"))
+        self.active = channel
+        self.dispatcher.switched(resends_unanswered=has_failed)
+        if self.stream is not None:  # A stream receives notices only for the sessions that it has used.
+            self.sessions.renew_in_use(skips_pending=has_failed)
+
+    def _dial(self, action: Action, node: Node) -> None:
+        if action.kind != "stream":  # Through a load balancer, only a new socket can reach another node.
+            self.transport.reset(node)
+        if action.kind == "http":
+            self.channels[action.id] = HttpChannel(self, action.id, node)
+            self.report(ConnectionEvent("opened", action.id))
+        else:
+            self.failures.setdefault(node, "no response")
+            request = UPGRADE if action.kind == "stream" else _PROBE
+            dial = self._dials[action.id] = self.tasks.spawn(self._handshake(action.id, node, request))
+            dial.add_done_callback(lambda _: self._dials.pop(action.id))
+
+    async def _handshake(self, id: int, node: Node, request: Request) -> None:
+        try:
+            response = await self.transport.send(node, request)
+        except NoResponse as error:
+            self.report_closed(id, node, "unreachable" if isinstance(error, Unreachable) else "failed", str(error))
+            return
+        if isinstance(response, Upgraded):
+            self.channels[id] = NodeStream(self, id, node, response)
+        elif response.status in (408, 429) or response.status >= 500:
+            self.report_closed(id, node, "failed", response.summary)
+        elif request is _PROBE:
+            self.report(ConnectionEvent("opened", id))
+        elif response.status == 401 and response.is_problem:
+            self.report_closed(id, node, "unauthenticated", response.summary)
+        else:
+            self.report_closed(id, node, "refused", f"the upgrade got status {response.status}")

@@ -1,0 +1,112 @@
+"""Selects the address and the kind of each dial, and spaces the dials while handshakes are unfinished."""
+
+from collections.abc import Sequence
+
+from . import constants as c
+from .events import Action, Failure, Kind, Options
+from .records import Address, Connection
+
+
+class Dialer:
+    def __init__(self, options: Options, actions: list[Action]) -> None:
+        self.addresses: list[Address] = []
+        self.pending: list[Connection] = []
+        """The unfinished dials, oldest first."""
+        self.follow_up: Address | None = None
+        """The address at which the current step has produced evidence about HTTP. Its next dial needs no delay."""
+        self._options = options
+        self._actions = actions
+        self._seed = options.seed
+        self._jitter = self._last_id = self._uses = 0
+        self._has_warned = False
+
+    def random(self) -> int:
+        """Returns a number from 0 to 999, from the MINSTD generator."""
+        self._seed = self._seed * 48_271 % 2_147_483_647
+        return self._seed % 1_000
+
+    def set_addresses(self, names: Sequence[str]) -> None:
+        known = {address.name: address for address in self.addresses}
+        self.addresses = [known.get(name) or Address(name, self.random()) for name in names]
+
+    def demote(self, address: Address) -> None:
+        """Puts an address last in the order of selection."""
+        address.used_at = self._uses = self._uses + 1
+
+    def is_spaced(self, now: int, millis_min: int, millis_max: int) -> bool:
+        """Whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum."""
+        if (count := len(self.pending)) == 0:
+            return True
+        usual_millis = {1: c.SECOND_DIAL_MILLIS, 2: c.THIRD_DIAL_MILLIS}.get(count, c.LATER_DIAL_MILLIS)
+        millis = c.clamp(usual_millis, millis_min, millis_max)
+        return count < c.DIALS_MAX and now - self.pending[-1].dialed_at >= millis + millis * self._jitter // 2_000
+
+    def select(self, now: int, candidates: list[Address], avoided: list[Connection]) -> Address | None:
+        """Selects the least recently used candidate, and prefers those without one of the avoided connections."""
+        is_ordered = not self._options.can_stream or any(now < address.http_until for address in self.addresses)
+        in_use = {connection.address for connection in avoided}
+        return min(candidates, key=lambda a: (a in in_use, a.used_at, 0 if is_ordered else a.rank), default=None)
+
+    def kind_at(self, now: int, address: Address) -> Kind:
+        """The kind of dial with which a client that has no working connection continues at this address."""
+        if not self._options.can_stream or now < address.http_until:
+            return "http"
+        is_first_hanging = not address.has_streamed and any(dial.address is address for dial in self.pending)
+        is_suspect = address.keeps_failing or is_first_hanging or len(self.pending) >= 2
+        may_probe = self._options.can_fall_back and address.probe_id == 0 and not address.was_probed_last
+        return "probe" if is_suspect and may_probe else "stream"
+
+    def dial(self, now: int, address: Address, kind: Kind) -> None:
+        self._last_id += 1
+        self.pending.append(Connection(self._last_id, address, kind, now))
+        self._jitter = self.random()
+        self.demote(address)
+        address.was_probed_last = kind == "probe"
+        self._actions.append(Action("dial", self._last_id, address.name, kind))
+
+    def opened(self, now: int, dial: Connection) -> None:
+        address = dial.address
+        self._remove(dial)
+        dial.opened_at = now
+        if dial.kind == "stream":
+            address.has_streamed = True
+        elif dial.kind == "probe" and address.probe_id == 0:
+            address.probe_id, address.probe_millis = self._last_id, now - dial.dialed_at
+            self.follow_up = address
+
+    def closed(self, now: int, connection: Connection, failure: Failure, confirm_millis: int) -> None:
+        """Records a failed dial, or the end of an open connection."""
+        address = connection.address
+        self._remove(connection)
+        self.demote(address)
+        if connection.kind != "stream" or connection.is_stable or not self._options.can_fall_back:
+            return
+        if address.record_failure(now, connection.id, failure, confirm_millis):
+            self._fall_back(now, address, should_warn=failure != "unauthenticated")
+            # Plain HTTP starts at the first address.
+            if failure == "refused" and self.addresses and self.addresses[0].used_at == 0:
+                address.used_at, self.follow_up = 0, self.addresses[0]
+
+    def expire(self, now: int) -> None:
+        """Ends the dials that have timed out, and selects HTTP where a handshake takes much longer than a probe."""
+        for dial in self.pending:
+            if now - dial.dialed_at >= c.DIAL_MILLIS_MAX:
+                self.cancel(dial)
+            elif dial.kind == "stream" and not dial.is_hung and dial.address.served_http_before(dial.id):
+                dial.is_hung = now - dial.dialed_at >= c.STABLE_MILLIS + 4 * dial.address.probe_millis
+                if dial.is_hung:
+                    self._fall_back(now, dial.address, should_warn=True)
+
+    def cancel(self, dial: Connection) -> None:
+        self._remove(dial)
+        self._actions.append(Action("close", dial.id))
+
+    def _remove(self, dial: Connection) -> None:
+        self.pending = [other for other in self.pending if other is not dial]
+
+    def _fall_back(self, now: int, address: Address, should_warn: bool) -> None:
+        address.use_http(now)
+        self.follow_up = address
+        if should_warn and not self._has_warned:
+            self._has_warned = True
+            self._actions.append(Action("fallback", address=address.name))

@@ -1,0 +1,426 @@
+"""Decides which connection carries a client's requests, and when to dial.
+
+It is a deterministic state machine without I/O, clocks or timers: `step` maps an event to actions, which the driver
+performs. The clients of all languages replay the transcripts in `clients/transcripts`.
+"""
+
+from typing import Literal
+
+from . import constants as c
+from .constants import NEVER, clamp
+from .dialer import Dialer
+from .events import Action, Addresses, ConnectionEvent, Event, Failure, Load, NodeState, Options
+from .records import Address, Backoff, Connection
+
+_SLOW, _NOT_READY, _SILENT = 1, 2, 4
+"""The faults of a connection. Their sum orders connections from best to worst."""
+
+
+class ConnectionManager:
+    def __init__(self, options: Options) -> None:
+        self.tick_millis = NEVER
+        """The interval at which the manager needs ticks."""
+        self._options = options
+        self._actions: list[Action] = []
+        self._dialer = Dialer(options, self._actions)
+        self._connecting, self._replacing, self._following = Backoff(), Backoff(), Backoff()
+        self._searching, self._upgrading = Backoff(), Backoff()
+        self._searching.jitter = self._upgrading.jitter = self._dialer.random()
+        self._active: Connection | None = None
+        self._spare: Connection | None = None
+        self._load = Load()
+        self._leader = ""
+        self._now = 0
+        """The manager's time excludes pauses of the process, which would otherwise look like a slow node."""
+        self._stalled_millis = 0
+        """How long the active connection has left a request unanswered."""
+        self._ticked_at = self._activity = self._raised_timeout_millis = self._raised_at = 0
+        self._used_at = self._switched_at = self._resent_at = self._new_wait_at = -NEVER
+        self._stepped_at = self._faulty_since = self._unconfirmed_since = NEVER
+
+    @property
+    def request_tick_millis(self) -> int:
+        """The interval of ticks while a request is pending."""
+        return c.BUSY_TICK_MILLIS if self._is_busy else c.TICK_MILLIS
+
+    def step(self, time: int, event: Event) -> list[Action]:
+        """`time` is a monotonic clock in whole milliseconds."""
+        self._now += clamp(time - self._stepped_at, 0, self.tick_millis + c.TICK_MILLIS)
+        self._stepped_at = time
+        self._actions.clear()
+        self._dialer.follow_up = None
+        if isinstance(event, Load):
+            self._tick(event)
+        elif isinstance(event, Addresses):
+            self._dialer.set_addresses(event.addresses)
+        elif connection := next((each for each in self._all if each.id == event.id), None):
+            self._apply(connection, event)
+        self._dialer.expire(self._now)
+        for connection in self._open:
+            self._monitor(connection)
+        self._select_active()
+        self._retry()
+        self._close_surplus()
+        self._dial()
+        self.tick_millis = self._next_tick_millis
+        return self._actions.copy()
+
+    # Events
+
+    def _apply(self, connection: Connection, event: ConnectionEvent) -> None:
+        match event.type:
+            case "opened":
+                self._opened(connection, event.state)
+            case "node":
+                connection.state = event.state
+            case "closed":
+                self._closed(connection, event.failure)
+            # An election fails the renewals of every client, and must not move them all.
+            case "failing" if connection.kind == "http" or self._has_caller:
+                connection.failed_at = self._now
+            case "outdated":
+                connection.is_outdated = True
+            case "pong":
+                connection.awaits_pong, connection.responded_at = False, self._now
+
+    def _tick(self, load: Load) -> None:
+        now, elapsed = self._now, self._now - self._ticked_at
+        self._ticked_at, self._load = now, load
+        # A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
+        is_at_risk = load.lease_millis < load.ttl_millis // 3
+        counted = elapsed if is_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
+        self._stalled_millis = min(load.oldest_millis, self._stalled_millis + counted)
+        gain = c.ACTIVITY_MILLIS if load.has_progress else 0
+        self._activity = min(max(self._activity - elapsed, 0) + gain, c.ACTIVITY_MILLIS_MAX)
+        if self._has_work or load.has_progress:
+            self._used_at = now
+        if load.has_progress and self._active is not None:
+            self._active.responded_at = now
+        if load.has_progress or load.waits == 0:
+            self._unconfirmed_since = NEVER
+        if load.has_new_wait and load.waits > 0:
+            self._new_wait_at, self._unconfirmed_since = now, min(self._unconfirmed_since, now)
+        if self._spare is not None:
+            self._spare.is_drained = self._spare.id not in load.undrained
+
+    def _opened(self, opened: Connection, state: NodeState) -> None:
+        """A new connection starts as the spare."""
+        self._dialer.opened(self._now, opened)
+        if opened.kind == "probe":
+            return
+        opened.state, opened.address.node = state, state.node
+        if self._active is None:  # A slow handshake predicts slow responses.
+            self._raise_timeout(self._now - opened.dialed_at)
+        is_worse = self._spare is not None and self._faults_of(opened) > self._faults_of(self._spare)
+        if is_worse or self._is_redundant(opened):
+            self._discard(opened)
+            return
+        if self._spare is not None:
+            self._discard(self._spare)
+        self._spare = opened
+
+    def _closed(self, connection: Connection, failure: Failure) -> None:
+        self._forget(connection)
+        self._dialer.closed(self._now, connection, failure, min(c.FALLBACK_MILLIS, self._load.lease_millis // 2))
+
+    # Derived state
+
+    @property
+    def _open(self) -> list[Connection]:
+        return [connection for connection in (self._active, self._spare) if connection is not None]
+
+    @property
+    def _all(self) -> list[Connection]:
+        return self._open + self._dialer.pending
+
+    @property
+    def _has_work(self) -> bool:
+        return self._load.sessions + self._load.waits + self._load.requests > 0
+
+    @property
+    def _is_busy(self) -> bool:
+        return self._activity >= c.BUSY_MILLIS
+
+    @property
+    def _has_caller(self) -> bool:
+        """Whether the application awaits a response. Otherwise only the leases limit how long a response may take."""
+        return self._load.requests > self._load.renewals or self._load.waits > 0 or self._is_busy
+
+    def _scaled(self, millis: int, ttl_divisor: int) -> int:
+        """Limits a timeout to a fraction of the TTL, and adds the time that resending all requests would take."""
+        load, is_http = self._load, self._active is not None and self._active.kind == "http"
+        backlog = load.requests + load.waits * (c.HTTP_WAIT_MILLIS if is_http else 1)
+        return min(millis, c.TIMEOUT_MILLIS_MAX, load.ttl_millis // ttl_divisor) + min(backlog, load.ttl_millis // 6)
+
+    @property
+    def _decayed_timeout_millis(self) -> int:
+        return self._raised_timeout_millis >> ((self._now - self._raised_at) // c.TIMEOUT_HALF_LIFE_MILLIS)
+
+    @property
+    def _base_timeout_millis(self) -> int:
+        return max(c.BUSY_TIMEOUT_MILLIS if self._is_busy else c.TIMEOUT_MILLIS, self._decayed_timeout_millis)
+
+    @property
+    def _renewal_millis(self) -> int:
+        """Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease."""
+        load = self._load
+        is_only_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or load.renewals >= c.BULK_RENEWALS)
+        return min(load.lease_millis // 2, c.RENEWAL_MILLIS_MAX) if is_only_renewing else 0
+
+    @property
+    def _timeout_millis(self) -> int:
+        return max(self._renewal_millis, self._scaled(self._base_timeout_millis if self._has_caller else NEVER, 6))
+
+    def _raise_timeout(self, millis: int) -> None:
+        self._raised_timeout_millis = clamp(millis, self._decayed_timeout_millis, c.TIMEOUT_MILLIS_MAX)
+        self._raised_at = self._now
+
+    def _faults_of(self, connection: Connection) -> int:
+        timeout = self._timeout_millis
+        is_overdue = self._stalled_millis > timeout if connection is self._active else not connection.is_drained
+        is_failing = self._now - connection.failed_at < c.FAILING_MILLIS
+        faults = (_SLOW if is_overdue or is_failing else 0) + (0 if connection.state.is_ready else _NOT_READY)
+        if self._load.waits > 0:
+            timeout = self._scaled(self._base_timeout_millis, 6)
+        if connection.awaits_pong and self._silent_millis_of(connection) > max(timeout, self._scaled(c.PING_MILLIS, 6)):
+            faults += _SILENT
+        return faults
+
+    def _silent_millis_of(self, connection: Connection) -> int:
+        return self._now - max(connection.opened_at, connection.pinged_at, connection.responded_at)
+
+    def _is_redundant(self, connection: Connection) -> bool:
+        """A second connection to the active node is useful only if the first may be broken."""
+        if (active := self._active) is None or active.awaits_pong or active.is_outdated:
+            return False
+        return connection.state.node == active.state.node != ""
+
+    @property
+    def _needs_leader(self) -> bool:
+        active = self._active
+        return self._is_busy and self._leader != "" and active is not None and not active.reaches(self._leader)
+
+    @property
+    def _may_follow_leader(self) -> bool:
+        return self._needs_leader and self._now - self._following.since >= self._following.delay(1, c.LEADER_MILLIS)
+
+    @property
+    def _has_good_spare(self) -> bool:
+        return self._spare is not None and self._faults_of(self._spare) < _NOT_READY
+
+    @property
+    def _next_tick_millis(self) -> int:
+        active = self._active
+        is_unsettled = self._has_work if active is None else active.awaits_pong or self._unconfirmed_since != NEVER
+        if self._load.requests > 0 or is_unsettled or (self._load.has_progress and self._is_busy):
+            return self.request_tick_millis
+        return c.QUIET_TICK_MILLIS if self._all else NEVER
+
+    # Decisions, in the order of a step
+
+    def _monitor(self, connection: Connection) -> None:
+        if connection.kind != "stream":
+            return
+        now, opened_at, silent_millis = self._now, connection.opened_at, self._silent_millis_of(connection)
+        if connection.awaits_pong:
+            if silent_millis >= c.SILENT_MILLIS_MAX + self._timeout_millis:
+                self._actions.append(Action("close", connection.id))
+                self._closed(connection, "failed")
+            return
+        if not connection.is_stable and connection.responded_at >= opened_at and now - opened_at >= c.STABLE_MILLIS:
+            connection.is_stable = True
+            connection.address.clear_evidence()
+            for address in self._dialer.addresses:
+                address.probe_id = 0
+        interval = 2 * connection.state.idle_millis // 3
+        if connection is self._active and self._load.waits > 0:
+            interval = min(interval, clamp((now - self._new_wait_at) // 4, c.PING_MILLIS, c.WAIT_PING_MILLIS_MAX))
+        # Before a switch is due, pings show which connections work at all.
+        is_in_doubt = self._active is not None and 2 * self._stalled_millis > self._timeout_millis
+        may_ping = now - connection.pinged_at >= c.PING_MILLIS and (connection is self._active or now > opened_at)
+        if (is_in_doubt and may_ping) or silent_millis >= interval:
+            connection.awaits_pong, connection.pinged_at = True, now
+            self._actions.append(Action("ping", connection.id))
+
+    def _select_active(self) -> None:
+        now, active, spare = self._now, self._active, self._spare
+        if active is None:
+            if spare is not None:
+                self._activate(spare, "switch")
+            return
+        if active.state.leader != self._leader:
+            self._leader, self._following.attempts = active.state.leader, 0
+        if (faults := self._faults_of(active)) > 0:
+            self._faulty_since = min(self._faulty_since, now)
+        elif self._load.requests == 0 or (self._load.has_progress and self._ticked_at > self._switched_at):
+            self._faulty_since = NEVER
+        if spare is None or spare.awaits_pong or spare.is_outdated:
+            return
+        spare_faults = self._faults_of(spare)
+        is_new = spare.opened_at == now  # The backoff of dials already limits the switches to new connections.
+        may_switch = is_new or now - self._switched_at >= self._scaled(self._base_timeout_millis, 6)
+        is_replacement = is_new and spare_faults == 0 and self._faulty_since != NEVER
+        if (spare_faults < faults and may_switch) or is_replacement:
+            self._raise_timeout(2 * self._base_timeout_millis)
+            self._switched_at = now
+            if active.reaches(self._leader):
+                self._following.record(now, self._dialer.random())
+            self._activate(spare, "switch")
+        elif spare_faults <= faults and (active.is_outdated or (active.kind == "http" and spare.kind == "stream")):
+            self._activate(spare, "switch" if faults > 0 else "move")
+        elif spare_faults + faults == 0 and self._needs_leader and spare.reaches(self._leader):
+            if is_new or self._may_follow_leader:
+                self._following.record(now, self._dialer.random())
+                self._activate(spare, "move")
+
+    def _activate(self, connection: Connection, action: Literal["switch", "move"]) -> None:
+        old = self._spare = self._active
+        self._active, self._stalled_millis = connection, 0
+        self._actions.append(Action(action, connection.id))
+        if connection.kind == "http" and self._load.waits > 0:  # It has opened without a response from its node.
+            self._unconfirmed_since = self._now
+        if old is not None:
+            old.is_drained = False
+            self._dialer.demote(old.address)
+            if old.kind == "http" or not self._options.keeps_spare:
+                self._discard(old)
+
+    def _retry(self) -> None:
+        if self._active is None:
+            return
+        resend_millis = max(self._renewal_millis, self._scaled(NEVER, 4))
+        if min(self._stalled_millis, self._now - self._resent_at) > resend_millis:
+            self._resent_at = self._now
+            self._actions.append(Action("resend", age_millis=resend_millis // 2))
+        # A slow node looks like a held lock. Only a request with a prompt response distinguishes them.
+        if self._now - self._unconfirmed_since >= c.CONFIRM_WAIT_MILLIS:
+            self._unconfirmed_since = NEVER
+            if self._load.requests == 0:
+                self._actions.append(Action("renew"))
+
+    def _close_surplus(self) -> None:
+        active, spare, idle_millis = self._active, self._spare, self._now - self._used_at
+        is_healthy = active is not None and self._faulty_since == NEVER and not active.is_outdated
+        if spare is not None:
+            is_idle = idle_millis >= c.SPARE_IDLE_MILLIS
+            is_temporary = spare.kind == "http" or not self._options.keeps_spare
+            if is_idle or spare.is_outdated or self._is_redundant(spare) or (is_temporary and is_healthy):
+                self._discard(spare)
+        if active is not None and idle_millis >= c.IDLE_MILLIS:
+            self._discard(active)
+        if active is None or not is_healthy:
+            return
+        for dial in self._dialer.pending:
+            needs_spare = self._options.keeps_spare and not self._has_good_spare
+            if dial.kind != "stream" or (active.kind == "stream" and not self._needs_leader and not needs_spare):
+                self._dialer.cancel(dial)
+
+    def _discard(self, connection: Connection) -> None:
+        self._forget(connection)
+        self._actions.append(Action("drain", connection.id))
+
+    def _forget(self, connection: Connection) -> None:
+        if connection is self._active:
+            self._active = None
+        if connection is self._spare:
+            self._spare = None
+
+    def _dial(self) -> None:
+        """Starts at most one dial, for the most urgent reason."""
+        now, active, has_work = self._now, self._active, self._has_work
+        needs_replacement = active is not None and has_work and (self._faulty_since != NEVER or active.is_outdated)
+        searches_from = active.kind if active is not None and self._needs_search(active) else None
+        self._connecting.update(now, active is None and has_work, c.CONNECT_MILLIS_MAX)
+        self._replacing.update(now, needs_replacement)
+        self._following.update(now, self._needs_leader)
+        self._searching.update_deferred(now, searches_from == "stream")
+        self._upgrading.update_deferred(now, searches_from == "http")
+        if active is None:
+            if has_work:
+                self._dial_urgently(self._connecting, self._connect_delay)
+        elif needs_replacement:
+            if (delay := self._replace_delay(active)) is not None:
+                self._dial_urgently(self._replacing, delay)
+        elif not self._dial_leader() and searches_from is not None:
+            self._search(active)
+
+    def _needs_search(self, active: Connection) -> bool:
+        if active.kind == "http":
+            return self._options.can_stream and self._now - self._used_at < c.SPARE_IDLE_MILLIS
+        return self._options.keeps_spare and not self._has_good_spare and (self._load.sessions > 0 or self._is_busy)
+
+    @property
+    def _urgent_millis(self) -> int:
+        """The longest delay of a dial that a request depends on."""
+        return clamp(self._load.lease_millis // 2, c.SECOND_DIAL_MILLIS, c.LATER_DIAL_MILLIS)
+
+    @property
+    def _connect_delay(self) -> int:
+        quick_dials = clamp(len(self._dialer.addresses), 2, c.QUICK_DIALS_MAX)
+        millis_max = c.CONNECT_MILLIS_MAX
+        if self._load.waits > 0 and self._connecting.attempts < quick_dials + c.WAITER_DIALS:
+            millis_max = c.SECOND_DIAL_MILLIS
+        elif self._load.sessions > 0:
+            millis_max = clamp(self._load.lease_millis // 4, c.SECOND_DIAL_MILLIS, c.SESSION_CONNECT_MILLIS_MAX)
+        return self._connecting.delay(quick_dials, c.CONNECT_MILLIS, millis_max)
+
+    def _replace_delay(self, active: Connection) -> int | None:
+        """None if a dial would not help now."""
+        faults = self._faults_of(active)
+        spare_faults = _SILENT if self._spare is None else self._faults_of(self._spare)
+        if spare_faults >= _SILENT or spare_faults >= _NOT_READY > faults:
+            if faults == 0 and not active.is_outdated:
+                return None
+            millis_max = c.BACKOFF_MILLIS_MAX if faults == _NOT_READY else self._urgent_millis
+            return self._replacing.delay(1, c.REPLACE_MILLIS, millis_max)
+        # A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
+        millis = self._scaled(NEVER, 4)
+        first_millis = min(millis + millis * self._searching.jitter // 2_000, self._load.lease_millis)
+        if self._now - self._faulty_since < first_millis:
+            return None
+        lease_millis = self._load.lease_millis or NEVER  # An expired lease is no longer at risk.
+        return self._replacing.delay(0, millis, clamp(lease_millis, millis, c.BACKOFF_MILLIS_MAX))
+
+    def _dial_urgently(self, backoff: Backoff, delay_millis: int) -> None:
+        now, dialer = self._now, self._dialer
+        if (address := dialer.follow_up) is None:
+            # When a whole fleet reconnects, each extra handshake delays another holder's first.
+            spacing_millis_min = self._scaled(NEVER, 4) if self._active is None and not self._has_caller else 0
+            if now - backoff.since < delay_millis or not dialer.is_spaced(now, spacing_millis_min, self._urgent_millis):
+                return
+            # After one round, the addresses in use get their turn: only their connections may be broken.
+            avoided = self._all if backoff.attempts < len(dialer.addresses) - 1 else []
+            if (address := dialer.select(now, dialer.addresses, avoided)) is None:
+                return
+            backoff.record(now, dialer.random())
+        dialer.dial(now, address, dialer.kind_at(now, address))
+
+    def _dial_leader(self) -> bool:
+        if not self._may_follow_leader or (self._spare is not None and self._spare.reaches(self._leader)):
+            return False
+        taken = {connection.address for connection in self._all}
+        known = [address for address in self._dialer.addresses if self._leader in (address.name, address.node)]
+        candidates = known or [address for address in self._dialer.addresses if address.node == ""]
+        return self._dial_stream(self._following, [address for address in candidates if address not in taken])
+
+    def _search(self, active: Connection) -> None:
+        """Looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet."""
+        now, is_upgrade = self._now, active.kind == "http"
+        backoff = self._upgrading if is_upgrade else self._searching
+        spread = c.FALLBACK_MILLIS if is_upgrade else min(c.SEARCH_SPREAD_MILLIS_MAX, 2 * self._load.ttl_millis // 3)
+        if now - backoff.since < backoff.delay(0, c.SEARCH_MILLIS) + spread * backoff.jitter // 1_000:
+            return
+        if any(now - dial.dialed_at < c.LATER_DIAL_MILLIS for dial in self._dialer.pending):
+            return
+        # Without node IDs, only another address is known to reach another node.
+        may_share = is_upgrade or active.state.node != ""
+        self._dial_stream(backoff, [each for each in self._dialer.addresses if may_share or each is not active.address])
+
+    def _dial_stream(self, backoff: Backoff, candidates: list[Address]) -> bool:
+        now, dialer = self._now, self._dialer
+        address = dialer.select(now, candidates, [each for each in self._all if each.kind == "stream"])
+        if address is None or not dialer.is_spaced(now, 0, NEVER):
+            return False
+        backoff.record(now, dialer.random())
+        dialer.dial(now, address, "stream")
+        return True

@@ -1,0 +1,168 @@
+"""The safety rules of the driver, its spare connection, and its budget of dials and resends, in virtual time."""
+
+import asyncio
+import json
+from unittest.mock import patch
+
+import pytest
+
+from holdfast import Unavailable
+from holdfast._http import Address, Connection
+from holdfast._operation import Operation
+from holdfast._runtime import now
+from holdfast._session import Session
+from holdfast._transport import RENEW, Node, Request, Response
+
+from network import Network, problem
+from simulation import ACQUIRE, Simulation, rejected, simulated
+
+
+async def hold_with_a_spare(net: Network, ttl: float = 30) -> Session:
+    holder = await net.acquire(ttl=ttl)
+    await asyncio.sleep(12)
+    assert [peer.node for peer in net.peers] == ["a", "b"]
+    net.handshakes = 0
+    net.received.clear()
+    return holder
+
+
+@simulated
+async def test_lease_counts_from_the_older_attempt_if_that_one_is_answered(sim: Simulation) -> None:
+    session = await sim.acquire()
+    sim.latency = 6
+    await asyncio.sleep(17)
+    assert (sim.times(RENEW), session.deadline) == ([10, 15.7], 10 + 27)
+
+
+@simulated
+async def test_rejection_of_an_older_attempt_does_not_complete_the_acquire(sim: Simulation) -> None:
+    async def reject_at_a(node: Node, request: Request) -> Response:
+        if request.path != ACQUIRE:
+            return await send(node, request)
+        await asyncio.sleep(0.8)
+        return rejected(409, "lock-held") if node.url == "a" else await send(node, request)
+
+    send = sim.server.send
+    with patch.object(sim.server, "send", reject_at_a):
+        assert (await sim.acquire(wait=0)).token == 1
+    assert sim.values(ACQUIRE, "seq") == [1, 1]
+
+
+@simulated
+async def test_surplus_session_is_ended_when_the_former_stream_responds(net: Network) -> None:
+    net.delays = {"a": 3}
+    session = await net.acquire()
+    await asyncio.sleep(4)
+    assert (net.values("open", "node"), list(net.server._sessions)) == (["a", "b"], [session.id])
+
+
+@simulated
+async def test_failover_to_the_spare_needs_no_handshake_and_renews_before_it_resumes_waits(net: Network) -> None:
+    await hold_with_a_spare(net)
+    await net.enqueue(1)
+    net.received.clear()
+    net.peers[0].transport.close()
+    await asyncio.sleep(0.001)
+    assert [(each["op"], each["node"]) for each in net.received] == [("renew", "b")] * 2 + [("acquire", "b")]
+    assert net.handshakes == 0
+
+
+@pytest.mark.parametrize(("interval", "node"), [(1, "a"), (0.05, "c")])
+@simulated
+async def test_only_a_busy_client_moves_to_the_leader(net: Network, interval: float, node: str) -> None:
+    net.leader = "c"
+    for _ in range(40):
+        await net.engine.holders("lock")
+        await asyncio.sleep(interval)
+    assert net.values("get", "node")[-1] == node
+
+
+@pytest.mark.parametrize(
+    ("fault", "max_dials", "max_attempts"), [("down", 80, 0), ("frozen", 18, 20), ("slow", 6, 20), ("failing", 6, 120)]
+)
+@simulated
+async def test_minute_with_all_nodes_faulty_stays_within_the_budget_of_dials_and_resends(
+    net: Network, fault: str, max_dials: int, max_attempts: int
+) -> None:
+    await hold_with_a_spare(net, ttl=300)
+    net.frozen = set("abc" if fault == "frozen" else "")
+    net.delays = dict.fromkeys("abc", 100 if fault == "slow" else 0)
+    net.script = lambda request: problem(503, "no-leader") if fault == "failing" and request["op"] == "get" else None
+    with patch.object(Connection, "open", side_effect=ConnectionRefusedError if fault == "down" else net._open) as dial:
+        for peer in net.peers if fault == "down" else []:
+            peer.transport.close()
+        reads = (net.engine.holders(str(index), timeout=60) for index in range(5))
+        assert {type(result) for result in await asyncio.gather(*reads, return_exceptions=True)} == {Unavailable}
+    assert 0 < dial.call_count <= max_dials
+    assert net.values("get", "name").count("0") <= max_attempts
+
+
+@simulated
+async def test_client_stops_dialing_when_its_only_lock_is_lost(sim: Simulation) -> None:
+    session = await sim.acquire(ttl=3)
+    sim.down = {"a", "b", "c"}
+    await session.stopped.wait_async()
+    await asyncio.sleep(10)
+    assert 2 < sim.sent[-1].at < 3
+
+
+@simulated
+async def test_switch_does_not_end_the_pause_after_a_429(net: Network) -> None:
+    await hold_with_a_spare(net)
+    net.reject_once("get", problem(429, "overloaded"))
+    asyncio.get_running_loop().call_later(0.1, net.peers[0].transport.close)
+    await net.engine.holders("lock")
+    assert net.values("get", "node") == ["a", "b"]
+    assert 13 <= now() <= 13.2
+
+
+@simulated
+async def test_new_leader_ends_the_backoff(net: Network) -> None:
+    net.reject_once("get", problem(503, "no-leader"))
+    read = asyncio.create_task(net.engine.holders("lock"))
+    await asyncio.sleep(0.001)
+    net.leader = "b"
+    net.peers[0].announce()
+    await asyncio.wait_for(read, 0.001)
+
+
+@simulated
+async def test_burst_is_split_into_messages_below_32_kib(net: Network) -> None:
+    await asyncio.gather(*(net.engine.holders("x" * 1000) for _ in range(100)))
+    assert 30_000 < max(len(json.dumps(each, separators=(",", ":"))) for each in net.messages) < 32_768
+
+
+@simulated
+async def test_argument_that_cannot_be_encoded_raises_instead_of_being_retried(net: Network) -> None:
+    with pytest.raises(TypeError, match="bytes"):
+        await net.engine._dispatcher.call(Operation("open", {"label": b"bytes"}))
+
+
+@simulated
+async def test_release_after_close_works_and_leaves_no_connection(net: Network) -> None:
+    holder = await hold_with_a_spare(net)
+    await net.engine.close(timeout=0)
+    await net.release(holder)
+    await asyncio.sleep(0.001)
+    assert (net.server.holders("lock"), net.peers, net.engine._driver._timer) == ([], [], None)
+
+
+@simulated
+async def test_lookup_that_hangs_delays_the_other_names_only_briefly(sim: Simulation) -> None:
+    async def hang_for_a(url: str) -> list[Address]:
+        await asyncio.sleep(60 if url == "a" else 0)
+        return await resolve(url)
+
+    resolve = sim.resolve
+    with patch.object(sim, "resolve", hang_for_a):
+        await asyncio.wait_for(sim.acquire(), 0.11)
+
+
+@simulated
+async def test_name_that_cannot_be_resolved_is_reported_and_looked_up_again() -> None:
+    sim = Simulation("locks")
+    sim.dns = {"locks": []}
+    with pytest.raises(Unavailable, match=r"locks \(cannot resolve\)"):
+        await sim.acquire(wait=0)
+    sim.dns = {"locks": ["a"]}
+    await asyncio.wait_for(sim.acquire(), 1.1)
