@@ -192,7 +192,7 @@
               <doclint>all,-missing</doclint>
               <failOnWarnings>true</failOnWarnings>
               <detectOfflineLinks>false</detectOfflineLinks>
-              <excludePackageNames>holdfast.internal</excludePackageNames>
+              <excludePackageNames>holdfast.internal:holdfast.internal.*</excludePackageNames>
               <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
               <quiet>true</quiet>
             </configuration>

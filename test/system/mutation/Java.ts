@@ -24,7 +24,7 @@ const exportMutants = [
 const slowTests = [
   "LeaseRules",
   "Recovery",
-  "StreamTransport",
+  "StreamConnection",
   "AccessFailures",
   "ThreadScheduler",
   "DefaultLock",

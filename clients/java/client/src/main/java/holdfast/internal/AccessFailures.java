@@ -18,15 +18,12 @@ final class AccessFailures {
 
     /** Applies a node's definite response. */
     void record(Request request, Response response) {
-        Json body = request.body();
-        boolean isRead = body == null || request.path().equals(Request.CHECK);
+        boolean isRead = request.op().method.equals("GET") || request.op() == Op.CHECK;
         boolean isFailure = response.is("unauthenticated") || (response.is("forbidden") && !isRead);
-        boolean isForeign = response.status() >= 300 && !response.isProblem();
-        if (request.equals(Request.READY) || isForeign || (!isFailure && failures.isEmpty())) {
+        if (request.op() == Op.READY || (!isFailure && failures.isEmpty())) {
             return;
         }
-        String path = request.path().equals(Request.RENEW_MANY) ? Request.RENEW : request.path();
-        String action = body == null ? path : path + " " + body.string("name");
+        String action = request.op() + " " + request.fields().string("name");
         var earlier = failures.stream().filter(old -> !old.action.equals(action) && old.response.is("forbidden"));
         failures = (isFailure ? Stream.concat(Stream.of(new Failure(action, response)), earlier) : earlier)
                 .filter(failure -> response.sentAt() - failure.response.sentAt() < MAX_AGE)

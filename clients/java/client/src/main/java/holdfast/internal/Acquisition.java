@@ -4,7 +4,7 @@ import holdfast.LockLostException.Reason;
 import holdfast.UnavailableException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +20,6 @@ final class Acquisition {
 
     private final Cluster cluster;
     private final Scheduler scheduler;
-    private final Renewer renewer;
     private final Claim claim;
     private final String label;
     private final long waitUntil;
@@ -30,10 +29,9 @@ final class Acquisition {
     private @Nullable Session current;
     private CompletableFuture<Boolean> sessionEnded = CompletableFuture.completedFuture(true);
 
-    Acquisition(Cluster cluster, Renewer renewer, Claim claim, String label) {
+    Acquisition(Cluster cluster, Claim claim, String label) {
         this.cluster = cluster;
         this.scheduler = cluster.scheduler;
-        this.renewer = renewer;
         this.claim = claim;
         this.label = label;
         waitUntil = scheduler.now() + claim.maxWait();
@@ -57,7 +55,7 @@ final class Acquisition {
             Session session = acquireIn(idle);
             // The lock should start with almost its whole TTL. The renewal shares the acquire's message and commit.
             if (scheduler.now() - idle.renewedAt() > claim.ttl() / 50) {
-                session.renew();
+                session.renew(Lane.RENEWAL);
             }
         }
         return result;
@@ -80,20 +78,18 @@ final class Acquisition {
 
     private void open() {
         var body = new Json().with("ttlMs", claim.ttl()).with("label", label).with("notices", true);
-        var request = Request.post(Request.OPEN, body, "session");
-        var open = cluster.call(request, claim.attemptTimeout(), deadline).onSurplus(cluster.surplusSessions::adopt);
         await(
-                open.start(cluster.opens),
+                new Call(cluster, Lane.OPEN, () -> new Request(Op.OPEN, body), claim.ttl(), deadline).start(),
                 opened -> acquireIn(new IdleSessions.Entry(
                         opened.body().string("session"), claim.ttl(), opened.sentAt(), 0, 0, null)));
     }
 
     private Session acquireIn(IdleSessions.Entry idle) {
-        var session = new Session(cluster, renewer, claim, idle);
+        var session = new Session(cluster, claim, idle);
         current = session;
         sessionEnded = session.ended;
-        renewer.add(session);
-        Runnable acquire = () -> poll(session, session.nextSeq(), scheduler.now(), false);
+        cluster.renewer.add(session);
+        Runnable acquire = () -> acquire(session, session.nextSeq(), scheduler.now(), false);
         if (claim.atLeast() > claim.ttl()) {
             // Fail now, and not after the work, if the cluster would not keep the lock.
             await(session.validateTtl(claim.atLeast(), deadline), valid -> acquire.run());
@@ -103,19 +99,22 @@ final class Acquisition {
         return session;
     }
 
-    private void poll(Session session, long seq, long startedAt, boolean wasGranted) {
-        Function<Node, Request> request = node -> {
+    private void acquire(Session session, long seq, long startedAt, boolean wasGranted) {
+        Supplier<Request> request = () -> {
             long now = scheduler.now();
-            return claim.request(session.id, seq, now - startedAt, waitUntil - now, cluster.transport.hasStream(node));
+            return claim.request(session.id, seq, now - startedAt, waitUntil - now);
         };
-        var poll = new Call(cluster, request, claim.attemptTimeout(), deadline).probedBy(session::renewEarly);
-        await(session.whileValid(poll.start()), response -> {
-            boolean isGranted = response.status() != 202;
+        var acquire = new Call(session, claim.maxWait() > 0 ? Lane.WAIT : Lane.REQUEST, request, deadline);
+        if (!claim.holding().isEmpty() && waitUntil - startedAt > Claim.DEADLOCK_CHECK_AFTER) {
+            var report = scheduler.schedule(Claim.DEADLOCK_CHECK_AFTER, () -> acquire.resendIfUnansweredFor(0));
+            scheduler.when(acquire.result, (response, error) -> report.cancel());
+        }
+        await(session.whileValid(acquire.start()), response -> {
             boolean hasMaxHold = response.body().has("holdEndsInMs");
             // The maximum hold counts from the request. After a long wait, repeating it gives a tighter bound.
             boolean isImprecise = hasMaxHold && scheduler.now() - response.sentAt() > claim.holdMargin() / 2;
-            if (!isGranted || (isImprecise && !wasGranted)) {
-                poll(session, seq, startedAt, isGranted);
+            if (isImprecise && !wasGranted) {
+                acquire(session, seq, startedAt, true);
                 return;
             }
             if (hasMaxHold) {
@@ -133,7 +132,7 @@ final class Acquisition {
 
     /** Only a new renewal gives a deadline: the age of the grant is unknown, and so is that of a renewal in flight. */
     private void confirm(Session session, Response grant) {
-        await(session.whileValid(session.renew()), renewal -> {
+        await(session.whileValid(session.renew(Lane.REQUEST)), renewal -> {
             if (renewal.body().objects("notices").isEmpty()) {
                 accept(session, grant);
             } else {

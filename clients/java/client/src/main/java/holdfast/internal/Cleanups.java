@@ -29,6 +29,14 @@ final class Cleanups {
         }
     }
 
+    /** Adds a task that the caller completes, and that is canceled after the timeout. */
+    CompletableFuture<Boolean> expect(long timeout, long timeoutIfClosed) {
+        var task = new CompletableFuture<Boolean>();
+        cancelAfter(task, timeout);
+        add(task, timeoutIfClosed);
+        return task;
+    }
+
     /** Completes when no task is left. */
     CompletableFuture<Boolean> drained() {
         return drained;

@@ -3,6 +3,7 @@ package holdfast.internal;
 import holdfast.ClosedException;
 import holdfast.Holder;
 import holdfast.HoldfastClient;
+import holdfast.HoldfastClient.Work;
 import holdfast.HoldfastLock;
 import holdfast.LockEvent;
 import holdfast.LockLostException;
@@ -29,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The blocking and asynchronous API on top of the {@link Engine}. It is thread-safe. */
 public final class DefaultClient implements HoldfastClient {
+    private static final long CREDENTIALS_TIMEOUT = 1_000;
+
     private final Scheduler scheduler;
     private final Engine engine;
     private final long ttl;
@@ -326,7 +329,7 @@ public final class DefaultClient implements HoldfastClient {
 
     private Operation<Boolean> checkToken(String name, long token) {
         var body = new Json().with("name", Request.requireUnicode("name", name)).with("token", token);
-        var request = Request.post(Request.CHECK, body, "valid");
+        var request = new Request(Op.CHECK, body);
         return engine.read(
                 request,
                 Acquisition.REQUEST_TIMEOUT,
@@ -348,7 +351,7 @@ public final class DefaultClient implements HoldfastClient {
         long deadline = scheduler.now() + Millis.of(timeout);
         Node ready =
                 engine.read(Request.READY, Millis.of(timeout), Response::node).run();
-        engine.testCredentials(ready, Math.max(0, Math.min(deadline - scheduler.now(), Hedger.MAX_ATTEMPT_TIMEOUT)))
+        engine.testCredentials(ready, Math.max(0, Math.min(deadline - scheduler.now(), CREDENTIALS_TIMEOUT)))
                 .run();
         return ready.url().toString();
     }

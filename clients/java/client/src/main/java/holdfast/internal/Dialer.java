@@ -1,5 +1,6 @@
 package holdfast.internal;
 
+import holdfast.internal.manager.Event.Failure;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -8,10 +9,6 @@ import java.util.function.Consumer;
 /** Opens connections to the streaming API. No method blocks, and callbacks run on the event loop. */
 interface Dialer {
     Socket dial(Node node, Consumer<List<Json>> onMessage, Consumer<Throwable> onClose);
-
-    default DialLimiter limiter() {
-        return DialLimiter.PROCESS;
-    }
 
     /** A connection, which can send once it has received a message. */
     interface Socket {
@@ -25,12 +22,16 @@ interface Dialer {
         void close();
     }
 
-    /** A response to the handshake which shows that the address does not serve the streaming API. */
-    final class UnsupportedException extends IOException {
+    /** An HTTP response to the handshake. */
+    final class HandshakeException extends IOException {
         private static final long serialVersionUID = 1;
 
-        UnsupportedException(int status) {
+        final Failure failure;
+
+        HandshakeException(int status, boolean isFromNode) {
             super("status " + status);
+            Failure rejection = status == 401 && isFromNode ? Failure.UNAUTHENTICATED : Failure.REFUSED;
+            failure = Response.isTransient(status) ? Failure.FAILED : rejection;
         }
     }
 }

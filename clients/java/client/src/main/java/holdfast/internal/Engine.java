@@ -33,15 +33,14 @@ final class Engine {
     Engine(List<URI> urls, String label, Scheduler scheduler, Transport transport) {
         this.scheduler = scheduler;
         this.cluster = new Cluster(urls, scheduler, transport);
-        this.renewer = new Renewer(cluster);
+        this.renewer = cluster.renewer;
         this.label = label;
-        cluster.transport.deliverNoticesTo(renewer);
         scheduler.recoverWith(this::recover);
     }
 
     /** If the caller completes the result first, a grant that arrives anyway is released. */
     Operation<DefaultLock> acquire(Claim claim) {
-        var acquisition = new Acquisition(cluster, renewer, claim, label);
+        var acquisition = new Acquisition(cluster, claim, label);
         return new Operation<>(
                         cluster,
                         Acquisition.timeout(claim),
@@ -68,8 +67,7 @@ final class Engine {
 
     <T> Operation<T> read(Request request, long timeout, Function<Response, T> decode) {
         return new Operation<>(cluster, timeout, () -> {
-            Call call = cluster.call(request, Hedger.MAX_ATTEMPT_TIMEOUT, scheduler.now() + timeout);
-            return Futures.map(call.start(cluster.reads), response -> {
+            return Futures.map(cluster.call(Lane.REQUEST, request, scheduler.now() + timeout), response -> {
                 if (response.isRejection()) {
                     throw response.rejection();
                 }
@@ -89,7 +87,7 @@ final class Engine {
                 attempt.cancel(false);
             });
             scheduler.whenOnLoop(attempt, (response, error) -> {
-                boolean isAnswered = error == null && Request.WHO_AM_I.isAnsweredBy(response);
+                boolean isAnswered = error == null && (Op.WHO_AM_I.isSuccess(response) || response.isFinalRejection());
                 if (isAnswered) {
                     cluster.accessFailures.record(Request.WHO_AM_I, response);
                 }
@@ -116,7 +114,7 @@ final class Engine {
     CompletableFuture<Void> refresh() {
         return CompletableFuture.supplyAsync(
                         () -> renewer.sessions().stream()
-                                .map(session -> session.renew().handle((response, error) -> true))
+                                .map(session -> session.renew(Lane.RENEWAL).handle((response, error) -> true))
                                 .toArray(CompletableFuture<?>[]::new),
                         scheduler::execute)
                 .thenCompose(CompletableFuture::allOf);
@@ -131,7 +129,7 @@ final class Engine {
     }
 
     Statistics statistics() {
-        return counters.snapshot(cluster.nodes.failovers());
+        return counters.snapshot(cluster.driver.failovers());
     }
 
     Optional<RejectedException> accessFailure() {
@@ -185,10 +183,11 @@ final class Engine {
      * fail, and the renewals and releases start again from the state of the sessions.
      */
     private void recover(Throwable cause) {
-        cluster.failCalls(internalError(cause));
-        cluster.transport.recover();
+        cluster.driver.stop();
+        cluster.dispatcher.failAll(internalError(cause));
         cluster.idleSessions.endAll();
         renewer.recover();
+        cluster.driver.wake(false); // Holders need a connection for their notices.
         cluster.operations.forEach(operation -> operation.fail(internalError(cause)));
     }
 

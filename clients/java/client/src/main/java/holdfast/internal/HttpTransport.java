@@ -2,6 +2,7 @@ package holdfast.internal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import holdfast.internal.manager.Event.Failure;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -9,6 +10,7 @@ import java.net.InetAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.net.UnknownHostException;
+import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodySubscriber;
 import java.net.http.HttpResponse.BodySubscribers;
@@ -21,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
 /** Sends requests with the JDK's HTTP client and the current credentials. It is thread-safe. */
@@ -28,11 +31,14 @@ final class HttpTransport implements Transport {
     /** Allows for a semaphore with 10,000 holders that all have a value. */
     static final int MAX_RESPONSE_BYTES = 64 << 20;
 
+    /** The first handshake of a JVM loads many classes, and further dials would only slow it. */
+    private static final long WARM_UP = 1_000;
+
     private static final int MAX_RETRY_AFTER_SECONDS = 60;
     private static final String UNVERIFIED =
             "an http:// node cannot be verified, and the client has an identity token and a CA file";
 
-    private static final Credentials PLAINTEXT = new Credentials("", false, List.of(Connections.NO_TLS));
+    private static final Credentials PLAINTEXT = new Credentials("", false, List.of(Pools.NO_TLS));
 
     final CredentialCache credentials;
 
@@ -40,9 +46,9 @@ final class HttpTransport implements Transport {
     private final boolean allowsStreaming;
     private final boolean expectsTls;
     private final AtomicBoolean hasWarned = new AtomicBoolean();
-    private final Map<Node, Connections> connections = new ConcurrentHashMap<>();
+    private final Map<Node, Pools> connections = new ConcurrentHashMap<>();
     /** Long polls have their own connections, so that they never take the idle connection of a renewal or release. */
-    private final Map<Node, Connections> pollConnections = new ConcurrentHashMap<>();
+    private final Map<Node, Pools> pollConnections = new ConcurrentHashMap<>();
 
     HttpTransport(Settings settings, Scheduler scheduler) {
         this.scheduler = scheduler;
@@ -74,9 +80,8 @@ final class HttpTransport implements Transport {
 
     @Override
     public CompletableFuture<Response> send(Node node, Request request) {
-        var byNode = request.blocks() > 0 ? pollConnections : connections;
-        var exchange =
-                new Exchange(node, request, byNode.computeIfAbsent(node, key -> new Connections(key, scheduler)));
+        var byNode = request.isWait() ? pollConnections : connections;
+        var exchange = new Exchange(node, request, byNode.computeIfAbsent(node, key -> new Pools(key, scheduler)));
         exchange.step(exchange::start);
         return exchange.result;
     }
@@ -89,6 +94,11 @@ final class HttpTransport implements Transport {
     }
 
     @Override
+    public long warmUpTime() {
+        return JdkSocket.hasEverOpened ? 0 : WARM_UP;
+    }
+
+    @Override
     public List<InetAddress> resolve(String host) throws UnknownHostException {
         return List.of(InetAddress.getAllByName(host));
     }
@@ -96,7 +106,7 @@ final class HttpTransport implements Transport {
     @Override
     public void discardConnections(Node node, long sentAt) {
         for (var byNode : List.of(connections, pollConnections)) {
-            Connections current = byNode.get(node);
+            Pools current = byNode.get(node);
             if (current != null) {
                 current.discard(sentAt);
             }
@@ -106,7 +116,7 @@ final class HttpTransport implements Transport {
     @Override
     public void disconnect(Node node) {
         for (var byNode : List.of(connections, pollConnections)) {
-            Connections current = byNode.remove(node);
+            Pools current = byNode.remove(node);
             if (current != null) {
                 current.close();
             }
@@ -165,12 +175,12 @@ final class HttpTransport implements Transport {
 
         private final Node node;
         private final Request request;
-        private final Connections pools;
+        private final Pools pools;
         private final long sentAt = scheduler.now();
         private Credentials used = Credentials.NONE;
         private boolean wasResent;
 
-        Exchange(Node node, Request request, Connections pools) {
+        Exchange(Node node, Request request, Pools pools) {
             this.node = node;
             this.request = request;
             this.pools = pools;
@@ -227,30 +237,26 @@ final class HttpTransport implements Transport {
                 throws IOException, GeneralSecurityException, URISyntaxException {
             if (!untried.isEmpty() && isTlsFailure(error)) {
                 transmit(untried);
-                return;
+            } else {
+                result.completeExceptionally(onConnectionFailure(node, error));
             }
-            if (node.isEncrypted()) {
-                credentials.onConnectionFailure();
-            }
-            result.completeExceptionally(explain(error));
         }
 
         private HttpRequest encode(Trust trust) throws UnknownHostException, URISyntaxException {
-            var builder = newRequest(node, trust, used, request.path());
-            Json body = request.body();
-            if (body != null) {
-                builder.header("Content-Type", "application/json")
-                        .POST(HttpRequest.BodyPublishers.ofByteArray(
-                                body.toString().getBytes(UTF_8)));
+            Op op = request.op();
+            Json fields = request.fields();
+            if (op.method.equals("GET")) {
+                return newRequest(node, trust, used, op.path + fields.toQuery()).build();
             }
-            return builder.build();
+            return newRequest(node, trust, used, op.path)
+                    .header("Content-Type", "application/json")
+                    .POST(HttpRequest.BodyPublishers.ofString(fields.toString()))
+                    .build();
         }
 
         private BodySubscriber<Void> subscriber(ResponseInfo head, Runnable onEnd) {
             String type = head.headers().firstValue("Content-Type").orElse("");
-            if (head.statusCode() == 200
-                    && request.path().startsWith(Request.EVENTS)
-                    && type.startsWith("text/event-stream")) {
+            if (head.statusCode() == 200 && request.op() == Op.EVENTS && type.startsWith("text/event-stream")) {
                 var events = new EventStream(scheduler, onEnd);
                 // The first message shows that the node is serving the stream.
                 events.opened().whenComplete((first, error) -> {
@@ -309,8 +315,25 @@ final class HttpTransport implements Transport {
         }
     }
 
-    /** The JDK's client reports a failure to connect without a message. */
-    private static Throwable explain(Throwable error) {
+    /** Returns what the failure of a dial or a request means to the manager. */
+    static Failure classify(Throwable error) {
+        if (error instanceof ConnectException
+                || error instanceof HttpConnectTimeoutException
+                || error instanceof UnknownHostException
+                || error instanceof SSLHandshakeException) {
+            return Failure.UNREACHABLE;
+        }
+        if (error instanceof Dialer.HandshakeException rejected) {
+            return rejected.failure;
+        }
+        return error.getCause() == null ? Failure.FAILED : classify(error.getCause());
+    }
+
+    /** Returns the error to report. The JDK's client reports a failure to connect without a message. */
+    Throwable onConnectionFailure(Node node, Throwable error) {
+        if (node.isEncrypted()) {
+            credentials.onConnectionFailure();
+        }
         if (!(error instanceof ConnectException) || error.getMessage() != null) {
             return error;
         }

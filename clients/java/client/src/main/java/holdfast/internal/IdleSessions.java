@@ -4,7 +4,6 @@ import holdfast.internal.Scheduler.Timer;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -34,13 +33,9 @@ final class IdleSessions {
             long renewedAt,
             long seq,
             long token,
-            @Nullable NodeStream stream) {
+            @Nullable StreamConnection stream) {
         long dueAt() {
             return renewedAt + ttl / 3;
-        }
-
-        boolean isConnected() {
-            return stream != null && stream.isOpen() && stream.isHealthy();
         }
     }
 
@@ -58,10 +53,13 @@ final class IdleSessions {
     }
 
     boolean accepts(long ttl) {
-        return ttl <= MAX_TTL
-                && entries.size() < MAX_SIZE
-                && !cluster.isClosed()
-                && cluster.transport.allowsIdleSessions();
+        return ttl <= MAX_TTL && entries.size() < MAX_SIZE && !cluster.isClosed() && areAllowed();
+    }
+
+    /** Only a stream reports whether idle sessions would count against a limit. */
+    private boolean areAllowed() {
+        StreamConnection stream = cluster.driver.stream();
+        return stream != null && !stream.hasSessionLimit();
     }
 
     /** Keeps the session, or ends it. */
@@ -76,12 +74,12 @@ final class IdleSessions {
 
     @Nullable
     Entry take(long ttl) {
-        if (!cluster.transport.allowsIdleSessions()) {
+        if (!areAllowed()) {
             endAll();
         }
         for (var iterator = entries.iterator(); iterator.hasNext(); ) {
             Entry entry = iterator.next();
-            if (entry.ttl == ttl && scheduler.now() < entry.dueAt() && entry.isConnected()) {
+            if (entry.ttl == ttl && scheduler.now() < entry.dueAt() && entry.stream == cluster.driver.stream()) {
                 iterator.remove();
                 return entry;
             }
@@ -120,9 +118,8 @@ final class IdleSessions {
 
     private void end(Entry entry) {
         if (entry.stream != null && entry.stream.isOpen()) {
-            var ended = new CompletableFuture<Response>();
-            entry.stream.send(Request.end(entry.id), ended, ended::complete);
-            cluster.cleanups.add(ended, SurplusSessions.MAX_WAIT_IF_CLOSED);
+            var ended = cluster.cleanups.expect(entry.ttl, SurplusSessions.MAX_WAIT_IF_CLOSED);
+            entry.stream.control("end", new Json().with("session", entry.id), reply -> ended.complete(true));
         }
     }
 }

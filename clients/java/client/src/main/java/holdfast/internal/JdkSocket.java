@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A WebSocket of the JDK, with the same credentials and verification as an HTTP request. It is thread-safe. */
 final class JdkSocket implements Dialer.Socket, WebSocket.Listener {
+    static volatile boolean hasEverOpened;
     private static final String PATH = "/v1/stream";
 
     private final Scheduler scheduler;
@@ -94,9 +95,12 @@ final class JdkSocket implements Dialer.Socket, WebSocket.Listener {
             connect(current.trusts(), false);
         } else if (!untried.isEmpty() && HttpTransport.isTlsFailure(error)) {
             connect(untried, mayReload);
+        } else if (error instanceof WebSocketHandshakeException rejected) {
+            String type =
+                    rejected.getResponse().headers().firstValue("Content-Type").orElse("");
+            closed.complete(new Dialer.HandshakeException(status, type.startsWith("application/problem+json")));
         } else {
-            boolean isTransient = status == 0 || status == 401 || status == 408 || status == 429 || status >= 500;
-            closed.complete(isTransient ? error : new Dialer.UnsupportedException(status));
+            closed.complete(http.onConnectionFailure(node, error));
         }
     }
 
@@ -135,6 +139,7 @@ final class JdkSocket implements Dialer.Socket, WebSocket.Listener {
 
     @Override
     public void onOpen(WebSocket opened) {
+        hasEverOpened = true;
         socket = opened;
         opened.request(Long.MAX_VALUE);
         if (closed.isDone()) {

@@ -1,12 +1,16 @@
 package holdfast.internal;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
+import java.net.URLEncoder;
 import java.util.List;
+import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /** A JSON object. Reading never fails: a field that is absent or has another type reads as empty or 0. */
@@ -98,13 +102,11 @@ final class Json {
                 .toList();
     }
 
-    String toStringWithout(String name) {
-        if (!fields.has(name)) {
-            return toString();
-        }
-        JsonObject copy = fields.deepCopy();
-        copy.remove(name);
-        return copy.toString();
+    /** Returns the fields as the query of a URL, or an empty string if there are none. */
+    String toQuery() {
+        var query = new StringJoiner("&", "?", "").setEmptyValue("");
+        fields.keySet().forEach(name -> query.add(name + "=" + URLEncoder.encode(string(name), UTF_8)));
+        return query.toString().replace("+", "%20");
     }
 
     @Override

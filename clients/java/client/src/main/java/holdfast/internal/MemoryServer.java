@@ -1,15 +1,11 @@
 package holdfast.internal;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import holdfast.internal.Scheduler.Timer;
-import java.net.URLDecoder;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -133,19 +129,14 @@ final class MemoryServer implements Transport {
     @Override
     public CompletableFuture<Response> send(Node node, Request request) {
         long sentAt = scheduler.now();
-        String[] parts = request.path().split("[?&=]", -1);
-        Json fields = Objects.requireNonNullElseGet(request.body(), Json::new);
-        for (int i = 1; i + 1 < parts.length; i += 2) {
-            fields.with(parts[i], URLDecoder.decode(parts[i + 1], UTF_8));
-        }
-        EventSource stream = parts[0].equals(Request.EVENTS)
-                ? events.watch(fields.string("prefix"), fields.string("lastEventId"))
-                : null;
+        Json fields = request.fields();
+        EventSource stream =
+                request.op() == Op.EVENTS ? events.watch(fields.string("prefix"), fields.string("lastEventId")) : null;
         var response = new CompletableFuture<Response>();
         Reply invalid = validate(fields);
-        var reply = invalid == null && parts[0].equals(Request.ACQUIRE)
+        var reply = invalid == null && request.op() == Op.ACQUIRE
                 ? acquire(fields).thenApplyAsync(result -> result, scheduler::execute)
-                : CompletableFuture.completedFuture(invalid != null ? invalid : serve(parts[0], fields));
+                : CompletableFuture.completedFuture(invalid != null ? invalid : serve(request.op(), fields));
         reply.thenAccept(result -> response.complete(
                 new Response(node, sentAt, result.status, Response.BATCH_API, 0, result.body, stream)));
         return response;
@@ -193,37 +184,37 @@ final class MemoryServer implements Transport {
         return null;
     }
 
-    private Reply serve(String path, Json fields) {
-        return switch (path) {
-            case Request.OPEN -> {
+    private Reply serve(Op op, Json fields) {
+        return switch (op) {
+            case OPEN -> {
                 var session =
                         new ServerSession("session-" + ++lastSession, fields.string("label"), fields.number("ttlMs"));
                 sessions.put(session.id, session);
                 restartTtl(session);
                 yield new Reply(201, leaseOf(session).with("session", session.id));
             }
-            case Request.RENEW -> renew(fields);
-            case Request.RENEW_MANY -> {
+            case RENEW -> renew(fields);
+            case RENEW_MANY -> {
                 var results = fields.objects("sessions").stream()
                         .map(item -> renew(item).body)
                         .toList();
                 yield new Reply(200, new Json().with("results", results));
             }
-            case Request.END -> {
+            case END -> {
                 ServerSession session = sessions.get(fields.string("session"));
                 if (session != null) {
                     end(session, "session-ended");
                 }
                 yield new Reply(204, new Json());
             }
-            case Request.RELEASE -> release(fields);
-            case Request.CHECK -> {
+            case RELEASE -> release(fields);
+            case CHECK -> {
                 boolean isValid = holders(fields.string("name")).stream()
                         .map(Member::grant)
                         .anyMatch(Grant.of(fields)::equals);
                 yield new Reply(200, new Json().with("valid", isValid));
             }
-            case Request.LOCK -> new Reply(200, new Json().with("holders", describeHolders(fields.string("name"))));
+            case GET -> new Reply(200, new Json().with("holders", describeHolders(fields.string("name"))));
             default -> new Reply(200, new Json().with("ready", true).with("may", List.of()));
         };
     }

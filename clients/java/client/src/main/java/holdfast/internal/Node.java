@@ -8,12 +8,8 @@ import org.jspecify.annotations.Nullable;
  * A destination for requests, with its own connections.
  *
  * @param address the address to connect to, or null to let the JDK resolve the URL's host
- * @param isSpare whether this is a second route to the only address, which may be that of a load balancer
  */
-record Node(URI url, @Nullable InetAddress address, boolean isSpare) {
-    Node(URI url, @Nullable InetAddress address) {
-        this(url, address, false);
-    }
+record Node(URI url, @Nullable InetAddress address) {
 
     boolean isEncrypted() {
         return url.getScheme().equals("https");

@@ -5,14 +5,13 @@ import java.net.URI;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
- * The nodes of the cluster, and the one that receives each request first.
+ * The addresses of the cluster.
  *
  * <p>A URL is always a node, because only a request by name has the {@code Host} header that a proxy may need. If the
  * name has several addresses, each is a node too. Names are resolved in the background, so no request waits for DNS on
@@ -21,92 +20,27 @@ import java.util.Set;
 final class Nodes {
     private static final long MAX_AGE = 30_000;
     private static final long MAX_AGE_AFTER_FAILURE = 1_000;
-    private static final long AVOID_FOR = 10_000;
 
     private final Scheduler scheduler;
     private final Transport transport;
     private final List<Group> groups;
-    private final Set<Runnable> listeners = new LinkedHashSet<>();
-    private final Map<Node, Long> avoidedUntil = new HashMap<>();
+    private final Runnable onChange;
     private List<Node> all;
-    private Node preferred;
-    private int preferredApi;
-    private boolean allowsSpare;
-    private volatile long failovers;
 
-    Nodes(List<URI> urls, Scheduler scheduler, Transport transport) {
+    Nodes(List<URI> urls, Scheduler scheduler, Transport transport, Runnable onChange) {
         this.scheduler = scheduler;
         this.transport = transport;
+        this.onChange = onChange;
         groups = urls.stream().distinct().map(Group::new).toList();
         all = groups.stream().map(group -> group.byName).toList();
-        preferred = all.get(0);
-    }
-
-    Node preferred() {
-        return preferred;
     }
 
     List<Node> all() {
         return all;
     }
 
-    Node after(Node node) {
-        return all.get((all.indexOf(node) + 1) % all.size());
-    }
-
-    /** Returns whether the client has recently left the node, which therefore gets retries but no hedges. */
-    boolean isAvoided(Node node) {
-        return scheduler.now() < avoidedUntil.getOrDefault(node, 0L);
-    }
-
-    /** Any thread may call this method. */
-    long failovers() {
-        return failovers;
-    }
-
-    /** Calls the listener whenever another node is preferred. The result unsubscribes it. */
-    Runnable subscribe(Runnable listener) {
-        listeners.add(listener);
-        return () -> listeners.remove(listener);
-    }
-
-    /** Prefers the node that has responded, unless another call has already left the failed node. */
-    void failOver(Node from, Node to) {
-        if (preferred.equals(from) && !from.equals(to) && all.contains(to)) {
-            prefer(to);
-        }
-    }
-
-    /** Prefers another node, although the current one has not failed. */
-    void moveTo(Node node) {
-        preferred = node;
-        preferredApi = 0;
-        List.copyOf(listeners).forEach(Runnable::run);
-    }
-
-    /** Gives a single address a second route. That is useful only with streams, which identify their node. */
-    void allowSpare() {
-        allowsSpare = true;
-        collect();
-    }
-
-    private void collect() {
-        all = groups.stream().flatMap(each -> each.nodes.stream()).toList();
-        if (allowsSpare && all.size() == 1) {
-            all = List.of(all.get(0), new Node(all.get(0).url(), null, true));
-        }
-    }
-
-    void recordVersion(Response response) {
-        // The error page of a proxy has no version, and says nothing about the node.
-        if (response.api() > 0 && response.node().equals(preferred)) {
-            preferredApi = response.api();
-        }
-    }
-
-    /** Returns false if the preferred node is known to run release 0.2.0 or earlier. */
-    boolean supportsBatches() {
-        return preferredApi == 0 || preferredApi >= Response.BATCH_API;
+    Optional<Node> find(String address) {
+        return all.stream().filter(node -> node.toString().equals(address)).findFirst();
     }
 
     /** Starts to resolve the names whose addresses are old. The JVM may answer from its own cache. */
@@ -145,19 +79,11 @@ final class Nodes {
             addresses.forEach(address -> group.nodes.add(new Node(group.byName.url(), address)));
         }
         var previous = all;
-        collect();
+        all = groups.stream().flatMap(each -> each.nodes.stream()).toList();
         previous.stream().filter(node -> !all.contains(node)).forEach(transport::disconnect);
-        if (!all.contains(preferred)) {
-            prefer(group.byName);
+        if (!all.equals(previous)) {
+            onChange.run();
         }
-    }
-
-    @SuppressWarnings("NonAtomicVolatileUpdate") // Only the event loop writes.
-    private void prefer(Node node) {
-        avoidedUntil.put(preferred, scheduler.now() + AVOID_FOR);
-        avoidedUntil.keySet().retainAll(all);
-        failovers++;
-        moveTo(node);
     }
 
     /** The nodes of one URL. */

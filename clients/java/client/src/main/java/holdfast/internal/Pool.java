@@ -1,5 +1,6 @@
 package holdfast.internal;
 
+import holdfast.internal.manager.Constants;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -20,7 +21,6 @@ import org.jspecify.annotations.Nullable;
 
 /** A JDK client for one node and one way to verify it, which can be closed on every Java version. It is thread-safe. */
 final class Pool {
-    private static final long CONNECT_TIMEOUT = 10_000;
     private static final ThreadLocal<Boolean> IS_SENDING = ThreadLocal.withInitial(() -> false);
 
     private final HttpClient client;
@@ -32,19 +32,17 @@ final class Pool {
 
     Pool(Node node, Trust trust, Scheduler scheduler) throws GeneralSecurityException, IOException {
         this.scheduler = scheduler;
-        long startedAt = System.nanoTime();
         SSLContext tls = SSLContext.getInstance("TLS");
         tls.init(null, new TrustManager[] {trust.manager(node)}, null);
         client = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
                 .proxy(HttpClient.Builder.NO_PROXY)
-                .connectTimeout(Duration.ofMillis(CONNECT_TIMEOUT))
+                .connectTimeout(Duration.ofMillis(Constants.DIAL_MAX))
                 .executor(this::execute)
                 .sslContext(tls)
                 .sslParameters(trust.parameters(node))
                 .build();
         selector = findSelector(client);
-        DialLimiter.PROCESS.onPoolCreated((System.nanoTime() - startedAt) / 1_000_000);
     }
 
     CompletableFuture<HttpResponse<Void>> send(HttpRequest request, HttpResponse.BodyHandler<Void> handler) {

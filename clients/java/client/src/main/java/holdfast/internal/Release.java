@@ -4,7 +4,7 @@ import holdfast.UnavailableException;
 import holdfast.internal.Scheduler.Timer;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,11 +88,11 @@ final class Release {
                 .with("token", session.token)
                 .with("seq", seq)
                 .with("seqDone", seq - 1);
-        Function<Node, Request> request = node -> {
-            mayReuse &= !cluster.transport.isHttpOnly(node);
-            return mayReuse ? Request.post(Request.RELEASE, body, "released") : Request.end(session.id);
+        Supplier<Request> request = () -> {
+            mayReuse &= cluster.driver.stream() != null;
+            return mayReuse ? new Request(Op.RELEASE, body) : Request.end(session.id);
         };
-        send(new Call(cluster, request, session.claim.attemptTimeout(), Millis.FOREVER), response -> {
+        send(request, response -> {
             if (response.status() == 204) {
                 finish(response);
             } else if (mayReuse && response.body().isTrue("released") && session.isReusable()) {
@@ -106,36 +106,35 @@ final class Release {
 
     private void end() {
         mayReuse = false;
-        send(cluster.call(Request.end(session.id), session.claim.attemptTimeout(), Millis.FOREVER), this::finish);
+        send(() -> Request.end(session.id), this::finish);
     }
 
     private void leave(long minTtl) {
         mayReuse = false;
-        Function<Node, Request> request = node -> Request.renew(
+        Supplier<Request> request = () -> Request.renew(
                 session.id,
                 new Json()
                         .with("ttlMs", Math.max(keepUntil - scheduler.now(), minTtl))
                         .with("leaves", true));
-        send(
-                new Call(cluster, request, session.claim.attemptTimeout(), Millis.FOREVER).urgent(session.claim.ttl()),
-                response -> {
-                    long rest = keepUntil - scheduler.now();
-                    if (response.is("invalid-request") && minTtl != session.claim.ttl()) {
-                        leave(session.claim.ttl()); // The cluster may have other limits, but it has accepted this TTL.
-                    } else if (rest <= 0 || !session.noticesOf(response.body()).isEmpty()) {
-                        end(); // A lock that is being revoked is released instead of kept.
-                    } else if (response.isRejection() || rest >= minTtl) {
-                        finish(response);
-                    } else {
-                        // The hold is shorter than any TTL. If the process exits first, the hold only lasts longer.
-                        nextStep = scheduler.schedule(rest, this::end);
-                        session.ended.complete(true);
-                    }
-                });
+        send(request, response -> {
+            long rest = keepUntil - scheduler.now();
+            if (response.is("invalid-request") && minTtl != session.claim.ttl()) {
+                leave(session.claim.ttl()); // The cluster may have other limits, but it has accepted this TTL.
+            } else if (rest <= 0 || !session.noticesOf(response.body()).isEmpty()) {
+                end(); // A lock that is being revoked is released instead of kept.
+            } else if (response.isRejection() || rest >= minTtl) {
+                finish(response);
+            } else {
+                // The hold is shorter than any TTL. If the process exits first, the hold only lasts longer.
+                nextStep = scheduler.schedule(rest, this::end);
+                session.ended.complete(true);
+            }
+        });
     }
 
-    private void send(Call next, Consumer<Response> onResponse) {
-        call = next.start(session.token == 0 ? cluster.withdrawals : cluster.releases);
+    private void send(Supplier<Request> request, Consumer<Response> onResponse) {
+        Lane lane = session.token == 0 ? Lane.CLEANUP : Lane.RELEASE;
+        call = new Call(cluster, lane, request, session.claim.ttl(), Millis.FOREVER).start();
         scheduler.when(call, (response, error) -> {
             if (error == null) {
                 onResponse.accept(response);

@@ -28,8 +28,19 @@ record Response(
 
     private record ReportedHolder(String label, long token, String value) implements Holder, Serializable {}
 
-    static boolean isSessionExpired(Json body) {
-        return body.string("type").equals(PROBLEMS + "session-expired");
+    static boolean isTransient(int status) {
+        return status == 408 || status == 429 || status >= 500;
+    }
+
+    /** Returns one result of a batch renewal as a response. Of its errors, only an expired session is final. */
+    Response item(Json result) {
+        int error = result.string("type").equals(PROBLEMS + "session-expired") ? 404 : 503;
+        return new Response(node, sentAt, result.has("type") ? error : status, api, retryAfter, result, null);
+    }
+
+    /** Returns whether a node, and not a proxy, has rejected the request, and a retry would not change that. */
+    boolean isFinalRejection() {
+        return status / 100 == 4 && status != 429 && isProblem();
     }
 
     boolean isProblem() {

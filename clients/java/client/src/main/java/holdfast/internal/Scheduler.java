@@ -1,6 +1,7 @@
 package holdfast.internal;
 
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +50,10 @@ interface Scheduler {
     /** Runs the action on the event loop after each report. If the action runs out of memory, it runs again. */
     void recoverWith(Consumer<Throwable> action);
 
-    void info(String message);
+    /** Returns a seed for the connection manager. */
+    default long seed() {
+        return ThreadLocalRandom.current().nextInt(1, Integer.MAX_VALUE);
+    }
 
     void warn(String message, @Nullable Throwable cause);
 

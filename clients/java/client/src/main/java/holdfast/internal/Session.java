@@ -48,12 +48,11 @@ final class Session {
     /** Whether an asynchronous grant has been neither used nor reported. Any thread may use this field. */
     volatile boolean isUnused;
 
-    /** The stream that has delivered the grant. If it closes, a notice may be lost. */
-    private @Nullable NodeStream stream;
+    /** The stream that was active at the grant. If it closes, a notice may be lost. */
+    private @Nullable StreamConnection stream;
 
     private long dueAt;
     private boolean isRenewing;
-    private boolean renewsAgain;
     private boolean hasWarned;
     private boolean isRevoked;
     private volatile boolean isResigning;
@@ -70,10 +69,10 @@ final class Session {
     /** The last sequence number, which keeps a late duplicate from undoing a later request. */
     private long seq;
 
-    Session(Cluster cluster, Renewer renewer, Claim claim, IdleSessions.Entry idle) {
+    Session(Cluster cluster, Claim claim, IdleSessions.Entry idle) {
         this.cluster = cluster;
         this.scheduler = cluster.scheduler;
-        this.renewer = renewer;
+        this.renewer = cluster.renewer;
         this.claim = claim;
         id = idle.id();
         seq = idle.seq();
@@ -112,7 +111,7 @@ final class Session {
     void onNotice() {
         isTainted = true;
         if (needsRenewals()) {
-            renew();
+            renew(Lane.RENEWAL);
         }
     }
 
@@ -121,7 +120,7 @@ final class Session {
         grantedAt = scheduler.now();
         minimumHoldUntil = grantedAt + claim.atLeast();
         grantEndsBy = grantedAt + (body.has("holdEndsInMs") ? body.number("holdEndsInMs") : Millis.FOREVER);
-        stream = cluster.transport.streamTo(grant.node());
+        stream = cluster.driver.stream();
         token = body.number("token");
     }
 
@@ -151,21 +150,11 @@ final class Session {
 
     /** Returns when the next renewal should start. */
     long dueAt() {
-        return isRenewing || lease.isStalled() ? Millis.FOREVER : renewsAgain ? 0 : dueAt;
-    }
-
-    boolean canJoinBatch() {
-        return !hasLongTtl && lease.isValid();
+        return isRenewing || lease.isStalled() ? Millis.FOREVER : dueAt;
     }
 
     void renewEarly() {
         dueAt = scheduler.now();
-        reschedule();
-    }
-
-    /** A renewal in flight may be using another connection, so it does not count. */
-    void renewOnNewStream() {
-        renewsAgain = true;
         reschedule();
     }
 
@@ -195,13 +184,13 @@ final class Session {
         }
     }
 
-    void beginRenewal() {
+    void renewOnSchedule() {
         isRenewing = true;
-        renewsAgain = false;
+        scheduler.when(renew(Lane.RENEWAL), (response, error) -> endRenewal(response));
     }
 
     /** After a rejection the session may still exist, so the renewal is retried. */
-    void endRenewal(@Nullable Response response) {
+    private void endRenewal(@Nullable Response response) {
         isRenewing = false;
         if (response != null && response.isRejection() && !response.is("session-expired")) {
             dueAt = scheduler.now() + Math.min(lease.isValid() ? RETRY_DELAY : Millis.FOREVER, claim.ttl() / 6);
@@ -215,7 +204,7 @@ final class Session {
     }
 
     /** Retries for as long as the session needs renewals. The result completes after the update. */
-    CompletableFuture<Response> renew() {
+    CompletableFuture<Response> renew(Lane lane) {
         long number = hasLongTtl ? ++seq : 0;
         long until = reservedUntil;
         boolean restoresTtl = until - scheduler.now() <= claim.ttl();
@@ -223,12 +212,13 @@ final class Session {
         Supplier<Json> fields = () -> number == 0
                 ? new Json()
                 : ttlChange(Math.max(claim.ttl(), until - scheduler.now()), number, number - 1);
-        return Futures.map(track(renewals, sendRenewal(fields, Millis.FOREVER)), response -> {
+        return Futures.map(track(renewals, sendRenewal(lane, fields, Millis.FOREVER)), response -> {
             if (!response.isRejection()) {
                 hasLongTtl &= number != seq || !restoresTtl;
                 extend(response.sentAt(), response.body());
             } else if (response.is("session-expired")) {
-                onExpired();
+                grantEndsBy = 0;
+                lease.stop(Reason.SESSION_ENDED);
             } else if (response.is("unauthenticated")) {
                 lease.stop(Reason.SESSION_ENDED);
             }
@@ -236,7 +226,7 @@ final class Session {
         });
     }
 
-    void extend(long sentAt, Json renewal) {
+    private void extend(long sentAt, Json renewal) {
         List<Json> notices = noticesOf(renewal);
         for (Json notice : notices) {
             isRevoked = true;
@@ -254,15 +244,10 @@ final class Session {
                 .toList();
     }
 
-    void onExpired() {
-        grantEndsBy = 0;
-        lease.stop(Reason.SESSION_ENDED);
-    }
-
     /** Has the cluster validate a TTL without applying it, by marking the sequence number as done. */
     CompletableFuture<Response> validateTtl(long ttl, long deadline) {
         long number = ++seq;
-        return whileValid(sendRenewal(() -> ttlChange(ttl, number, number), deadline));
+        return whileValid(sendRenewal(Lane.REQUEST, () -> ttlChange(ttl, number, number), deadline));
     }
 
     /** Keeps the lock taken until this time. The result is false if the lease has stopped. */
@@ -274,7 +259,7 @@ final class Session {
         }
         hasLongTtl = true;
         isTainted = true;
-        CompletableFuture<Response> renewal = whileValid(renew());
+        CompletableFuture<Response> renewal = whileValid(renew(Lane.REQUEST));
         CompletableFuture<Boolean> confirmed = renewal.handle((response, error) -> {
             if (error == null && !response.isRejection()) {
                 return lease.isValid();
@@ -355,9 +340,7 @@ final class Session {
         return new Json().with("ttlMs", ttl).with("seq", seq).with("seqDone", seqDone);
     }
 
-    private CompletableFuture<Response> sendRenewal(Supplier<Json> fields, long deadline) {
-        return new Call(cluster, node -> Request.renew(id, fields.get()), claim.attemptTimeout(), deadline)
-                .urgent(claim.ttl())
-                .start(cluster.renewals);
+    private CompletableFuture<Response> sendRenewal(Lane lane, Supplier<Json> fields, long deadline) {
+        return new Call(this, lane, () -> Request.renew(id, fields.get()), deadline).start();
     }
 }

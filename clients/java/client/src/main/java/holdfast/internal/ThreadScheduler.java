@@ -83,17 +83,8 @@ final class ThreadScheduler implements Scheduler {
     }
 
     @Override
-    public void info(String message) {
-        log(System.Logger.Level.INFO, message, null);
-    }
-
-    @Override
     public void warn(String message, @Nullable Throwable cause) {
-        log(System.Logger.Level.WARNING, message, cause);
-    }
-
-    private void log(System.Logger.Level level, String message, @Nullable Throwable cause) {
-        Runnable write = () -> System.getLogger("holdfast").log(level, message, cause);
+        Runnable write = () -> System.getLogger("holdfast").log(System.Logger.Level.WARNING, message, cause);
         alarms.schedule(0, () -> {
             try {
                 log.execute(write);

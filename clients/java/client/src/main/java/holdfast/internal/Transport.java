@@ -16,6 +16,11 @@ interface Transport {
         return null;
     }
 
+    /** Returns how long the next dial may take for reasons within this process. */
+    default long warmUpTime() {
+        return 0;
+    }
+
     /** Returns the addresses of a host name. It may block. */
     default List<InetAddress> resolve(String host) throws UnknownHostException {
         return List.of();

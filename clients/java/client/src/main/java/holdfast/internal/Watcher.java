@@ -141,7 +141,7 @@ final class Watcher {
             stream = response;
             isFirstMessage = true;
             // Another call detects a frozen node much sooner than the idle timeout does.
-            unsubscribe = cluster.nodes.subscribe(response::discard);
+            unsubscribe = cluster.driver.subscribe(response::discard);
             then.run();
         });
     }
@@ -161,7 +161,7 @@ final class Watcher {
         if (closed.isDone()) {
             return;
         }
-        call = cluster.call(request, Hedger.MAX_ATTEMPT_TIMEOUT, deadline).start();
+        call = cluster.call(Lane.REQUEST, request, deadline);
         scheduler.when(call, (response, error) -> {
             if (error != null || response.isRejection()) {
                 closed.completeExceptionally(error != null ? error : response.rejection());
@@ -181,9 +181,10 @@ final class Watcher {
         var timeout = scheduler.schedule(Acquisition.REQUEST_TIMEOUT, () -> sent.cancel(false));
         scheduler.whenOnLoop(sent, (response, error) -> {
             timeout.cancel();
-            if (response != null && response.status() == 503) {
-                cluster.nodes.failOver(idle.node(), cluster.nodes.after(idle.node()));
-                idle.discard();
+            if (response != null && response.status() == 503 && idle.equals(stream)) {
+                // As a call, the check fails until the manager has found a node that is ready.
+                probe = cluster.call(Lane.REQUEST, Request.READY, scheduler.now() + Acquisition.REQUEST_TIMEOUT);
+                scheduler.when(probe, (ready, failure) -> idle.discard());
             }
         });
     }

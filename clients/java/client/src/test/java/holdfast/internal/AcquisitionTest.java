@@ -37,12 +37,12 @@ class AcquisitionTest {
         assertThat(lock).isNotDone();
         sim.advance(1);
         assertThat(sim.failure(lock)).hasMessageStartingWith("wait-timeout");
-        assertThat(sim.sendTimes(Request.END)).containsExactly(21_000L);
+        assertThat(sim.sendTimes(Op.END)).containsExactly(21_000L);
     }
 
     @Test
     void unansweredAcquireFails2SecondsAfterItsWaitLimit() {
-        sim.drop(Request.ACQUIRE);
+        sim.drop(Op.ACQUIRE);
         options.maxWait(ofSeconds(3));
         var lock = acquire();
         sim.advance(4_999);
@@ -53,13 +53,13 @@ class AcquisitionTest {
 
     @Test
     void acquireWhoseSessionExpiresAtItsDeadlineIsNotRestarted() {
-        sim.drop(Request.ACQUIRE);
+        sim.drop(Op.ACQUIRE);
         options.maxWait(ofSeconds(18));
         var lock = acquire();
         sim.suspend(19_750);
         sim.advance(250);
         assertThat(sim.failure(lock)).hasMessage("the session expired while waiting for \"x\"");
-        assertThat(sim.sent(Request.OPEN)).hasSize(1);
+        assertThat(sim.sent(Op.OPEN)).hasSize(1);
     }
 
     @Test
@@ -83,7 +83,7 @@ class AcquisitionTest {
         sim.advance(wait);
         holder.releaseAsync();
         assertThat(sim.result(lock).remaining()).hasMillis(remaining);
-        assertThat(sim.sent(Request.ACQUIRE)).hasSize(requests);
+        assertThat(sim.sent(Op.ACQUIRE)).hasSize(requests);
     }
 
     @Test
@@ -101,19 +101,19 @@ class AcquisitionTest {
     void minimumHoldIsValidatedOnlyIfItExceedsTheTtl(long atLeast, int requests) {
         options.atLeast(ofMillis(atLeast));
         sim.result(acquire());
-        assertThat(sim.sent(Request.RENEW)).hasSize(requests);
+        assertThat(sim.sent(Op.RENEW)).hasSize(requests);
     }
 
     @Test
     void minimumHoldAboveTheMaximumTtlIsRejectedBeforeTheAcquire() {
         options.atLeast(ofDays(2));
         assertThat(sim.failure(acquire())).hasMessageStartingWith("invalid-request");
-        assertThat(sim.sent(Request.ACQUIRE)).isEmpty();
+        assertThat(sim.sent(Op.ACQUIRE)).isEmpty();
     }
 
     @Test
     void deadlockIsReportedAsATimeoutOnlyToACallerWithAWaitLimit() {
-        sim.reject(Request.ACQUIRE, 409, "deadlock");
+        sim.reject(Op.ACQUIRE, 409, "deadlock");
         assertThat(sim.failure(acquire())).hasMessageStartingWith("deadlock");
         options.maxWait(ofSeconds(60));
         assertThat(sim.failure(acquire())).hasMessageStartingWith("wait-timeout");
@@ -131,7 +131,7 @@ class AcquisitionTest {
         options.holding(held);
         acquire();
         sim.advance(1_000);
-        var polls = sim.sent(Request.ACQUIRE);
+        var polls = sim.sent(Op.ACQUIRE);
         assertThat(polls.get(0).request().fields().has("holding")).isFalse();
         assertThat(polls.get(1).request().fields().objects("holding"))
                 .extracting(lock -> lock.string("name"))
@@ -144,8 +144,8 @@ class AcquisitionTest {
     void waiterProbesItsNodeWithARenewalAfterHalfASecond() {
         sim.hold(sim.rival, "x");
         acquire();
-        sim.advance(5_500);
-        assertThat(sim.sendTimes(Request.RENEW)).containsExactly(500L, 5_500L);
+        sim.advance(5_600);
+        assertThat(sim.sendTimes(Op.RENEW)).containsExactly(600L, 5_600L);
     }
 
     @Test
@@ -156,6 +156,6 @@ class AcquisitionTest {
         lock.cancel(false);
         sim.advance(20_000);
         sim.runOutOfMemory();
-        assertThat(sim.inFlight()).extracting(sent -> sent.request().path()).containsExactly(Request.END);
+        assertThat(sim.inFlight()).extracting(sent -> sent.request().op()).containsExactly(Op.END);
     }
 }

@@ -26,11 +26,11 @@ class CanceledWaitTest {
 
     private Transport delayingEnds(long delay) {
         return (node, request) -> {
-            if (request.path().equals(Request.END)) {
+            if (request.op() == Op.END) {
                 scheduler.schedule(delay, () -> withdrawn.complete(true));
                 return withdrawn.thenCompose(due -> server.send(node, request));
             }
-            if (request.path().equals(Request.ACQUIRE)) {
+            if (request.op() == Op.ACQUIRE) {
                 acquires.countDown();
             }
             return server.send(node, request);

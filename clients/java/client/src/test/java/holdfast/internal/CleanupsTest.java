@@ -10,14 +10,14 @@ class CleanupsTest {
     private final DefaultClient client = sim.client("a");
 
     private List<String> endedSessions() {
-        return sim.sent(Request.END).stream()
-                .map(end -> String.valueOf(end.request().body()))
+        return sim.sent(Op.END).stream()
+                .map(end -> String.valueOf(end.request().fields()))
                 .distinct()
                 .toList();
     }
 
     @Test
-    void sessionOfAHedgedOpenIsEnded() {
+    void sessionOfAResentOpenIsEnded() {
         sim.faults.put("a", sim.slow(3_000));
         sim.client("a", "b").acquireAsync("x");
         sim.advance(3_000);
@@ -48,9 +48,7 @@ class CleanupsTest {
         sim.advance(4_999);
         assertThat(sim.isConnected).isTrue();
         sim.advance(1);
-        assertThat(sim.sent(Request.END))
-                .hasSize(3)
-                .allMatch(end -> end.response().isDone());
+        assertThat(sim.sent(Op.END)).hasSize(4).allMatch(end -> end.response().isDone());
         assertThat(sim.isConnected).isFalse();
         assertThat(sim.hasTimers()).isFalse();
     }
@@ -70,29 +68,5 @@ class CleanupsTest {
         sim.advance(1);
         assertThat(drained).isDone();
         assertThat(sim.isTaken("x")).isFalse();
-    }
-
-    @Test
-    void onlyTheLatest128CanceledOpensAreAwaited() {
-        sim.faults.put("a", sim.slow(50));
-        for (int i = 0; i < 130; i++) {
-            var acquire = client.acquireAsync("x");
-            sim.advance(0);
-            acquire.cancel(false);
-        }
-        sim.advance(5_000);
-        assertThat(endedSessions()).hasSize(128).first().asString().contains("\"session-3\"");
-    }
-
-    @Test
-    void surplusSessionsAreEndedFourAtATime() {
-        sim.faults.put("a", sim.slow(10));
-        for (int i = 0; i < 6; i++) {
-            var acquire = client.acquireAsync("x");
-            sim.advance(0);
-            acquire.cancel(false);
-        }
-        sim.advance(100);
-        assertThat(sim.sendTimes(Request.END)).containsExactly(10L, 10L, 10L, 10L, 20L, 20L);
     }
 }

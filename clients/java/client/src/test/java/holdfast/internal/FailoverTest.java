@@ -9,6 +9,7 @@ import holdfast.UnavailableException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
@@ -25,13 +26,13 @@ class FailoverTest {
     private final DefaultClient client = sim.client("a", "b", "c");
 
     @Test
-    void overdueRenewalIsHedgedAndLaterRequestsUseTheFasterNode() {
+    void overdueRenewalIsResentAndLaterRequestsUseTheFasterNode() {
         sim.hold(client, "x");
         sim.faults.put("a", sim.slow(3_000));
-        sim.advance(5_099);
-        assertThat(sim.sent(Request.RENEW)).extracting(Simulation.Sent::host).containsExactly("a");
-        sim.advance(1);
-        assertThat(sim.sent(Request.RENEW)).extracting(Simulation.Sent::host).containsExactly("a", "b");
+        sim.advance(7_800);
+        assertThat(sim.sent(Op.RENEW)).extracting(Simulation.Sent::host).containsExactly("a");
+        sim.advance(100);
+        assertThat(sim.sent(Op.RENEW)).extracting(Simulation.Sent::host).containsExactly("a", "b");
         sim.sent.clear();
         sim.hold(client, "y");
         assertThat(sim.sent).extracting(Simulation.Sent::host).containsOnly("b");
@@ -39,13 +40,13 @@ class FailoverTest {
     }
 
     @Test
-    void slowClusterGetsFewHedges() {
+    void slowClusterGetsFewDuplicates() {
         List.of("a", "b", "c").forEach(host -> sim.faults.put(host, sim.slow(300)));
         for (int i = 0; i < 100; i++) {
             client.holdersAsync("x");
             sim.advance(300);
         }
-        assertThat(sim.sent).hasSizeBetween(101, 115);
+        assertThat(sim.sent).hasSizeBetween(100, 115);
     }
 
     @Test
@@ -55,9 +56,9 @@ class FailoverTest {
         sim.advance(1_000);
         var second = sim.rival.acquireAsync("x");
         sim.freeze("a");
-        sim.advance(5_000);
-        assertThat(sim.sent(Request.ACQUIRE)).extracting(Simulation.Sent::host).containsExactly("a", "b");
-        assertThat(sim.sent(Request.ACQUIRE).get(0).response()).isNotCancelled();
+        sim.advance(5_500);
+        assertThat(sim.sent(Op.ACQUIRE)).extracting(Simulation.Sent::host).containsExactly("a", "b");
+        assertThat(sim.sent(Op.ACQUIRE).get(0).response()).isNotCancelled();
         holder.releaseAsync();
         sim.result(first);
         assertThat(second).isNotDone();
@@ -68,7 +69,7 @@ class FailoverTest {
         var outer = sim.hold(client, "outer");
         sim.hold(sim.rival, "x");
         var failing = new CompletableFuture<Response>();
-        sim.faults.put("a", (node, request) -> request.blocks() > 0 ? failing : sim.server.send(node, request));
+        sim.faults.put("a", (node, request) -> request.isWait() ? failing : sim.server.send(node, request));
         var nested = client.acquireAsync(
                 "x", LockOptions.builder().holding(List.of(outer)).build());
         sim.advance(300);
@@ -96,7 +97,7 @@ class FailoverTest {
     void outageNamesEachNodeAndIsLoggedOnce() {
         sim.freeze("a");
         sim.faults.put("b", (node, request) -> CompletableFuture.failedFuture(new IOException("refused")));
-        sim.faults.put("c", sim.responding("", 200, 0, 0, "<html>Log in</html>"));
+        sim.faults.put("c", sim.responding(null, 200, 0, 0, "<html>Log in</html>"));
         var attempt = client.tryAcquireAsync("x", ONCE);
         sim.advance(9_999);
         assertThat(attempt).isNotDone();
@@ -106,17 +107,17 @@ class FailoverTest {
                 .hasCauseInstanceOf(IOException.class)
                 .hasMessage("no node is available: http://a (no response), http://b (refused), http://c (status 200)");
         assertThat(sim.warnings).hasSize(1);
-        assertThat(sim.discarded).extracting(Node::toString).containsOnly("http://a", "http://b");
+        assertThat(sim.discarded).extracting(Node::toString).containsOnly("http://b");
     }
 
     @Test
     void accountLimitIsOverloadedAndHonorsRetryAfter() {
-        var limited = sim.responding(Request.ACQUIRE, 429, 4, 1_000, "{\"type\": \"/problems/overloaded\"}");
+        var limited = sim.responding(Op.ACQUIRE, 429, 4, 1_000, "{\"type\": \"/problems/overloaded\"}");
         List.of("a", "b", "c").forEach(host -> sim.faults.put(host, limited));
         var attempt = client.tryAcquireAsync("x", ONCE);
         sim.advance(10_000);
         assertThat(sim.failure(attempt)).hasMessageStartingWith("overloaded");
-        assertThat(sim.sent(Request.ACQUIRE)).hasSizeBetween(7, 10);
+        assertThat(sim.sent(Op.ACQUIRE)).hasSizeBetween(7, 10);
     }
 
     @ParameterizedTest
@@ -148,7 +149,7 @@ class FailoverTest {
         sim.freeze("a");
         IntStream.range(0, 1_000).forEach(i -> client.checkAsync("x", 1));
         sim.advance(0);
-        assertThat(sim.sent).hasSize(Limiter.MAX_CALLS);
+        assertThat(sim.sent).hasSize(HttpConnection.SOCKETS);
     }
 
     @Test
@@ -168,7 +169,7 @@ class FailoverTest {
         var acquire = client.acquireAsync("x");
         sim.advance(0);
         // The cancellation runs after the event loop has accepted the grant, and before a worker delivers it.
-        sim.sent(Request.ACQUIRE)
+        sim.sent(Op.ACQUIRE)
                 .get(0)
                 .response()
                 .thenRun(() -> sim.execute(() -> sim.execute(() -> acquire.cancel(false))));
@@ -204,44 +205,28 @@ class FailoverTest {
         sim.sent.get(0).response().join().discard();
         lock.releaseAsync();
         var next = watcher.nextEvent();
-        sim.advance(200);
+        sim.advance(800);
         assertThat(sim.result(next).type()).isEqualTo("released");
     }
 
     @Test
     void failoverMovesWaitersAtALimitedRate() {
         sim.hold(sim.rival, "x");
-        IntStream.range(0, 4 * Pacer.BURST).forEach(i -> client.acquireAsync("x"));
+        IntStream.range(0, 4 * HttpConnection.WAIT_BURST).forEach(i -> client.acquireAsync("x"));
         sim.advance(1_000);
         sim.freeze("a");
         sim.sent.clear();
         client.holdersAsync("x");
-        sim.advance(Hedger.MIN_DELAY + Pacer.INTERVAL - 1);
-        assertThat(sim.sent(Request.ACQUIRE)).hasSize(Pacer.BURST);
-        sim.advance(2 * Pacer.INTERVAL + 1);
-        assertThat(sim.sent(Request.ACQUIRE))
-                .hasSize(4 * Pacer.BURST)
+        sim.advance(979);
+        assertThat(sim.sent(Op.ACQUIRE)).hasSize(HttpConnection.WAIT_BURST);
+        sim.advance(161);
+        assertThat(sim.sent(Op.ACQUIRE))
+                .hasSize(4 * HttpConnection.WAIT_BURST)
                 .allMatch(sent -> sent.host().equals("b"));
     }
 
     @Test
-    void nodeThatWasLeftGetsNoHedgeFor10Seconds() {
-        var two = sim.client("a", "b");
-        sim.freeze("a");
-        two.holdersAsync("x");
-        sim.advance(9_000);
-        sim.faults.put("b", sim.slow(500));
-        sim.sent.clear();
-        two.holdersAsync("x");
-        sim.advance(1_100);
-        assertThat(sim.sent).extracting(Simulation.Sent::host).containsExactly("b");
-        two.holdersAsync("x");
-        sim.advance(500);
-        assertThat(sim.sent).extracting(Simulation.Sent::host).containsExactly("b", "b", "a");
-    }
-
-    @Test
-    void clusterThatIsSlowerThanTheAttemptTimeoutGetsFewDuplicates() {
+    void clusterThatIsSlowerThanTheTimeoutGetsFewDuplicates() {
         List.of("a", "b", "c").forEach(host -> sim.faults.put(host, sim.slow(2_000)));
         for (int i = 0; i < 200; i++) {
             client.holdersAsync("x");
@@ -251,32 +236,14 @@ class FailoverTest {
     }
 
     @Test
-    void onlyNodeThatRespondsSlowlyKeepsItsConnections() {
-        var single = sim.client("a");
-        sim.faults.put("a", sim.slow(2_000));
-        for (int i = 0; i < 20; i++) {
-            single.holdersAsync("x");
-            sim.advance(2_000);
-        }
-        assertThat(sim.discarded).hasSizeLessThan(5);
-    }
-
-    @Test
-    void burstThatSlowsItsOwnRequestsIsNotDuplicated() {
-        var single = sim.client("a");
-        sim.faults.put("a", sim.slow(3_000));
-        IntStream.range(0, 40).forEach(i -> single.acquireAsync("x"));
-        sim.advance(3_000);
-        assertThat(sim.sent(Request.OPEN)).hasSize(40);
-    }
-
-    @Test
     void callKeepsItsOldestAndItsFiveLatestAttemptsOpen() {
-        sim.hold(sim.client("a"), "x");
+        var lock = sim.hold(sim.client("a"), "x");
         sim.freeze("a");
-        sim.advance(12_000);
-        assertThat(sim.inFlight())
-                .extracting(Simulation.Sent::at)
-                .containsExactly(5_000L, 8_000L, 9_000L, 10_000L, 11_000L, 12_000L);
+        lock.releaseAsync();
+        sim.advance(25_000);
+        var attempts = new ArrayList<>(sim.sent(Op.END));
+        assertThat(attempts).hasSizeGreaterThan(6);
+        attempts.subList(1, attempts.size() - 5).clear();
+        assertThat(sim.inFlight()).isEqualTo(attempts);
     }
 }

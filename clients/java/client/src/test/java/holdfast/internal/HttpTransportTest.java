@@ -10,6 +10,7 @@ import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsExchange;
 import com.sun.net.httpserver.HttpsServer;
+import holdfast.internal.manager.Event.Failure;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -206,7 +207,7 @@ class HttpTransportTest {
     void closedPoolFinishesItsRequestAndThenClosesItsConnection() throws Exception {
         try (var server = new ServerSocket(0, 1, LOOPBACK)) {
             var node = new Node(URI.create("http://localhost:" + server.getLocalPort()), null);
-            var pool = new Connections(node, scheduler).enter(Connections.NO_TLS, this);
+            var pool = new Pools(node, scheduler).enter(Pools.NO_TLS, this);
             var response = pool.send(HttpRequest.newBuilder(node.url()).build(), BodyHandlers.discarding());
             try (var socket = server.accept()) {
                 socket.setSoTimeout(20_000); // Shorter than the idle timeout of any JDK.
@@ -356,7 +357,7 @@ class HttpTransportTest {
         var transport = transport(node);
         transport.send(node, Request.READY).join();
         transport
-                .send(node, new Request(Request.ACQUIRE, null, response -> true, 1_000))
+                .send(node, new Request(Op.ACQUIRE, new Json().with("waitMs", 1_000)))
                 .join();
         assertThat(clientPorts).hasSize(2).doesNotHaveDuplicates();
     }
@@ -368,13 +369,12 @@ class HttpTransportTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"200, true", "400, true", "404, true", "401, false", "429, false", "502, false"})
-    void onlyADefiniteResponseToTheHandshakeDisablesStreaming(int response, boolean disables) throws Exception {
+    @CsvSource({"200, REFUSED", "401, REFUSED", "404, REFUSED", "408, FAILED", "429, FAILED", "502, FAILED"})
+    void onlyADefiniteResponseToTheHandshakeIsARefusal(int response, Failure failure) throws Exception {
         Node node = plain();
         status = response;
         environment.put("HOLDFAST_KEY", TOKEN);
-        assertThat(dialFailure(transport(node), node) instanceof Dialer.UnsupportedException)
-                .isEqualTo(disables);
+        assertThat(HttpTransport.classify(dialFailure(transport(node), node))).isEqualTo(failure);
         assertThat(authorizations).containsExactly("null");
     }
 
@@ -460,7 +460,7 @@ class HttpTransportTest {
     @Test
     void oversizedResponseFailsTheRequest() throws IOException {
         Node node = plain();
-        servers.get(0).createContext(Request.END, exchange -> {
+        servers.get(0).createContext(Op.END.path, exchange -> {
             exchange.sendResponseHeaders(200, 0);
             try (var body = exchange.getResponseBody()) {
                 for (int mebibytes = 0; mebibytes <= HttpTransport.MAX_RESPONSE_BYTES >> 20; mebibytes++) {
@@ -516,5 +516,17 @@ class HttpTransportTest {
         environment.put("HOLDFAST_CA_FILE", file.toString());
         assertThat(Credentials.load(settings("https://a", null)).trusts())
                 .containsExactly(new Trust.Authorities(List.of(certificate("named"))));
+    }
+
+    @Test
+    void serverThatCannotBeVerifiedOrHasStoppedIsUnreachable() throws Exception {
+        Node stopped = plain();
+        Node unverified = secure("named", "localhost");
+        servers.remove(0).stop(0);
+        for (Node node : List.of(stopped, unverified)) {
+            assertThat(HttpTransport.classify(dialFailure(transport(node), node)))
+                    .isEqualTo(Failure.UNREACHABLE);
+            assertThatThrownBy(() -> send(node)).matches(error -> HttpTransport.classify(error) == Failure.UNREACHABLE);
+        }
     }
 }

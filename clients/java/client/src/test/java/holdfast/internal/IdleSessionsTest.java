@@ -119,24 +119,24 @@ class IdleSessionsTest {
     }
 
     @Test
-    void releaseThatWasHedgedOnANewStreamAllowsReuse() {
+    void sessionIsNotReusedOnAnotherStream() {
         var lock = sim.hold(client, "x");
         nodes.slow.add("a");
         lock.releaseAsync();
-        sim.advance(Hedger.MIN_DELAY);
-        sim.hold(client, "next");
-        assertThat(nodes.last("acquire").session()).isEqualTo("s1");
+        sim.advance(600);
+        assertThat(nodes.last("release").nodeId()).isEqualTo("b");
+        assertNotReused();
     }
 
     @Test
-    void releaseThatWasHedgedWithAnEndPreventsReuse() {
+    void releaseThatWasResentAsAnEndPreventsReuse() {
         var lock = sim.hold(client, "x");
         nodes.withheld.addAll(List.of("release", "end"));
-        nodes.dialError = new Dialer.UnsupportedException(404);
+        nodes.dialError = new Dialer.HandshakeException(404, true);
         nodes.isHttpDown = true;
         lock.releaseAsync();
         sim.advance(1_500);
-        assertThat(nodes.httpRequests).extracting(Request::op).contains("end");
+        assertThat(nodes.httpRequests).extracting(Request::op).contains(Op.END);
         nodes.last("release").reply(nodes.success("release"));
         assertNotReused();
     }
@@ -272,15 +272,15 @@ class IdleSessionsTest {
     @Test
     void releaseThatFallsBackToHttpIsConfirmedByOneEnd() {
         var lock = sim.hold(client, "x");
-        nodes.dialError = new Dialer.UnsupportedException(404);
+        nodes.dialError = new Dialer.HandshakeException(404, true);
         nodes.withheld.add("release");
         nodes.isHttpDown = true;
         var release = lock.releaseAsync();
-        sim.advance(Hedger.MIN_DELAY);
+        sim.advance(600);
         nodes.isHttpDown = false;
         sim.advance(2_000);
         assertThat(release).isCompleted();
-        assertThat(nodes.httpRequests).extracting(Request::op).containsOnlyOnce("end");
+        assertThat(nodes.httpRequests).extracting(Request::op).containsOnlyOnce(Op.END);
     }
 
     private Json nextGrantExpiresIn(long millis) {

@@ -72,8 +72,7 @@ class LeaseRulesTest {
     }
 
     private boolean isGranted(DefaultLock lock) {
-        var check =
-                Request.post(Request.CHECK, new Json().with("name", lock.name()).with("token", lock.token()), "");
+        var check = new Request(Op.CHECK, new Json().with("name", lock.name()).with("token", lock.token()));
         return sim.server.send(Simulation.NODE, check).join().body().isTrue("valid");
     }
 

@@ -45,7 +45,7 @@ class LeaseTest {
         sim.advance(16_000);
         sim.result(lock.releaseAsync());
         sim.advance(60_000);
-        assertThat(sim.sent(Request.RENEW)).extracting(Simulation.Sent::at).containsExactly(5_000L, 10_000L, 15_000L);
+        assertThat(sim.sent(Op.RENEW)).extracting(Simulation.Sent::at).containsExactly(5_000L, 10_000L, 15_000L);
         assertLost(lock, Reason.RELEASED);
     }
 
@@ -125,7 +125,7 @@ class LeaseTest {
     void renewalsStopWithoutProgressAndResumeWithIt() {
         var lock = sim.hold(client, "x", LockOptions.builder().progress(ofSeconds(2)));
         sim.advance(10_000);
-        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        assertThat(sim.sent(Op.RENEW)).isEmpty();
         lock.beat();
         sim.advance(13_499);
         assertThat(lock.isHeld()).isTrue();
@@ -261,10 +261,11 @@ class LeaseTest {
         assertLost(lock, Reason.CLOSED);
         sim.advance(60_000);
         assertThat(sim.isTaken("x")).isTrue();
-        assertThat(sim.sent(Request.RENEW)).hasSize(12);
+        assertThat(sim.sent(Op.RENEW)).hasSize(12);
         sim.result(lock.releaseAsync());
         assertThat(sim.isTaken("x")).isFalse();
         assertThat(sim.isConnected).isFalse();
+        sim.result(sim.rival.stop());
         assertThat(sim.hasTimers()).isFalse();
     }
 
@@ -294,7 +295,7 @@ class LeaseTest {
     @Test
     void releaseWithRejectedCredentialsFailsAndIsStillRetried() {
         var lock = sim.hold(client, "x");
-        sim.faults.put("a", sim.responding("", 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}"));
+        sim.faults.put("a", sim.responding(null, 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}"));
         assertThat(sim.failure(lock.releaseAsync())).isInstanceOf(RejectedException.class);
         sim.advance(500);
         sim.faults.clear();

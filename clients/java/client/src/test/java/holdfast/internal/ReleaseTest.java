@@ -33,40 +33,41 @@ class ReleaseTest {
         assertThat(sim.inFlight()).isNotEmpty();
         sim.advance(1);
         assertThat(sim.inFlight()).isEmpty();
+        sim.advance(61_000); // The idle connection closes.
         assertThat(sim.hasTimers()).isFalse();
     }
 
     @Test
     void releaseWithRejectedCredentialsBacksOffToAMinuteAndEndsWithTheSession() {
         options.ttl(ofMillis(123_500));
-        sim.reject(Request.END, 401, "unauthenticated");
+        sim.reject(Op.END, 401, "unauthenticated");
         hold().releaseAsync();
         sim.advance(300_000);
-        assertThat(sim.sendTimes(Request.END))
+        assertThat(sim.sendTimes(Op.END))
                 .containsExactly(0L, 500L, 1_500L, 3_500L, 7_500L, 15_500L, 31_500L, 63_500L, 123_500L);
     }
 
     @ParameterizedTest
     @CsvSource({"100, 500", "8000, 7500"})
     void closeEndsTheRetriesOfAReleaseWithRejectedCredentials(long closeAt, long lastAttemptAt) {
-        sim.reject(Request.END, 401, "unauthenticated");
+        sim.reject(Op.END, 401, "unauthenticated");
         hold().releaseAsync();
         sim.advance(closeAt);
         client.stop();
         sim.advance(20_000);
-        assertThat(sim.sendTimes(Request.END)).endsWith(lastAttemptAt);
+        assertThat(sim.sendTimes(Op.END)).endsWith(lastAttemptAt);
     }
 
     @Test
     void forbiddenReleaseIsNotRetriedAndEachBlockingVariantLogsIt() {
         var lock = hold();
-        sim.reject(Request.END, 403, "forbidden");
+        sim.reject(Op.END, 403, "forbidden");
         assertThat(sim.failure(lock.releaseAsync())).isInstanceOf(RejectedException.class);
         lock.close();
         lock.releaseNow();
         lock.releaseAfter(ofSeconds(1));
         sim.advance(10_000);
-        assertThat(sim.sent(Request.END)).hasSize(1);
+        assertThat(sim.sent(Op.END)).hasSize(1);
         assertThat(sim.warnings)
                 .hasSize(3)
                 .allMatch(text -> text.startsWith("lock \"x\" (token 1) may stay taken until it expires: forbidden"));
@@ -79,7 +80,7 @@ class ReleaseTest {
         sim.server.expire("x");
         sim.result(lock.releaseAsync());
         sim.advance(1_000);
-        assertThat(sim.sent(Request.END)).isEmpty();
+        assertThat(sim.sent(Op.END)).isEmpty();
     }
 
     @ParameterizedTest
@@ -91,8 +92,8 @@ class ReleaseTest {
         sim.result(lock.releaseAsync());
         sim.advance(rest);
         assertThat(sim.isTaken("x")).isFalse();
-        assertThat(sim.sent(Request.RENEW)).hasSize(leaves);
-        assertThat(sim.sent(Request.END)).hasSize(ends);
+        assertThat(sim.sent(Op.RENEW)).hasSize(leaves);
+        assertThat(sim.sent(Op.END)).hasSize(ends);
     }
 
     @Test
@@ -112,14 +113,14 @@ class ReleaseTest {
         options.atLeast(ofSeconds(2));
         var lock = hold();
         var invalid = sim.responding(
-                Request.RENEW, 400, 4, 0, problem(400, "invalid-request").toString());
+                Op.RENEW, 400, 4, 0, problem(400, "invalid-request").toString());
         sim.faults.put(
                 "a",
                 (node, request) ->
                         (request.fields().number("ttlMs") < 5_000 ? invalid : sim.server).send(node, request));
         sim.result(lock.releaseAsync());
         sim.advance(10_000);
-        assertThat(sim.sendTimes(Request.END)).containsExactly(2_000L);
+        assertThat(sim.sendTimes(Op.END)).containsExactly(2_000L);
     }
 
     @Test
@@ -139,7 +140,7 @@ class ReleaseTest {
         sim.advance(releaseAt);
         sim.result(lock.releaseAsync());
         assertThat(sim.isTaken("x")).isFalse();
-        assertThat(sim.sent(Request.RENEW)).hasSize(1);
+        assertThat(sim.sent(Op.RENEW)).hasSize(1);
     }
 
     @Test
@@ -178,7 +179,7 @@ class ReleaseTest {
         sim.advance(1);
         assertThat(sim.failure(lock.session.ended)).isInstanceOf(UnavailableException.class);
         sim.faults.clear();
-        sim.advance(5_000);
+        sim.advance(5_000 + 61_000);
         assertThat(sim.hasTimers()).isFalse();
     }
 

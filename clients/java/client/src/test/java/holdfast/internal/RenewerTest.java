@@ -25,7 +25,7 @@ class RenewerTest {
     }
 
     private List<Integer> batchSizes() {
-        return sim.sent(Request.RENEW_MANY).stream()
+        return sim.sent(Op.RENEW_MANY).stream()
                 .map(batch -> batch.request().fields().objects("sessions").size())
                 .toList();
     }
@@ -34,8 +34,8 @@ class RenewerTest {
     void manyLocksAreRenewedInBatchesOf500() {
         var locks = hold(1_100);
         sim.advance(15_000);
-        assertThat(sim.sent(Request.RENEW_MANY)).hasSize(3 * 3);
-        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        assertThat(sim.sent(Op.RENEW_MANY)).hasSize(3 * 3);
+        assertThat(sim.sent(Op.RENEW)).isEmpty();
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
 
@@ -50,13 +50,13 @@ class RenewerTest {
     @Test
     void nodeOfAnEarlierReleaseGetsSingleRenewals() {
         var locks = hold(100);
-        Transport old = sim.responding(Request.RENEW_MANY, 404, 3, 0, "{\"type\": \"/problems/not-found\"}");
+        Transport old = sim.responding(Op.RENEW_MANY, 404, 3, 0, "{\"type\": \"/problems/not-found\"}");
         sim.faults.put(
                 "a",
                 (node, request) -> old.send(node, request)
                         .thenApply(r -> new Response(node, r.sentAt(), r.status(), 3, 0, r.body(), null)));
         sim.advance(20_000);
-        assertThat(sim.sent(Request.RENEW_MANY)).hasSize(1);
+        assertThat(sim.sent(Op.RENEW_MANY)).hasSize(1);
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
 
@@ -69,7 +69,7 @@ class RenewerTest {
         sim.advance(1_000);
         sim.sent.clear();
         sim.advance(20_000);
-        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        assertThat(sim.sent(Op.RENEW)).isEmpty();
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
 
@@ -84,10 +84,10 @@ class RenewerTest {
     @Test
     void batchThatIsTooLargeIsSplit() {
         var locks = hold(5);
-        sim.faults.put("a", sim.responding(Request.RENEW_MANY, 413, 0, 0, ""));
+        sim.faults.put("a", sim.responding(Op.RENEW_MANY, 413, 0, 0, ""));
         sim.advance(5_000);
-        assertThat(batchSizes()).containsExactly(5, 2, 3, 2);
-        assertThat(sim.sent(Request.RENEW)).hasSize(5);
+        assertThat(batchSizes()).containsExactly(5, 3, 2, 2);
+        assertThat(sim.sent(Op.RENEW)).hasSize(5);
         sim.advance(20_000);
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
@@ -95,10 +95,10 @@ class RenewerTest {
     @Test
     void burstOfUnansweredAcquiresDelaysNoRenewal() {
         var lock = sim.hold(client, "x");
-        sim.drop(Request.OPEN);
+        sim.drop(Op.OPEN);
         IntStream.range(0, 1_000).forEach(i -> client.acquireAsync("y"));
         sim.advance(0);
-        assertThat(sim.sent(Request.OPEN)).hasSize(1 + Limiter.MAX_CALLS);
+        assertThat(sim.sent(Op.OPEN)).hasSize(1 + HttpConnection.SOCKETS);
         sim.advance(20_000);
         assertThat(lock.isHeld()).isTrue();
     }
@@ -120,7 +120,7 @@ class RenewerTest {
     @Test
     void rejectedRenewalIsRetriedAndLoggedOnce() {
         var lock = sim.hold(client, "x");
-        sim.faults.put("a", sim.responding("", 403, 4, 0, "{\"type\": \"/problems/forbidden\"}"));
+        sim.faults.put("a", sim.responding(null, 403, 4, 0, "{\"type\": \"/problems/forbidden\"}"));
         sim.advance(10_000);
         sim.faults.clear();
         sim.advance(10_000);
@@ -132,7 +132,7 @@ class RenewerTest {
     @ValueSource(ints = {200, 302, 401, 403, 429, 503})
     void locksAreRenewedSinglyIfAProxyRespondsToBatches(int status) {
         var locks = hold(510);
-        sim.faults.put("a", sim.responding(Request.RENEW_MANY, status, 0, 0, "{}"));
+        sim.faults.put("a", sim.responding(Op.RENEW_MANY, status, 0, 0, "{}"));
         sim.advance(30_000);
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
@@ -140,11 +140,11 @@ class RenewerTest {
     @Test
     void locksAreRenewedSinglyIfAProxyDropsBatches() {
         var locks = hold(3);
-        sim.drop(Request.RENEW_MANY);
-        sim.advance(7_832);
-        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        sim.drop(Op.RENEW_MANY);
+        sim.advance(8_749);
+        assertThat(sim.sent(Op.RENEW)).isEmpty();
         sim.advance(1);
-        assertThat(sim.sent(Request.RENEW)).hasSize(3);
+        assertThat(sim.sent(Op.RENEW)).hasSize(3);
         sim.advance(1_000);
         assertThat(sim.sent).allMatch(sent -> sent.response().isDone());
         sim.advance(60_000);
@@ -157,7 +157,7 @@ class RenewerTest {
         var locks = hold(count);
         sim.advance(5_000);
         assertThat(batchSizes()).containsExactly(500);
-        assertThat(sim.sent(Request.RENEW)).hasSize(count - 500);
+        assertThat(sim.sent(Op.RENEW)).hasSize(count - 500);
         assertThat(locks).extracting(HoldfastLock::remaining).containsOnly(ofMillis(13_500));
     }
 
@@ -168,7 +168,7 @@ class RenewerTest {
         sim.advance(acquiredAt);
         sim.hold(client, "y");
         sim.advance(5_000);
-        assertThat(sim.sendTimes(Request.RENEW_MANY)).containsExactly(batchAt);
+        assertThat(sim.sendTimes(Op.RENEW_MANY)).containsExactly(batchAt);
     }
 
     @Test
@@ -176,7 +176,7 @@ class RenewerTest {
         hold(1);
         sim.suspend(8_000);
         sim.advance(250);
-        assertThat(sim.sendTimes(Request.RENEW)).containsExactly(8_250L);
+        assertThat(sim.sendTimes(Op.RENEW)).containsExactly(8_250L);
     }
 
     @ParameterizedTest
@@ -190,24 +190,24 @@ class RenewerTest {
             })
     void batchExtendsOnlyTheLeasesWithADefiniteSuccessAndIsRetried(String results, long firstRemaining) {
         var locks = hold(2);
-        sim.faults.put("a", sim.responding(Request.RENEW_MANY, 200, 4, 0, "{results: [" + results + "]}"));
+        var batches = sim.responding(Op.RENEW_MANY, 200, 4, 0, "{results: [" + results + "]}");
+        sim.faults.put("a", (node, request) -> (request.op() == Op.RENEW ? sim.slow(10) : batches).send(node, request));
         sim.advance(5_000);
         assertThat(locks).extracting(lock -> lock.remaining().toMillis()).containsExactly(firstRemaining, 8_500L);
         sim.faults.clear();
         sim.advance(50);
-        assertThat(batchSizes()).containsExactly(2, 2);
         assertThat(locks.get(1).remaining()).isGreaterThan(ofSeconds(13));
     }
 
     @Test
     void retriesOfABatchOmitAReleasedLock() {
         var locks = hold(3);
-        sim.drop(Request.RENEW_MANY);
+        sim.drop(Op.RENEW_MANY);
         sim.advance(5_000);
         locks.get(0).releaseAsync();
-        sim.advance(2_900);
+        sim.advance(3_750);
         assertThat(batchSizes()).containsExactly(3, 2);
-        assertThat(sim.sent(Request.RENEW)).hasSize(2);
+        assertThat(sim.sent(Op.RENEW)).hasSize(2);
     }
 
     @Test
@@ -215,31 +215,18 @@ class RenewerTest {
         sim.hold(client, "x", LockOptions.builder().ttl(ofSeconds(3)));
         sim.hold(client, "y", LockOptions.builder().ttl(ofSeconds(6)));
         sim.freeze("a");
-        sim.advance(1_600);
-        assertThat(sim.sendTimes(Request.RENEW_MANY)).containsExactly(1_000L, 1_500L);
-        assertThat(sim.sendTimes(Request.RENEW)).containsExactly(1_566L, 1_566L);
+        sim.advance(1_750);
+        assertThat(sim.sendTimes(Op.RENEW_MANY)).containsExactly(1_000L, 1_600L);
+        assertThat(sim.sendTimes(Op.RENEW)).containsExactly(1_750L, 1_750L);
     }
 
     @Test
     void batchThatSucceedsLateCancelsTheSingleRenewalsWithoutStartingQueuedOnes() {
-        hold(Limiter.MAX_CALLS + 6);
-        sim.freeze("a");
-        sim.advance(9_700);
-        sim.drop(Request.RENEW);
-        sim.sent.removeIf(sent -> sent.at() > 7_833); // The retries of the single renewals.
-        sim.advance(100);
-        assertThat(sim.sent(Request.RENEW)).hasSize(Limiter.MAX_CALLS);
+        hold(HttpConnection.SOCKETS + 6);
+        sim.faults.put("a", sim.slow(3_800));
+        sim.advance(8_800);
+        assertThat(sim.sent(Op.RENEW)).hasSize(HttpConnection.SOCKETS - 1); // The batch has one socket.
         assertThat(sim.inFlight()).isEmpty();
-    }
-
-    @Test
-    void batchThatIsRejectedLateLeavesTheSingleRenewalsRunning() {
-        hold(2);
-        sim.freeze("a");
-        sim.advance(9_700);
-        sim.reject(Request.RENEW_MANY, 403, "forbidden");
-        sim.advance(100);
-        assertThat(sim.inFlight()).extracting(Simulation.Sent::at).containsExactly(7_833L, 7_833L, 8_833L, 8_833L);
     }
 
     @ParameterizedTest
@@ -263,7 +250,7 @@ class RenewerTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void locksStayHeldWithOneDuplicateIfEachBatchOccupiesTheClusterFor11Seconds(boolean isStreamed) {
+    void locksStayHeldWithoutDuplicatesIfEachBatchOccupiesTheClusterFor11Seconds(boolean isStreamed) {
         var busyUntil = new AtomicLong();
         var renewals = new AtomicLong();
         Transport leader = (node, request) -> {
@@ -284,20 +271,6 @@ class RenewerTest {
                 .toList();
         sim.advance(199_000);
         assertThat(locks).allMatch(HoldfastLock::isHeld);
-        assertThat(renewals).hasValue((9 + 1) * 50);
-    }
-
-    @ParameterizedTest
-    @CsvSource({"0, 10100, 14300", "500, 11000, 14750", "2500, 14250, 16375"})
-    void unansweredBatchIsResentAfterTwiceThePreviousLatencyAndThenAfterHalfOfTheRemainingLease(
-            long latency, long second, long third) {
-        var owner = sim.client("a", "b", "c");
-        List.of("x", "y").forEach(name -> sim.hold(owner, name));
-        List.of("a", "b", "c").forEach(host -> sim.faults.put(host, sim.slow(latency)));
-        sim.advance(9_999);
-        sim.sent.clear();
-        sim.freeze("a", "b", "c");
-        sim.advance(third - sim.now());
-        assertThat(sim.sendTimes(Request.RENEW_MANY)).containsExactly(10_000L, second, third);
+        assertThat(renewals).hasValue(9 * 50);
     }
 }

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** Sends the request sequences of {@code test/fakes} to a {@link MemoryServer}. The arguments are the two files. */
 final class Replay {
@@ -37,7 +38,11 @@ final class Replay {
             server.revoke(body.string("name"), body.number("withinMs"), "");
             return CompletableFuture.completedFuture(new Json().with("status", 204));
         }
-        return server.send(Simulation.NODE, Request.post(request.string("path"), body, ""))
+        Op op = Stream.of(Op.values())
+                .filter(each -> each.path.equals(request.string("path")))
+                .findFirst()
+                .orElseThrow();
+        return server.send(Simulation.NODE, new Request(op, body))
                 .thenApply(response -> response.body().with("status", response.status()));
     }
 }

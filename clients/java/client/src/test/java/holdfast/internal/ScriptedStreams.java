@@ -1,11 +1,13 @@
 package holdfast.internal;
 
 import java.io.IOException;
+import java.net.ConnectException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -18,18 +20,6 @@ final class ScriptedStreams implements Transport, Dialer {
     static final long TTL = 6_000;
     static final int MESSAGE_BYTES = 60_000;
     static final int MESSAGE_REQUESTS = 200;
-
-    private static final Map<String, String> PATHS = Map.of(
-            "open",
-            Request.OPEN,
-            "renew",
-            Request.RENEW,
-            "acquire",
-            Request.ACQUIRE,
-            "release",
-            Request.RELEASE,
-            "end",
-            Request.END);
 
     final List<Connection> dials = new ArrayList<>();
     final List<Received> received = new ArrayList<>();
@@ -55,7 +45,6 @@ final class ScriptedStreams implements Transport, Dialer {
     String newKey = "";
 
     private final Simulation sim;
-    private final DialLimiter limiter;
     private @Nullable Transport backend;
     private long lastSession;
     private long lastToken;
@@ -76,7 +65,6 @@ final class ScriptedStreams implements Transport, Dialer {
 
     ScriptedStreams(Simulation sim) {
         this.sim = sim;
-        limiter = new DialLimiter(sim::now);
     }
 
     static Json problem(int status, String type) {
@@ -121,11 +109,6 @@ final class ScriptedStreams implements Transport, Dialer {
     }
 
     @Override
-    public DialLimiter limiter() {
-        return limiter;
-    }
-
-    @Override
     public Socket dial(Node node, Consumer<List<Json>> onMessage, Consumer<Throwable> onClose) {
         var connection = new Connection(route.apply(node.url().getHost()), onMessage, onClose);
         if (dialError != null) {
@@ -144,13 +127,13 @@ final class ScriptedStreams implements Transport, Dialer {
             return backend.send(node, request);
         }
         if (isHttpDown) {
-            return CompletableFuture.failedFuture(new IOException("cannot connect"));
+            return CompletableFuture.failedFuture(new ConnectException("cannot connect"));
         }
         if (request.fields().string("name").equals("busy")) {
             return new CompletableFuture<>();
         }
         var results = request.fields().objects("sessions").stream().map(session -> success("renew"));
-        Json reply = success(request.op()).with("results", results.toList());
+        Json reply = success(request.op().streamName).with("results", results.toList());
         return CompletableFuture.completedFuture(
                 new Response(node, sim.now(), (int) reply.number("status"), Response.STREAM_API, 0, reply, null));
     }
@@ -215,8 +198,8 @@ final class ScriptedStreams implements Transport, Dialer {
                 received.add(request);
                 String op = fields.string("op");
                 boolean waits = op.equals("acquire") && fields.string("name").equals("busy");
-                if (backend != null && PATHS.containsKey(op)) {
-                    backend.send(Simulation.NODE, Request.post(PATHS.get(op), fields, ""))
+                if (backend != null && !op.equals("ping")) {
+                    backend.send(Simulation.NODE, new Request(Op.valueOf(op.toUpperCase(Locale.ROOT)), fields))
                             .thenAccept(
                                     response -> request.reply(response.body().with("status", response.status())));
                 } else if (!waits && !withheld.contains(op) && (op.equals("ping") || !slow.contains(nodeId))) {

@@ -32,25 +32,25 @@ class SessionTest {
     void rejectedRenewalIsRetriedAfter250MillisecondsOrASixthOfTheTtl(long ttl, long delay) {
         options.ttl(ofMillis(ttl));
         hold();
-        sim.reject(Request.RENEW, 403, "forbidden");
+        sim.reject(Op.RENEW, 403, "forbidden");
         sim.advance(ttl / 3 + delay);
-        assertThat(sim.sendTimes(Request.RENEW)).containsExactly(ttl / 3, ttl / 3 + delay);
+        assertThat(sim.sendTimes(Op.RENEW)).containsExactly(ttl / 3, ttl / 3 + delay);
     }
 
     @Test
     void rejectedRenewalOfALostLockIsRetriedAfterASixthOfTheTtl() {
         options.renewUntilReleased();
         hold();
-        sim.reject(Request.RENEW, 401, "unauthenticated");
+        sim.reject(Op.RENEW, 401, "unauthenticated");
         sim.advance(10_000);
-        assertThat(sim.sendTimes(Request.RENEW)).containsExactly(5_000L, 7_500L, 10_000L);
+        assertThat(sim.sendTimes(Op.RENEW)).containsExactly(5_000L, 7_500L, 10_000L);
     }
 
     @ParameterizedTest
     @CsvSource({"401, unauthenticated, 1", "404, session-expired, 0"})
     void lockIsLostAtOnceIfItsSessionOrKeyIsInvalid(int status, String type, int warnings) {
         var lock = hold();
-        sim.reject(Request.RENEW, status, type);
+        sim.reject(Op.RENEW, status, type);
         sim.advance(5_000);
         assertThat(lock.loss()).hasMessageEndingWith("session-ended");
         assertThat(sim.warnings).hasSize(warnings);
@@ -63,14 +63,14 @@ class SessionTest {
         sim.advance(5_000);
         sim.result(client.stop());
         assertThat(sim.inFlight()).isEmpty();
-        assertThat(lock.session.renew()).isCompletedExceptionally();
+        assertThat(lock.session.renew(Lane.RENEWAL)).isCompletedExceptionally();
     }
 
     @Test
     void releaseOfALostLockCancelsItsRenewal() {
         options.renewUntilReleased();
         var lock = hold();
-        sim.drop(Request.RENEW);
+        sim.drop(Op.RENEW);
         sim.advance(14_000);
         assertThat(sim.inFlight()).isNotEmpty();
         sim.result(lock.releaseAsync());
@@ -114,7 +114,7 @@ class SessionTest {
         sim.suspend(13_500);
         lock.session.resign();
         sim.advance(10_000);
-        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        assertThat(sim.sent(Op.RENEW)).isEmpty();
     }
 
     @ParameterizedTest
@@ -123,7 +123,7 @@ class SessionTest {
         var lock = hold();
         sim.advance(1_000);
         assertThat(sim.result(reserve(lock, millis))).isTrue();
-        assertThat(sim.sent(Request.RENEW)).hasSize(requests);
+        assertThat(sim.sent(Op.RENEW)).hasSize(requests);
     }
 
     @Test
@@ -135,7 +135,7 @@ class SessionTest {
         lock.session.resign();
         assertThat(sim.result(reservation)).isFalse();
         assertThat(sim.result(reserve(lock, 60_000))).isFalse();
-        assertThat(sim.sent(Request.RENEW)).hasSize(1);
+        assertThat(sim.sent(Op.RENEW)).hasSize(1);
     }
 
     @Test
@@ -156,7 +156,7 @@ class SessionTest {
         sim.result(reserve(lock, 60_000));
         sim.failure(reserve(lock, ofDays(2).toMillis()));
         sim.result(reserve(lock, 30_000));
-        sim.server.send(Simulation.NODE, sim.sent(Request.RENEW).get(0).request());
+        sim.server.send(Simulation.NODE, sim.sent(Op.RENEW).get(0).request());
         sim.freeze("a");
         sim.advance(59_999);
         assertThat(sim.isTaken("x")).isTrue();
@@ -167,7 +167,7 @@ class SessionTest {
         sim.hold(client, "other");
         sim.result(reserve(hold(), 30_000));
         sim.advance(20_000);
-        assertThat(sim.sendTimes(Request.RENEW_MANY)).containsExactly(20_000L);
+        assertThat(sim.sendTimes(Op.RENEW_MANY)).containsExactly(20_000L);
     }
 
     @Test

@@ -31,7 +31,6 @@ final class Simulation implements Scheduler {
 
     final MemoryServer server = new MemoryServer(this);
     final List<String> warnings = new ArrayList<>();
-    final List<String> infos = new ArrayList<>();
     /** The requests of all clients except {@link #rival}. */
     final List<Sent> sent = new ArrayList<>();
     /** The behavior of each node, by host name or address. The default is healthy. */
@@ -122,12 +121,12 @@ final class Simulation implements Scheduler {
         return !result(rival.holdersAsync(name)).isEmpty();
     }
 
-    List<Sent> sent(String path) {
-        return sent.stream().filter(each -> each.request.path().equals(path)).toList();
+    List<Sent> sent(Op op) {
+        return sent.stream().filter(each -> each.request.op() == op).toList();
     }
 
-    List<Long> sendTimes(String path) {
-        return sent(path).stream().map(Sent::at).toList();
+    List<Long> sendTimes(Op op) {
+        return sent(op).stream().map(Sent::at).toList();
     }
 
     List<Sent> inFlight() {
@@ -184,24 +183,17 @@ final class Simulation implements Scheduler {
         Stream.of(hosts).forEach(host -> faults.put(host, (node, request) -> new CompletableFuture<>()));
     }
 
-    /** Makes node "a" ignore the requests with this path. */
-    void drop(String path) {
-        faults.put(
-                "a",
-                (node, request) ->
-                        request.path().equals(path) ? new CompletableFuture<>() : server.send(node, request));
+    /** Makes node "a" ignore the requests of this operation. */
+    void drop(Op op) {
+        faults.put("a", (node, request) -> request.op() == op ? new CompletableFuture<>() : server.send(node, request));
     }
 
-    /** Makes node "a" reject the requests with this path. */
-    void reject(String path, int status, String type) {
+    /** Makes node "a" reject the requests of this operation. */
+    void reject(Op op, int status, String type) {
         faults.put(
                 "a",
                 responding(
-                        path,
-                        status,
-                        Response.BATCH_API,
-                        0,
-                        problem(status, type).toString()));
+                        op, status, Response.BATCH_API, 0, problem(status, type).toString()));
     }
 
     /** Reports an internal error, and lets the clients recover. */
@@ -213,7 +205,7 @@ final class Simulation implements Scheduler {
     /** Stops node "a", runs the action, and waits. As in a real cluster, no session expires during the outage. */
     void outage(Runnable action, long millis) {
         List<Response> opened =
-                sent(Request.OPEN).stream().map(open -> open.response.join()).toList();
+                sent(Op.OPEN).stream().map(open -> open.response.join()).toList();
         freeze("a");
         action.run();
         for (long left = millis; left > 0; left -= 1_000) {
@@ -233,9 +225,9 @@ final class Simulation implements Scheduler {
         };
     }
 
-    /** Returns a node that responds to requests with this path, or to all if it is empty, and serves the others. */
-    Transport responding(String path, int status, int api, long retryAfter, String body) {
-        return (node, request) -> path.isEmpty() || request.path().equals(path)
+    /** Returns a node that responds to requests of this operation, or to all if it is null, and serves the others. */
+    Transport responding(@Nullable Op op, int status, int api, long retryAfter, String body) {
+        return (node, request) -> op == null || request.op() == op
                 ? CompletableFuture.completedFuture(
                         new Response(node, now(), status, api, retryAfter, Json.parse(body), null))
                 : server.send(node, request);
@@ -280,9 +272,10 @@ final class Simulation implements Scheduler {
         }
     }
 
+    /** With this seed, a client dials up to three addresses in their given order. */
     @Override
-    public void info(String message) {
-        infos.add(message);
+    public long seed() {
+        return 59;
     }
 
     @Override

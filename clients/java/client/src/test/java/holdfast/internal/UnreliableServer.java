@@ -56,7 +56,7 @@ final class UnreliableServer implements Transport {
     }
 
     private CompletableFuture<Response> serve(Node node, Request request) {
-        if (request.path().equals(Request.RENEW_MANY)) {
+        if (request.op() == Op.RENEW_MANY) {
             var results = request.fields().objects("sessions").stream()
                     .map(item -> Request.renew(item.string("session"), new Json()))
                     .map(renewal -> serve(node, renewal).join().body())
@@ -72,10 +72,10 @@ final class UnreliableServer implements Transport {
                 return response(node, 504, problem(504, "outcome-unknown"));
             }
             Json body = response.body();
-            if (request.path().equals(Request.OPEN)) {
+            if (request.op() == Op.OPEN) {
                 sessions.add(body.string("session"));
                 confirmedAt(body.string("session")).add(response.sentAt());
-            } else if (request.path().equals(Request.RENEW) && !response.isRejection()) {
+            } else if (request.op() == Op.RENEW && !response.isRejection()) {
                 confirmedAt(session).add(response.sentAt());
             }
             return response;
@@ -83,7 +83,7 @@ final class UnreliableServer implements Transport {
     }
 
     private boolean isFirstAttempt(Request request) {
-        String key = request.path() + request.fields().string("session");
+        String key = request.op() + request.fields().string("session");
         return !attempted.remove(key) && attempted.add(key);
     }
 

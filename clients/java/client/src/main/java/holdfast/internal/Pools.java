@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * <p>The JDK's client has one TLS configuration, so there is a pool for each way to verify the node. That also keeps a
  * key from reaching a server that another key has verified.
  */
-final class Connections {
+final class Pools {
     /** The placeholder for {@code http://}. It matches no certificate, and avoids loading the JVM's trust store. */
     static final Trust NO_TLS = new Trust.Pin("none");
 
@@ -23,7 +23,7 @@ final class Connections {
     private volatile Trust lastVerified = NO_TLS;
     private volatile boolean isClosed;
 
-    Connections(Node node, Scheduler scheduler) {
+    Pools(Node node, Scheduler scheduler) {
         this.node = node;
         this.scheduler = scheduler;
     }

@@ -1,0 +1,158 @@
+package holdfast.internal;
+
+import static holdfast.internal.manager.Constants.NEVER;
+
+import holdfast.internal.manager.Event.Load;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** The pending calls of a client. It starts them within the windows of their lanes, and summarizes them for ticks. */
+final class Dispatcher {
+    private final Cluster cluster;
+    private final Set<Call> pending = new LinkedHashSet<>();
+    private final Map<Lane, Window> windows = new EnumMap<>(Lane.class);
+    private boolean hasProgress;
+    private boolean hasNewWait;
+    private long disconnectedSince = Millis.FOREVER;
+    /** From 0 to 1,000. Calls that fail within one tick share it, so that their retries share a message. */
+    private long jitter;
+
+    private record Window(Set<Call> running, Set<Call> queued) {}
+
+    Dispatcher(Cluster cluster) {
+        this.cluster = cluster;
+    }
+
+    private Window window(Lane lane) {
+        return windows.computeIfAbsent(lane, unused -> new Window(new LinkedHashSet<>(), new LinkedHashSet<>()));
+    }
+
+    boolean isEmpty() {
+        return pending.isEmpty();
+    }
+
+    void submit(Call call) {
+        pending.add(call);
+        window(call.lane).queued.add(call);
+        admit(call.lane);
+        cluster.driver.wake(pending.size() == 1);
+    }
+
+    /** Frees the place of a call that will be submitted again. */
+    void suspend(Call call) {
+        Window window = window(call.lane);
+        window.queued.remove(call);
+        window.running.remove(call);
+        admit(call.lane);
+    }
+
+    void remove(Call call) {
+        pending.remove(call);
+        suspend(call);
+        cluster.disconnectIfDone();
+    }
+
+    private void admit(Lane lane) {
+        Window window = window(lane);
+        int size = cluster.driver.stream() != null ? lane.streamWindow : lane.httpWindow;
+        while (!window.queued.isEmpty() && window.running.size() < size) {
+            Call next = window.queued.iterator().next();
+            window.queued.remove(next);
+            window.running.add(next);
+            next.send();
+        }
+    }
+
+    /** Visits the calls in progress, starting with the renewals and ending with the waits. */
+    void forEachRunning(Consumer<Call> action) {
+        for (Lane lane : Lane.values()) {
+            List.copyOf(window(lane).running).forEach(action);
+        }
+    }
+
+    /** Sends the calls on a new active connection. A move leaves the unanswered requests on the old one. */
+    void onActivated(boolean isMove) {
+        hasProgress = false;
+        forEachRunning(call -> {
+            if (!isMove || call.lane == Lane.RENEWAL || call.lane == Lane.WAIT || !call.isUnansweredFor(0)) {
+                call.send();
+            }
+        });
+        Stream.of(Lane.values()).forEach(this::admit);
+    }
+
+    void resendRequests(long age) {
+        forEachRunning(call -> call.resendIfUnansweredFor(call.lane == Lane.WAIT ? Millis.FOREVER : age));
+    }
+
+    void renewOneWait() {
+        window(Lane.WAIT).running.stream().findFirst().map(call -> call.session).ifPresent(Session::renewEarly);
+    }
+
+    void onSent(Call call) {
+        hasNewWait |= call.lane == Lane.WAIT;
+    }
+
+    void onAnswered(Attempt attempt) {
+        cluster.outage.onResponse(attempt.sentAt);
+        if (attempt.connection == cluster.driver.active()) {
+            hasProgress = true;
+            hasNewWait &= attempt.call.lane == Lane.WAIT;
+            cluster.driver.onProgress(attempt.connection);
+        }
+    }
+
+    long withJitter(long backoff) {
+        return backoff - backoff * jitter / 2_000;
+    }
+
+    /** Returns the summary for a tick, and reports a long outage. It visits no wait and no queued call. */
+    Load tick(List<Long> undrained) {
+        long now = cluster.scheduler.now();
+        long oldest = 0;
+        long ttl = Math.min(cluster.renewer.shortestTtl(), NEVER);
+        long lease = NEVER;
+        for (Lane lane : EnumSet.complementOf(EnumSet.of(Lane.WAIT))) {
+            for (Call call : window(lane).running) {
+                cluster.outage.warnIfLong(now - call.firstSentAt, call);
+                oldest = Math.max(oldest, now - call.firstSentAt);
+                ttl = Math.min(ttl, call.ttl);
+                if (lane == Lane.RENEWAL && call.session != null) {
+                    lease = Math.min(lease, Math.max(0, call.session.deadline() - now));
+                }
+            }
+        }
+        if (cluster.driver.active() != null || pending.isEmpty()) {
+            disconnectedSince = Millis.FOREVER;
+        } else {
+            disconnectedSince = Math.min(disconnectedSince, now);
+            cluster.outage.warnIfLong(
+                    now - disconnectedSince, pending.iterator().next());
+        }
+        int sessions = cluster.isClosed() ? 0 : cluster.renewer.size();
+        int waits = window(Lane.WAIT).running.size();
+        int requests = pending.size() - waits;
+        int renewals = window(Lane.RENEWAL).running.size();
+        var load =
+                new Load(sessions, waits, requests, renewals, hasProgress, hasNewWait, oldest, ttl, lease, undrained);
+        hasProgress = false;
+        hasNewWait = false;
+        jitter = Millis.jitter(1_000);
+        return load;
+    }
+
+    /** Fails all calls after an internal error, which may have interrupted the cleanup of any of them. */
+    void failAll(RuntimeException error) {
+        windows.clear();
+        for (Call call : List.copyOf(pending)) {
+            call.result.completeExceptionally(error);
+            remove(call);
+        }
+    }
+}

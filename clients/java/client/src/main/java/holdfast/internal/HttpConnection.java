@@ -1,0 +1,267 @@
+package holdfast.internal;
+
+import holdfast.internal.Scheduler.Timer;
+import holdfast.internal.manager.Constants;
+import holdfast.internal.manager.Event;
+import holdfast.internal.manager.Event.Failure;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** Plain HTTP to one address. It limits its sockets, sends renewals in batches, and turns waits into long polls. */
+final class HttpConnection extends Connection {
+    /** For requests. Renewals have as many again, and each wait has its own. */
+    static final int SOCKETS = 64;
+    /** One fault affects all waits at once, so they are resent in bursts of this size. */
+    static final int WAIT_BURST = 16;
+    /** Keeps a batch and its response under 32 KiB. */
+    private static final int MAX_BATCH_SIZE = 500;
+    /** Nodes reject a shorter poll. */
+    private static final long MIN_POLL = 1_000;
+
+    private static final long MAX_POLL = 30_000;
+    /** How late the response to a poll may be before the wait is resent. */
+    private static final long POLL_GRACE = 1_500;
+
+    private final Sockets requestSockets = new Sockets();
+    private final Sockets renewalSockets = new Sockets();
+    private final Queue<Attempt> unbatched = new ArrayDeque<>();
+    private final Queue<Attempt> resentWaits = new ArrayDeque<>();
+    private int batchSize = MAX_BATCH_SIZE;
+    /** Whether a batch has been overdue, and none has succeeded since. */
+    private boolean areBatchesSuspect;
+
+    private boolean hasFailed;
+    private int waitBudget = WAIT_BURST;
+    private Timer refill = Timer.NONE;
+    private @Nullable CompletableFuture<Response> probe;
+
+    HttpConnection(Cluster cluster, long id, Node node) {
+        super(cluster, id, node);
+    }
+
+    /** Starts without idle sockets. A probe closes after its only request. */
+    void open(boolean isProbe) {
+        cluster.transport.disconnect(node);
+        if (!isProbe) {
+            hasOpened = true;
+            cluster.driver.report(new Event.Opened(id, state));
+            return;
+        }
+        probe = cluster.transport.send(node, Request.READY);
+        scheduler.whenOnLoop(probe, (response, error) -> {
+            if (error != null || Response.isTransient(response.status())) {
+                fail(error != null ? error : new IOException("status " + response.status()));
+            } else if (!isClosed) {
+                drain();
+                cluster.driver.report(new Event.Opened(id, state));
+            }
+        });
+    }
+
+    @Override
+    void enqueue(Attempt attempt) {
+        Call call = attempt.call;
+        if (call.lane == Lane.RENEWAL) {
+            if (unbatched.isEmpty()) {
+                scheduler.execute(this::sendRenewals); // The tasks that are already due can join the batch.
+            }
+            unbatched.add(attempt);
+        } else if (call.lane != Lane.WAIT) {
+            requestSockets.add(attempt);
+        } else if (call.firstSentAt == Millis.FOREVER) {
+            poll(attempt);
+        } else {
+            resentWaits.add(attempt);
+            resendWaits();
+        }
+    }
+
+    @Override
+    void cancel(Attempt attempt) {
+        attempt.end();
+    }
+
+    @Override
+    void dispose() {
+        refill.cancel();
+        if (probe != null) {
+            probe.cancel(false);
+        }
+    }
+
+    /** The open sockets of an unreachable address may still work, so the connection drains. */
+    private void onError(Attempt attempt, Throwable error) {
+        if (!hasFailed && !isClosed && HttpTransport.classify(error) == Failure.UNREACHABLE) {
+            hasFailed = true;
+            drain();
+            cluster.driver.onFailure(this, error);
+        }
+        attempt.fail(error);
+    }
+
+    // Waits
+
+    private void resendWaits() {
+        while (waitBudget > 0 && !resentWaits.isEmpty()) {
+            Attempt next = resentWaits.remove();
+            if (next.isOver) {
+                continue;
+            }
+            if (waitBudget-- == WAIT_BURST) {
+                refill = scheduler.schedule(WAIT_BURST * Constants.HTTP_WAIT, () -> {
+                    waitBudget = WAIT_BURST;
+                    resendWaits();
+                });
+            }
+            poll(next);
+        }
+    }
+
+    private void poll(Attempt attempt) {
+        Call call = attempt.call;
+        Request request = call.request.get();
+        long left = request.fields().number("waitMs");
+        // If a response with a grant is lost, the lock is idle until the next poll. A crash costs as much time.
+        long length = Math.max(MIN_POLL, Math.min(call.ttl, MAX_POLL));
+        if (left > length) {
+            request.fields().with("waitMs", Millis.FOREVER).with("pollMs", length);
+        }
+        long sentAt = scheduler.now();
+        Timer overdue = scheduler.schedule(Math.min(left, length) + POLL_GRACE, () -> {
+            if (call.isLatest(attempt)) {
+                cluster.transport.discardConnections(node, sentAt);
+                call.send();
+            }
+        });
+        exchange(List.of(attempt), request, (response, error) -> {
+            overdue.cancel();
+            if (error != null) {
+                onError(attempt, error);
+            } else if (response.status() == 202
+                    && response.body().has("expiresInMs")
+                    && call.isLatest(attempt)
+                    && !attempt.isOver) {
+                attempt.cleanUp();
+                poll(attempt);
+            } else {
+                attempt.respond(request, response);
+            }
+        });
+    }
+
+    // Renewals
+
+    private void sendRenewals() {
+        while (!unbatched.isEmpty() && renewalSockets.used < SOCKETS) {
+            var batch = new ArrayList<Attempt>();
+            while (!unbatched.isEmpty() && batch.size() < batchSize) {
+                Attempt next = unbatched.remove();
+                if (next.call.request.get().fields().has("ttlMs")) {
+                    renewalSockets.add(next); // A batch cannot change a TTL.
+                } else if (!next.isOver) {
+                    batch.add(next);
+                }
+            }
+            if (batch.size() > 1) {
+                sendBatch(batch);
+            } else {
+                batch.forEach(renewalSockets::add);
+            }
+        }
+    }
+
+    /**
+     * A gateway may block the route in any way, so renewals that have been unanswered for a quarter of their TTL are
+     * also sent singly. They still join batches, which are much faster after an outage.
+     */
+    private void sendBatch(List<Attempt> batch) {
+        long now = scheduler.now();
+        long singlyAt = batch.stream()
+                .mapToLong(each -> Math.min(each.call.firstSentAt, now) + each.call.ttl / 4)
+                .min()
+                .orElseThrow();
+        var overdue = new AtomicBoolean();
+        Timer fallback = scheduler.schedule(areBatchesSuspect ? 0 : singlyAt - now, () -> {
+            overdue.set(true);
+            areBatchesSuspect = true;
+            renewSingly(batch);
+        });
+        var sessions = batch.stream().map(each -> each.call.request.get().fields());
+        var request = new Request(Op.RENEW_MANY, new Json().with("sessions", sessions.toList()));
+        renewalSockets.send(batch, request, (response, error) -> {
+            fallback.cancel();
+            List<Json> results =
+                    error == null && response.status() == 200 ? response.body().objects("results") : List.of();
+            if (results.size() == batch.size()) {
+                areBatchesSuspect = false;
+                for (int i = 0; i < results.size(); i++) {
+                    batch.get(i).respond(batch.get(i).call.request.get(), response.item(results.get(i)));
+                }
+            } else if (!overdue.get()) {
+                onBatchFailure(batch, response);
+            }
+        });
+    }
+
+    private void onBatchFailure(List<Attempt> batch, @Nullable Response response) {
+        if (response != null && response.isProblem() && Response.isTransient(response.status())) {
+            batch.forEach(each -> each.respond(each.call.request.get(), response));
+        } else if (response != null && response.status() == 413) {
+            batchSize = (batch.size() + 1) / 2;
+            unbatched.addAll(batch);
+        } else {
+            renewSingly(batch);
+        }
+    }
+
+    private void renewSingly(List<Attempt> batch) {
+        batch.stream().filter(each -> each.call.isLatest(each)).forEach(renewalSockets::add);
+    }
+
+    /** A limited number of sockets, and the attempts that wait for one. */
+    private final class Sockets {
+        private final Queue<Attempt> queued = new ArrayDeque<>();
+        private int used;
+
+        void add(Attempt attempt) {
+            queued.add(attempt);
+            admit();
+        }
+
+        private void admit() {
+            while (used < SOCKETS && !queued.isEmpty()) {
+                Attempt next = queued.remove();
+                if (!next.isOver) {
+                    Request request = next.call.request.get();
+                    send(List.of(next), request, (response, error) -> {
+                        if (error != null) {
+                            onError(next, error);
+                        } else {
+                            next.respond(request, response);
+                        }
+                    });
+                }
+            }
+        }
+
+        void send(List<Attempt> carried, Request request, BiConsumer<Response, Throwable> onResult) {
+            used++;
+            exchange(carried, request, (response, error) -> {
+                if (error == null && response.api() > 0 && response.api() < Response.BATCH_API) {
+                    batchSize = 1; // The node runs release 0.2.0 or earlier.
+                }
+                onResult.accept(response, error);
+                used--;
+                sendRenewals();
+                admit();
+            });
+        }
+    }
+}

@@ -1,0 +1,86 @@
+package holdfast.internal;
+
+import holdfast.UnavailableException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The latest failure at each address, from which the client explains an outage. */
+final class Outage {
+    private static final long WARN_AFTER = 3_000;
+    /** An overloaded cluster alternates between silence and responses. */
+    private static final long MIN_WARNING_INTERVAL = 30_000;
+
+    private final Scheduler scheduler;
+    private final Map<Node, Entry> failures = new HashMap<>();
+    /** A time at which the cluster is known to have worked. */
+    private long workedAt;
+
+    private boolean hasWarned;
+    private long quietUntil;
+
+    private record Entry(long at, String text, @Nullable Throwable cause) {}
+
+    Outage(Scheduler scheduler) {
+        this.scheduler = scheduler;
+    }
+
+    void record(Node node, Throwable error) {
+        Throwable cause = Futures.unwrap(error);
+        String text = Objects.requireNonNullElseGet(cause.getMessage(), cause::toString);
+        failures.put(node, new Entry(scheduler.now(), text, cause));
+    }
+
+    void record(Response response) {
+        String text = "status " + response.status() + " " + response.body().string("detail");
+        failures.put(response.node(), new Entry(scheduler.now(), text.strip(), null));
+    }
+
+    void retain(List<Node> nodes) {
+        failures.keySet().retainAll(nodes);
+    }
+
+    void onResponse(long sentAt) {
+        workedAt = Math.max(workedAt, sentAt);
+        hasWarned = false;
+    }
+
+    String latestAt(Node node) {
+        Entry entry = failures.get(node);
+        return entry == null ? "no response" : entry.text;
+    }
+
+    /** Returns the error of a call that started at this time, given the connections that have not responded. */
+    UnavailableException describe(long startedAt, Stream<Connection> awaited) {
+        var texts = new TreeMap<String, String>();
+        var causes = new TreeMap<Long, Throwable>();
+        awaited.forEach(connection -> texts.put(connection.node.toString(), "no response"));
+        failures.forEach((node, entry) -> {
+            if (entry.at >= Math.min(startedAt, workedAt)) {
+                texts.put(node.toString(), entry.text);
+                causes.computeIfAbsent(entry.at, at -> entry.cause);
+            }
+        });
+        var list = new StringJoiner(", ").setEmptyValue("no response");
+        texts.forEach((address, text) -> list.add(address + " (" + text + ")"));
+        var error = new UnavailableException("no node is available: " + list);
+        if (!causes.isEmpty()) {
+            error.initCause(causes.lastEntry().getValue());
+        }
+        return error;
+    }
+
+    /** Logs one warning per outage, given how long a call has been failing. */
+    void warnIfLong(long duration, Call call) {
+        if (duration >= WARN_AFTER && !hasWarned && scheduler.now() >= quietUntil) {
+            hasWarned = true;
+            quietUntil = scheduler.now() + MIN_WARNING_INTERVAL;
+            scheduler.warn(call.failure().getMessage() + "; still trying");
+        }
+    }
+}

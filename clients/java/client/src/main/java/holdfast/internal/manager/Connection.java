@@ -1,0 +1,37 @@
+package holdfast.internal.manager;
+
+import static holdfast.internal.manager.Constants.NEVER;
+
+import holdfast.internal.manager.Action.Kind;
+import holdfast.internal.manager.Event.NodeState;
+
+/** The manager's record of one connection, from the start of its dial. */
+final class Connection {
+    final long id;
+    final Address address;
+    final Kind kind;
+    final long dialedAt;
+    NodeState state = NodeState.UNKNOWN;
+    long openedAt = NEVER;
+    long respondedAt = -NEVER;
+    long pingedAt = -NEVER;
+    long failedAt = -NEVER;
+    boolean awaitsPong;
+    boolean isOutdated;
+    boolean isDrained = true;
+    /** Whether the stream has been open for a while, and has responded to a request. */
+    boolean isStable;
+    /** Whether the dial has hung for long enough to select HTTP. */
+    boolean isHung;
+
+    Connection(long id, Address address, Kind kind, long dialedAt) {
+        this.id = id;
+        this.address = address;
+        this.kind = kind;
+        this.dialedAt = dialedAt;
+    }
+
+    boolean reaches(String node) {
+        return !node.isEmpty() && (node.equals(state.node()) || node.equals(address.name));
+    }
+}

@@ -1,0 +1,514 @@
+package holdfast.internal.manager;
+
+import static holdfast.internal.manager.Constants.NEVER;
+import static holdfast.internal.manager.Constants.clamp;
+
+import holdfast.internal.manager.Action.Kind;
+import holdfast.internal.manager.Action.Type;
+import holdfast.internal.manager.Event.Failure;
+import holdfast.internal.manager.Event.Load;
+import holdfast.internal.manager.Event.NodeState;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which connection carries a client's requests, and when to dial. It is a deterministic state machine without
+ * I/O, clocks or timers: {@link #step} maps an event to actions, which a driver performs.
+ */
+public final class ConnectionManager {
+    // The faults of a connection. Their sum orders connections from best to worst.
+    private static final int SLOW = 1;
+    private static final int NOT_READY = 2;
+    private static final int SILENT = 4;
+
+    /** The seed is positive, and less than {@link Integer#MAX_VALUE}. */
+    public record Options(boolean canStream, boolean canFallBack, boolean keepsSpare, long seed) {}
+
+    private final Options options;
+    private final List<Action> actions = new ArrayList<>();
+    private final Dialer dialer;
+    private final Backoff connecting = new Backoff();
+    private final Backoff replacing = new Backoff();
+    private final Backoff following = new Backoff();
+    private final Backoff searching = new Backoff();
+    private final Backoff upgrading = new Backoff();
+    private @Nullable Connection active;
+    private @Nullable Connection spare;
+    private Load load = new Load(0, 0, 0, 0, false, false, 0, NEVER, NEVER, List.of());
+    private String leader = "";
+    /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
+    private long now;
+    /** How long the active connection has left a request unanswered. */
+    private long stalledMillis;
+
+    private long steppedAt = NEVER;
+    private long tickedAt;
+    private long usedAt = -NEVER;
+    private long activity;
+    private long raisedTimeoutMillis;
+    private long raisedAt;
+    private long switchedAt = -NEVER;
+    private long resentAt = -NEVER;
+    private long faultySince = NEVER;
+    private long newWaitAt = -NEVER;
+    private long unconfirmedSince = NEVER;
+
+    public ConnectionManager(Options options) {
+        this.options = options;
+        dialer = new Dialer(options, actions);
+        searching.jitter = dialer.random();
+        upgrading.jitter = searching.jitter;
+    }
+
+    /** Returns the interval at which the manager needs ticks, or {@link Constants#NEVER}. */
+    public long tickMillis() {
+        boolean isUnsettled = active == null ? hasWork() : active.awaitsPong || unconfirmedSince != NEVER;
+        if (load.requests() > 0 || isUnsettled || (load.hasProgress() && isBusy())) {
+            return requestTickMillis();
+        }
+        return active == null && spare == null && dialer.pending.isEmpty() ? NEVER : Constants.QUIET_TICK;
+    }
+
+    /** Returns the interval of ticks while a request is pending. */
+    public long requestTickMillis() {
+        return isBusy() ? Constants.BUSY_TICK : Constants.TICK;
+    }
+
+    /** Applies an event at a time of a monotonic clock. */
+    public List<Action> step(long time, Event event) {
+        now += clamp(time - steppedAt, 0, tickMillis() + Constants.TICK);
+        steppedAt = time;
+        actions.clear();
+        dialer.followUp = null;
+        apply(event);
+        dialer.expire(now);
+        monitor(active);
+        monitor(spare);
+        selectActive();
+        retry();
+        closeSurplus();
+        dial();
+        return List.copyOf(actions);
+    }
+
+    // Events
+
+    private void apply(Event event) {
+        if (event instanceof Event.Addresses addresses) {
+            dialer.setAddresses(addresses.names());
+        } else if (event instanceof Load latest) {
+            load = latest;
+            tick();
+        } else if (event instanceof Event.OfConnection change) {
+            connections().filter(each -> each.id == change.id()).findFirst().ifPresent(each -> apply(change, each));
+        }
+    }
+
+    private void apply(Event.OfConnection event, Connection connection) {
+        if (event instanceof Event.Opened opened) {
+            opened(connection, opened.state());
+        } else if (event instanceof Event.NodeChanged changed) {
+            connection.state = changed.state();
+        } else if (event instanceof Event.Closed closed) {
+            closed(connection, closed.failure());
+        } else if (event instanceof Event.Outdated) {
+            connection.isOutdated = true;
+        } else if (event instanceof Event.Pong) {
+            connection.awaitsPong = false;
+            connection.respondedAt = now;
+        } else if (event instanceof Event.Failing && (connection.kind == Kind.HTTP || hasCaller())) {
+            // Renewals alone do not count: an election fails those of every client, and must not move them all.
+            connection.failedAt = now;
+        }
+    }
+
+    private void tick() {
+        long elapsed = now - tickedAt;
+        tickedAt = now;
+        // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
+        boolean isAtRisk = load.leaseMillis() < load.ttlMillis() / 3;
+        long counted = isAtRisk ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
+        stalledMillis = Math.min(load.oldestMillis(), stalledMillis + counted);
+        long gain = load.hasProgress() ? Constants.ACTIVITY : 0;
+        activity = Math.min(Math.max(activity - elapsed, 0) + gain, Constants.ACTIVITY_MAX);
+        if (hasWork() || load.hasProgress()) {
+            usedAt = now;
+        }
+        if (load.hasProgress() && active != null) {
+            active.respondedAt = now;
+        }
+        if (load.hasProgress() || load.waits() == 0) {
+            unconfirmedSince = NEVER;
+        }
+        if (load.hasNewWait() && load.waits() > 0) {
+            newWaitAt = now;
+            unconfirmedSince = Math.min(unconfirmedSince, now);
+        }
+        if (spare != null) {
+            spare.isDrained = !load.undrained().contains(spare.id);
+        }
+    }
+
+    /** A new connection starts as the spare. */
+    private void opened(Connection opened, NodeState state) {
+        dialer.opened(now, opened);
+        if (opened.kind == Kind.PROBE) {
+            return;
+        }
+        opened.state = state;
+        opened.address.node = state.node();
+        if (active == null) {
+            raiseTimeout(now - opened.dialedAt); // A slow handshake predicts slow responses.
+        }
+        if ((spare != null && faultsOf(opened) > faultsOf(spare)) || isRedundant(opened)) {
+            discard(opened);
+            return;
+        }
+        if (spare != null) {
+            discard(spare);
+        }
+        spare = opened;
+    }
+
+    private void closed(Connection connection, Failure failure) {
+        forget(connection);
+        dialer.closed(now, connection, failure, Math.min(Constants.FALLBACK, load.leaseMillis() / 2));
+    }
+
+    // Derived state
+
+    /** Returns the open connections and the unfinished dials. */
+    private Stream<Connection> connections() {
+        return Stream.concat(Stream.of(active, spare).filter(Objects::nonNull), dialer.pending.stream());
+    }
+
+    private boolean hasWork() {
+        return load.sessions() + load.waits() + load.requests() > 0;
+    }
+
+    private boolean isBusy() {
+        return activity >= Constants.BUSY;
+    }
+
+    /** Returns whether the application awaits a response. Otherwise only the leases limit the response time. */
+    private boolean hasCaller() {
+        return load.requests() > load.renewals() || load.waits() > 0 || isBusy();
+    }
+
+    /** Limits a timeout to a fraction of the TTL, and adds the time that resending all pending requests would take. */
+    private long scaled(long millis, int ttlDivisor) {
+        long millisMax = Math.min(Constants.TIMEOUT_MAX, load.ttlMillis() / ttlDivisor);
+        long perWait = active != null && active.kind == Kind.HTTP ? Constants.HTTP_WAIT : 1;
+        return Math.min(millis, millisMax) + Math.min(load.requests() + load.waits() * perWait, load.ttlMillis() / 6);
+    }
+
+    private long decayedTimeoutMillis() {
+        return raisedTimeoutMillis >> Math.min((now - raisedAt) / Constants.TIMEOUT_HALF_LIFE, 30);
+    }
+
+    private long baseTimeoutMillis() {
+        return Math.max(isBusy() ? Constants.BUSY_TIMEOUT : Constants.TIMEOUT, decayedTimeoutMillis());
+    }
+
+    /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
+    private long renewalMillis() {
+        long renewalsMin = load.waits() == 0 ? 1 : Constants.BULK_RENEWALS;
+        boolean isOnlyRenewing = load.renewals() >= renewalsMin && load.requests() == load.renewals();
+        return isOnlyRenewing ? Math.min(load.leaseMillis() / 2, Constants.RENEWAL_MAX) : 0;
+    }
+
+    private long timeoutMillis() {
+        return Math.max(renewalMillis(), scaled(hasCaller() ? baseTimeoutMillis() : NEVER, 6));
+    }
+
+    private void raiseTimeout(long millis) {
+        raisedTimeoutMillis = clamp(millis, decayedTimeoutMillis(), Constants.TIMEOUT_MAX);
+        raisedAt = now;
+    }
+
+    private int faultsOf(Connection connection) {
+        boolean isOverdue = connection == active ? stalledMillis > timeoutMillis() : !connection.isDrained;
+        boolean isSlow = isOverdue || now - connection.failedAt < Constants.FAILING;
+        long timeout = load.waits() > 0 ? scaled(baseTimeoutMillis(), 6) : timeoutMillis();
+        long pongMillis = Math.max(timeout, scaled(Constants.PING, 6));
+        boolean isSilent = connection.awaitsPong && silentMillisOf(connection) > pongMillis;
+        return (isSlow ? SLOW : 0) + (connection.state.isReady() ? 0 : NOT_READY) + (isSilent ? SILENT : 0);
+    }
+
+    private long silentMillisOf(Connection connection) {
+        return now - Math.max(connection.openedAt, Math.max(connection.pingedAt, connection.respondedAt));
+    }
+
+    /** A second connection to the active node is useful only if the first may be broken. */
+    private boolean isRedundant(Connection connection) {
+        String node = connection.state.node();
+        return active != null
+                && !node.isEmpty()
+                && node.equals(active.state.node())
+                && !active.awaitsPong
+                && !active.isOutdated;
+    }
+
+    private boolean needsLeader() {
+        return isBusy() && !leader.isEmpty() && active != null && !active.reaches(leader);
+    }
+
+    private boolean mayFollowLeader() {
+        return needsLeader() && now - following.since >= following.delay(1, Constants.LEADER, Constants.BACKOFF_MAX);
+    }
+
+    private boolean hasGoodSpare() {
+        return spare != null && faultsOf(spare) < NOT_READY;
+    }
+
+    // Decisions, in the order of a step
+
+    private void monitor(@Nullable Connection stream) {
+        if (stream == null || stream.kind != Kind.STREAM) {
+            return;
+        }
+        if (stream.awaitsPong) {
+            if (silentMillisOf(stream) >= Constants.SILENT_MAX + timeoutMillis()) {
+                actions.add(new Action.Command(Type.CLOSE, stream.id));
+                closed(stream, Failure.FAILED);
+            }
+            return;
+        }
+        if (!stream.isStable && stream.respondedAt >= stream.openedAt && now - stream.openedAt >= Constants.STABLE) {
+            stream.isStable = true;
+            stream.address.clearEvidence();
+            dialer.addresses.forEach(address -> address.probeId = 0);
+        }
+        long interval = 2 * stream.state.idleMillis() / 3;
+        if (stream == active && load.waits() > 0) {
+            interval = Math.min(interval, clamp((now - newWaitAt) / 4, Constants.PING, Constants.WAIT_PING_MAX));
+        }
+        // Before a switch is due, pings show which connections work at all.
+        boolean isInDoubt = 2 * stalledMillis > timeoutMillis()
+                && active != null
+                && now - stream.pingedAt >= Constants.PING
+                && (stream == active || now > stream.openedAt);
+        if (isInDoubt || silentMillisOf(stream) >= interval) {
+            stream.awaitsPong = true;
+            stream.pingedAt = now;
+            actions.add(new Action.Command(Type.PING, stream.id));
+        }
+    }
+
+    private void selectActive() {
+        if (active == null) {
+            if (spare != null) {
+                activate(spare, Type.SWITCH);
+            }
+            return;
+        }
+        if (!active.state.leader().equals(leader)) {
+            leader = active.state.leader();
+            following.attempts = 0;
+        }
+        int faults = faultsOf(active);
+        if (faults > 0) {
+            faultySince = Math.min(faultySince, now);
+        } else if (load.requests() == 0 || (load.hasProgress() && tickedAt > switchedAt)) {
+            faultySince = NEVER;
+        }
+        if (spare == null || spare.awaitsPong || spare.isOutdated) {
+            return;
+        }
+        int spareFaults = faultsOf(spare);
+        boolean isUpgrade = active.kind == Kind.HTTP && spare.kind == Kind.STREAM;
+        // The backoff of dials already limits the switches to new connections.
+        boolean isNew = spare.openedAt == now;
+        boolean maySwitch = isNew || now - switchedAt >= scaled(baseTimeoutMillis(), 6);
+        boolean isReplacement = isNew && spareFaults == 0 && faultySince != NEVER;
+        if ((spareFaults < faults && maySwitch) || isReplacement) {
+            raiseTimeout(2 * baseTimeoutMillis());
+            switchedAt = now;
+            if (active.reaches(leader)) {
+                following.record(now, dialer.random());
+            }
+            activate(spare, Type.SWITCH);
+        } else if (spareFaults <= faults && (active.isOutdated || isUpgrade)) {
+            activate(spare, faults > 0 ? Type.SWITCH : Type.MOVE);
+        } else if (spareFaults + faults == 0 && spare.reaches(leader) && (isNew ? needsLeader() : mayFollowLeader())) {
+            following.record(now, dialer.random());
+            activate(spare, Type.MOVE);
+        }
+    }
+
+    private void activate(Connection next, Type type) {
+        spare = active;
+        active = next;
+        stalledMillis = 0;
+        actions.add(new Action.Command(type, next.id));
+        if (next.kind == Kind.HTTP && load.waits() > 0) {
+            unconfirmedSince = now; // An HTTP connection opens without a response from its node.
+        }
+        if (spare != null) {
+            spare.isDrained = false;
+            dialer.demote(spare.address);
+            if (isTemporary(spare)) {
+                discard(spare);
+            }
+        }
+    }
+
+    private boolean isTemporary(Connection second) {
+        return second.kind == Kind.HTTP || !options.keepsSpare();
+    }
+
+    private void retry() {
+        if (active == null) {
+            return;
+        }
+        long resendMillis = Math.max(renewalMillis(), scaled(NEVER, 4));
+        if (Math.min(stalledMillis, now - resentAt) > resendMillis) {
+            resentAt = now;
+            actions.add(new Action.Resend(resendMillis / 2));
+        }
+        // A slow node looks like a held lock. Only a request with a prompt response distinguishes them.
+        if (now - unconfirmedSince >= Constants.CONFIRM_WAIT) {
+            unconfirmedSince = NEVER;
+            if (load.requests() == 0) {
+                actions.add(new Action.Renew());
+            }
+        }
+    }
+
+    private void closeSurplus() {
+        boolean isIdle = now - usedAt >= Constants.SPARE_IDLE;
+        boolean isHealthy = active != null && faultySince == NEVER && !active.isOutdated;
+        boolean isStreaming = active != null && active.kind == Kind.STREAM;
+        if (spare != null && (isIdle || spare.isOutdated || isRedundant(spare) || (isTemporary(spare) && isHealthy))) {
+            discard(spare);
+        }
+        if (active != null && now - usedAt >= Constants.IDLE) {
+            discard(active);
+        }
+        boolean isComplete = isStreaming && !needsLeader() && (hasGoodSpare() || !options.keepsSpare());
+        for (Connection dial : dialer.pending) {
+            if (isHealthy && (isComplete || dial.kind != Kind.STREAM)) {
+                dialer.cancel(dial);
+            }
+        }
+    }
+
+    private void discard(Connection connection) {
+        forget(connection);
+        actions.add(new Action.Command(Type.DRAIN, connection.id));
+    }
+
+    private void forget(Connection connection) {
+        active = connection == active ? null : active;
+        spare = connection == spare ? null : spare;
+    }
+
+    /** Starts at most one dial, for the most urgent reason. */
+    private void dial() {
+        boolean needsReplacement = active != null && hasWork() && (faultySince != NEVER || active.isOutdated);
+        boolean needsSearch = active != null && needsSearch(active);
+        boolean isHttp = active != null && active.kind == Kind.HTTP;
+        connecting.update(now, active == null && hasWork(), Constants.CONNECT_MAX);
+        replacing.update(now, needsReplacement, Constants.BACKOFF_RESET);
+        following.update(now, needsLeader(), Constants.BACKOFF_RESET);
+        searching.updateDeferred(now, needsSearch && !isHttp);
+        upgrading.updateDeferred(now, needsSearch && isHttp);
+        if (active == null) {
+            dialUrgently(connecting, hasWork() ? connectDelay() : NEVER);
+        } else if (needsReplacement) {
+            dialUrgently(replacing, replaceDelay(active));
+        } else if (!dialLeader() && needsSearch) {
+            search(active);
+        }
+    }
+
+    private boolean needsSearch(Connection current) {
+        return current.kind == Kind.HTTP
+                ? options.canStream() && now - usedAt < Constants.SPARE_IDLE
+                : options.keepsSpare() && !hasGoodSpare() && (load.sessions() > 0 || isBusy());
+    }
+
+    /** Returns the longest delay of a dial that a request depends on. */
+    private long urgentMillis() {
+        return clamp(load.leaseMillis() / 2, Constants.SECOND_DIAL, Constants.LATER_DIAL);
+    }
+
+    private long connectDelay() {
+        long sessionMillisMax = clamp(load.leaseMillis() / 4, Constants.SECOND_DIAL, Constants.SESSION_CONNECT_MAX);
+        long millisMax = load.sessions() > 0 ? sessionMillisMax : Constants.CONNECT_MAX;
+        long quickDials = clamp(dialer.addresses.size(), 2, Constants.QUICK_DIALS_MAX);
+        boolean isInGracePeriod = load.waits() > 0 && connecting.attempts < quickDials + Constants.WAITER_DIALS;
+        return connecting.delay(quickDials, Constants.CONNECT, isInGracePeriod ? Constants.SECOND_DIAL : millisMax);
+    }
+
+    /** Returns {@link Constants#NEVER} if a dial would not help now. */
+    private long replaceDelay(Connection current) {
+        int faults = faultsOf(current);
+        int spareFaults = spare == null ? SILENT : faultsOf(spare);
+        if (spareFaults >= SILENT || (spareFaults >= NOT_READY && faults < NOT_READY)) {
+            long millisMax = faults == NOT_READY ? Constants.BACKOFF_MAX : urgentMillis();
+            return faults == 0 && !current.isOutdated ? NEVER : replacing.delay(1, Constants.REPLACE, millisMax);
+        }
+        // A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
+        long millis = scaled(NEVER, 4);
+        long firstMillis = Math.min(millis + millis * searching.jitter / 2_000, load.leaseMillis());
+        // An expired lease is no longer at risk.
+        long millisMax = clamp(load.leaseMillis() == 0 ? NEVER : load.leaseMillis(), millis, Constants.BACKOFF_MAX);
+        return now - faultySince < firstMillis ? NEVER : replacing.delay(0, millis, millisMax);
+    }
+
+    private void dialUrgently(Backoff backoff, long delayMillis) {
+        if (delayMillis == NEVER) {
+            return;
+        }
+        // When a whole fleet reconnects, each extra handshake delays another holder's first.
+        long spacingMin = active == null && !hasCaller() ? scaled(NEVER, 4) : 0;
+        if (dialer.followUp != null) {
+            dialer.dial(now, dialer.followUp, dialer.kindAt(now, dialer.followUp));
+        } else if (now - backoff.since >= delayMillis && dialer.isSpaced(now, spacingMin, urgentMillis())) {
+            // After one round, the addresses in use get their turn: only their connections may be broken.
+            Stream<Connection> avoided = backoff.attempts < dialer.addresses.size() - 1 ? connections() : Stream.of();
+            dialer.select(now, dialer.addresses, avoided).ifPresent(address -> {
+                backoff.record(now, dialer.random());
+                dialer.dial(now, address, dialer.kindAt(now, address));
+            });
+        }
+    }
+
+    private boolean dialLeader() {
+        if (!mayFollowLeader() || (spare != null && spare.reaches(leader))) {
+            return false;
+        }
+        var known = dialer.addressesWhere(address -> address.name.equals(leader) || address.node.equals(leader));
+        var candidates = new ArrayList<>(known.isEmpty() ? dialer.addressesWhere(each -> each.node.isEmpty()) : known);
+        connections().forEach(connection -> candidates.remove(connection.address));
+        return dialStream(following, candidates);
+    }
+
+    /** Looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet. */
+    private void search(Connection current) {
+        boolean isUpgrade = current.kind == Kind.HTTP;
+        Backoff backoff = isUpgrade ? upgrading : searching;
+        long spread = isUpgrade ? Constants.FALLBACK : Math.min(Constants.SEARCH_SPREAD_MAX, 2 * load.ttlMillis() / 3);
+        long delay = backoff.delay(0, Constants.SEARCH, Constants.BACKOFF_MAX) + spread * backoff.jitter / 1_000;
+        if (now - backoff.since >= delay
+                && dialer.pending.stream().allMatch(dial -> now - dial.dialedAt >= Constants.LATER_DIAL)) {
+            // Without node IDs, only another address is known to reach another node.
+            boolean mayShare = isUpgrade || !current.state.node().isEmpty();
+            dialStream(backoff, dialer.addressesWhere(address -> mayShare || address != current.address));
+        }
+    }
+
+    private boolean dialStream(Backoff backoff, List<Address> candidates) {
+        var address = dialer.select(now, candidates, connections().filter(each -> each.kind == Kind.STREAM));
+        if (address.isEmpty() || !dialer.isSpaced(now, 0, NEVER)) {
+            return false;
+        }
+        backoff.record(now, dialer.random());
+        dialer.dial(now, address.get(), Kind.STREAM);
+        return true;
+    }
+}

@@ -1,0 +1,8 @@
+/**
+ * A port of the connection manager in {@code src/client/manager}. Its specification is
+ * {@code docs/reference/connections.md}, and its tests replay {@code clients/transcripts}.
+ */
+@NullMarked
+package holdfast.internal.manager;
+
+import org.jspecify.annotations.NullMarked;
