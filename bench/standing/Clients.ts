@@ -3,11 +3,13 @@
  */
 import { Effect, type Scope } from "effect"
 import { copyFileSync } from "node:fs"
-import { join } from "node:path"
+import { delimiter, join } from "node:path"
+import { javaClientJar, releasedJavaClientJar } from "../../test/support/adapters/Programs.ts"
 import type { Command } from "../../test/support/Process.ts"
 import { installationOf, previous, type Release, unpack } from "../../test/support/Release.ts"
 import { tempDir } from "../../test/support/TempDir.ts"
 import { Etcd } from "../peers/etcd/Etcd.ts"
+import { Java } from "../peers/java/Java.ts"
 import { Python } from "../peers/python/Python.ts"
 import { output, type Requirements } from "../peers/System.ts"
 import type { SystemName } from "./Systems.ts"
@@ -47,6 +49,15 @@ const buildPython: Client["build"] = Effect.fnUntraced(function*(release) {
   return ["env", `PYTHONPATH=${join(tree, sources)}`, python, "-B", join(import.meta.dirname, "fleet.py")]
 })
 
+const buildJava: Client["build"] = Effect.fnUntraced(function*(release) {
+  const directory = yield* tempDir
+  const jar = yield* release === "current"
+    ? javaClientJar
+    : releasedJavaClientJar(release === "previous" ? previous : release)
+  yield* output("javac", ["-cp", jar, "-d", directory, join(import.meta.dirname, "Fleet.java")])
+  return ["java", "-cp", [jar, directory].join(delimiter), "Fleet"]
+})
+
 const go = { needs: ["go"], hint: "install Go" }
 
 export const clients = {
@@ -54,5 +65,6 @@ export const clients = {
   go: { ...go, system: "holdfast", build: buildGo("holdfast") },
   typescript: { needs: [], hint: "", system: "holdfast", build: buildTypeScript },
   python: { needs: [python], hint: Python.hint, system: "holdfast", build: buildPython },
+  java: { needs: Java.needs, hint: Java.hint, system: "holdfast", build: buildJava },
   etcd: { needs: Etcd.needs, hint: Etcd.hint, system: "etcd", build: buildGo("etcd") }
 } satisfies Record<string, Client>

@@ -8,6 +8,7 @@ import { buildClientJar, copyJavaSources, javaPrograms, jvmOptions } from "../..
 import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/tools.ts"
 import { file as existingFile } from "../Prerequisite.ts"
 import { runIn } from "../Process.ts"
+import { type Released, unpack } from "../Release.ts"
 import { tempDir } from "../TempDir.ts"
 import type { Program } from "./Adapter.ts"
 import { pythonDependencies } from "./Toolchains.ts"
@@ -57,6 +58,12 @@ export const goAdapter = Effect.fnUntraced(function*(bug: Bug | null) {
 }, Effect.orDie)
 
 export const javaClientJar = Effect.orDie(Effect.flatMap(tempDir, (path) => buildClientJar(copyJavaSources(path))))
+
+export const releasedJavaClientJar = Effect.fnUntraced(function*(release: Released) {
+  const directory = yield* tempDir
+  unpack(release, directory, "clients/java")
+  return yield* buildClientJar(join(directory, "clients/java"))
+}, Effect.orDie)
 
 export const javaAdapter = Effect.gen(function*() {
   const directory = yield* tempDir
