@@ -42,6 +42,7 @@ export class ConnectionManager {
   #active: Connection | null = null
   #spare: Connection | null = null
   #load = noLoad
+  #isRenewingInBulk = false
   #leader = ""
 
   /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
@@ -110,6 +111,7 @@ export class ConnectionManager {
     const elapsed = now - this.#tickedAt
     this.#tickedAt = now
     this.#load = load
+    this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
     // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
     const isAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
     const counted = isAtRisk ? elapsed : Math.min(elapsed, this.requestTickMillis + constants.busyTickMillis)
@@ -192,7 +194,7 @@ export class ConnectionManager {
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
   get #renewalMillis(): number {
     const { leaseMillis, renewals, requests, waits } = this.#load
-    const isOnlyRenewing = renewals > 0 && requests === renewals && (waits === 0 || renewals >= constants.bulkRenewals)
+    const isOnlyRenewing = renewals > 0 && requests === renewals && (waits === 0 || this.#isRenewingInBulk)
     return isOnlyRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
   }
 

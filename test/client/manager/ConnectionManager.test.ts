@@ -200,9 +200,11 @@ describe("a faulty cluster", () => {
   it("a wait does not cause duplicates of many slow renewals", () =>
     scenario("bulk-renewals", {}, (world) => {
       establish(world, 60_000)
-      world.change(world.nodes, { responseMillis: 5_000 })
       world.wait()
-      for (let count = 0; count < constants.bulkRenewals; count += 1) world.request(true)
+      for (let count = 1; count <= constants.bulkRenewals; count += 1) {
+        world.active!.node.responseMillis = 300 * count
+        world.request(true)
+      }
       world.run(5_500)
       expect(world.count("switch") + world.count("resend")).toBe(0)
     }))
