@@ -86,6 +86,8 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     // These two expect a reused session's grant to be returned without a renewal, although it reports a lease of 1 ms.
     ["lease_lifecycle_test.go", "TestReusedSessionIsRenewedWithItsAcquireAfterTwoPercentOfItsTTL"],
     ["session_pool_test.go", "TestLeaseOfAReusedSessionMovesOnlyWithTheResponseToItsRenewal"],
+    // This test modifies the sessions of the simulated cluster, which the current harness keeps elsewhere.
+    ["lease_lifecycle_test.go", "TestCloseWaitsUpToFiveSecondsForTheReleaseOfALockThatWasLostInAnOutage"],
     // These pin the hedging, the bypasses, the limiters and the delays that the connection manager has replaced.
     ["stream_test.go", "TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers"],
     ["stream_test.go", "TestFewRequestsUseHTTPDuringAReconnectAndReleasesDoNotBlockRenewals"],
