@@ -13,6 +13,7 @@ import (
 const (
 	maxAttemptsInFlight      = 6
 	firstBackoff, maxBackoff = 50 * time.Millisecond, time.Second
+	watchResendAfter         = 4 * time.Second
 	failureResetAfter        = 5 * time.Second
 )
 
@@ -155,6 +156,8 @@ func (c *call) prepare(a *attempt) bool {
 		if c.resumeAt = a.writtenAt + a.blocks; !a.resumes {
 			c.resumeAt += c.responseTime()
 		}
+	} else if c.is(opWatch) {
+		a.resumes, c.resumeAt = true, a.writtenAt+watchResendAfter
 	}
 	c.attempts, c.current, c.queued = append(c.attempts, a), a, nil
 	c.firstSentAt = earliest(c.firstSentAt, a.writtenAt)
@@ -169,13 +172,10 @@ func (c *call) responseTime() time.Duration {
 	return latest(earliest(c.ttl/6, maxBackoff), 2*firstBackoff)
 }
 
-// unansweredSince lets a renewal wait while the node is completing others, unless its lease is at risk. Duplicates would
-// lengthen the node's backlog, and so cause more duplicates.
-func (c *call) unansweredSince(now time.Duration) time.Duration {
-	if renewedAt := c.driver.renewedAt; c.isScheduled && renewedAt > c.firstSentAt && c.expiresAt-now >= c.ttl/3 {
-		return renewedAt + c.responseTime()
-	}
-	return c.firstSentAt
+// testsConnection reports whether the call's failures are faults of the active connection. A gateway that blocks only
+// watches must not move the sessions of a working stream.
+func (c *call) testsConnection() bool {
+	return !c.is(opWatch) || c.driver.activeStream.Load() == nil || c.driver.renewer.size() == 0
 }
 
 func (c *call) isBackingOff() bool { return c.retryAt != forever }
@@ -197,7 +197,7 @@ func (c *call) onTimer() {
 	case now >= c.resumeAt:
 		c.resumeAt = forever
 		c.send(false)
-	case now >= c.retryAt && c.mayBatch:
+	case now >= c.retryAt && c.mayBatch && d.active != nil && d.active.stream == nil: // The batch stays together.
 		resend(d.requests, func(other *call) bool { return other.mayBatch && other.isBackingOff() })
 	case now >= c.retryAt:
 		c.send(true)
@@ -241,9 +241,6 @@ func (c *call) recordResponse(a *attempt) {
 	d.respondedAt, d.hasWarned = d.uptime(), false
 	d.hasProgress = d.hasProgress || a.conn == d.active
 	d.hasNewWait = d.hasNewWait && c.isWait
-	if c.is(opRenew) && a.conn == d.active {
-		d.renewedAt = d.respondedAt
-	}
 	if a.conn == c.testedOn {
 		sendSingly(c.followers)
 	}
@@ -274,7 +271,7 @@ func (c *call) retry(a *attempt, resp *response) {
 	}
 	c.retryAt = now + delay
 	c.setTimer()
-	if isRepeated && !isLimited {
+	if isRepeated && !isLimited && c.testsConnection() {
 		a.conn.report(manager.Event{Type: manager.Failing})
 	}
 }

@@ -20,7 +20,7 @@ type connection struct {
 	http   httpSender // Next to a stream, it sends only what a stream cannot encode, such as a watch.
 
 	inFlight   map[int64]*attempt
-	unanswered int         // The attempts in flight, without waits and pings.
+	unanswered int         // The attempts in flight that expect a prompt response.
 	drainTimer *time.Timer // Set when the connection begins to drain.
 }
 
@@ -117,7 +117,9 @@ type attempt struct {
 	cancel    func()        // Closes the HTTP request. Nil on a stream.
 }
 
-func (a *attempt) expectsPromptResponse() bool { return a.blocks == 0 && !a.is(opPing) }
+func (a *attempt) expectsPromptResponse() bool {
+	return a.blocks == 0 && !a.is(opPing) && !a.is(opWatch)
+}
 
 // begin puts the attempt in flight. It reports false if the attempt is no longer needed.
 func (a *attempt) begin() bool {

@@ -28,7 +28,8 @@ type driver struct {
 	manager     *manager.Manager
 	connections map[int]*connection
 	active      *connection
-	switched    chan struct{} // Closed at the next switch.
+	switched    chan struct{} // Closed at the next failover.
+	isIdle      bool          // Whether the manager has closed the active connection for lack of work.
 	timer       *time.Timer
 	tickAt      time.Duration
 	isClosed    bool
@@ -37,7 +38,6 @@ type driver struct {
 	newCalls        []*call            // Started since the previous tick.
 	lastID          int64              // Of a call or an attempt.
 	respondedAt     time.Duration      // When a call last had a definite response.
-	renewedAt       time.Duration      // The same for a renewal on the active connection.
 
 	hasProgress, hasNewWait, hasWarned bool
 }
@@ -148,13 +148,13 @@ func (d *driver) load() manager.Load {
 	const never = time.Duration(manager.Never) * time.Millisecond
 	load := manager.Load{Waits: int64(len(d.waits)), HasProgress: d.hasProgress, HasNewWait: d.hasNewWait}
 	sessions, ttl := d.renewer.summary()
-	now, firstSentAt, expiresAt := d.now(), forever, forever
+	firstSentAt, expiresAt := forever, forever
 	for c := range d.requests {
-		if c.isThrottled {
+		if c.isThrottled || !c.testsConnection() {
 			continue
 		}
 		load.Requests++
-		firstSentAt, ttl = earliest(firstSentAt, c.unansweredSince(now)), earliest(ttl, c.ttl)
+		firstSentAt, ttl = earliest(firstSentAt, c.firstSentAt), earliest(ttl, c.ttl)
 		expiresAt = earliest(expiresAt, c.expiresAt)
 		if c.isScheduled {
 			load.Renewals++
@@ -167,7 +167,7 @@ func (d *driver) load() manager.Load {
 	}
 	load.Sessions, load.TTLMillis = int64(sessions), earliest(ttl, never).Milliseconds()
 	load.OldestMillis = latest(d.uptime()-firstSentAt, 0).Milliseconds()
-	load.LeaseMillis = earliest(latest(expiresAt-now, 0), never).Milliseconds()
+	load.LeaseMillis = earliest(latest(expiresAt-d.now(), 0), never).Milliseconds()
 	return load
 }
 
@@ -176,8 +176,11 @@ func (d *driver) perform(action manager.Action) {
 	case manager.Dial:
 		d.dial(action.ID, d.nodes.named(action.Address), action.Kind)
 	case manager.Switch:
-		close(d.switched)
-		d.switched = make(chan struct{})
+		if !d.isIdle {
+			close(d.switched)
+			d.switched = make(chan struct{})
+		}
+		d.isIdle = false
 		d.activate(conn, func(*call) bool { return true })
 	case manager.Move:
 		d.activate(conn, func(c *call) bool { return c.isWait || c.is(opRenew) || c.current == nil || c.queued != nil })
@@ -195,6 +198,7 @@ func (d *driver) perform(action manager.Action) {
 			}
 		})
 	case manager.Drain:
+		d.isIdle = d.isIdle || conn == d.active
 		conn.drain()
 	case manager.Close:
 		conn.close(errNoResponse)

@@ -190,6 +190,32 @@ func TestHolderLeavesAnAddressThatWasRemovedFromDNS(t *testing.T) {
 	})
 }
 
+func TestRateLimitOnABatchCausesNoSwitch(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.hold(2)
+		s.setNetwork(returning(problem(http.StatusTooManyRequests, "overloaded")))
+		s.runTo(5 * time.Second)
+		wantEqual(s.T, "node of the fourth batch", s.sent("renew-many")[3].node, "a")
+	})
+}
+
+func TestBlockedWatchIsRetriedWithoutMovingTheSessionsOfAStream(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		s.acquire()
+		for _, gateway := range []network{s.partitioned, returning(fields{"status": 502})} {
+			s.locked(func() { s.operations = nil })
+			s.intercept("events", gateway)
+			_, err := s.Watch(s.ctx, "")
+			wantError(s.T, err, ErrUnavailable)
+			wantEqual(s.T, "retried", len(s.sent("events")) > 2, true)
+			for _, renewal := range s.sent("renew") {
+				wantEqual(s.T, "node", renewal.node, "a")
+			}
+		}
+	})
+}
+
 func TestAccountLimitIsErrOverloadedAndIsNotRetriedBeforeRetryAfterOrElsewhere(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()

@@ -189,11 +189,11 @@ func (h *httpSender) renewBatch(ctx context.Context, batch []*attempt) {
 	case !resp.isProblem():
 		h.testRoute(calls)
 	}
-	if err == nil {
-		err = statusError(resp)
+	if err == nil && !isTransient(resp.status) {
+		resp, err = nil, statusError(resp) // It concerns the route, and no single session.
 	}
 	for _, a := range batch {
-		a.end(nil, err)
+		a.end(resp, err)
 	}
 }
 

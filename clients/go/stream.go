@@ -31,7 +31,7 @@ type stream struct {
 	wake   chan struct{}
 
 	renewals, requests, opens, acquires queue
-	unreadAcquires                      int
+	unreadAcquires, acquiresSincePing   int
 
 	offered   credentials   // In the latest authenticate request.
 	offeredAt time.Duration // Forever while that request is in flight.
@@ -119,8 +119,8 @@ func (s *stream) write() error {
 	return message.err
 }
 
-// dequeue appends the attempts that may be written now. A wait has no prompt response, so a ping after every
-// maxUnreadAcquires acquires confirms that the node has read them.
+// dequeue appends the attempts that may be written now. A wait has no prompt response, so a ping after each half of
+// the window confirms that the node has read the acquires.
 func (s *stream) dequeue(batch []*attempt) []*attempt {
 	batch = s.renewals.take(batch, math.MaxInt)
 	batch = s.requests.take(batch, math.MaxInt)
@@ -128,9 +128,11 @@ func (s *stream) dequeue(batch []*attempt) []*attempt {
 	others := len(batch)
 	batch = s.acquires.take(batch, maxUnreadAcquires-s.unreadAcquires)
 	s.unreadAcquires += len(batch) - others
-	if len(batch) > others && s.unreadAcquires == maxUnreadAcquires {
+	if s.acquiresSincePing += len(batch) - others; s.acquiresSincePing >= maxUnreadAcquires/2 {
+		count := s.acquiresSincePing
+		s.acquiresSincePing = 0
 		s.post(opPing, nil, func(*response) {
-			s.unreadAcquires = 0
+			s.unreadAcquires -= count
 			s.flush()
 		})
 	}

@@ -9,12 +9,13 @@ const slow, notReady, silent = 1, 2, 4
 type Manager struct {
 	TickMillis int64 // The interval at which the manager needs ticks, or Never.
 
-	options       Options
-	actions       []Action
-	dialer        dialer
-	active, spare *connection
-	load          Load
-	leader        string
+	options          Options
+	actions          []Action
+	dialer           dialer
+	active, spare    *connection
+	load             Load
+	leader           string
+	isRenewingInBulk bool
 
 	connecting, replacing, following, searching, upgrading backoff
 
@@ -102,6 +103,7 @@ func (m *Manager) applyTo(c *connection, event Event) {
 func (m *Manager) tick(load Load) {
 	elapsed := m.now - m.tickedAt
 	m.tickedAt, m.load = m.now, load
+	m.isRenewingInBulk = load.Renewals >= choose(m.isRenewingInBulk, 1, bulkRenewals)
 	// A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
 	isAtRisk := load.LeaseMillis < load.TTLMillis/3
 	counted := choose(isAtRisk, elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
@@ -183,7 +185,7 @@ func (m *Manager) baseTimeoutMillis() int64 {
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
 func (m *Manager) renewalMillis() int64 {
 	isOnlyRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals &&
-		(m.load.Waits == 0 || m.load.Renewals >= bulkRenewals)
+		(m.load.Waits == 0 || m.isRenewingInBulk)
 	return choose(isOnlyRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
 }
 
