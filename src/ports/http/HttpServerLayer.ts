@@ -76,6 +76,7 @@ export const layer = (options: Options) =>
 const makeServer = (keepAliveMillis: number): Server => {
   const server = createServer({
     IncomingMessage: UpgradableRequest,
+    ServerResponse: SocketBuffers.TrackedResponse,
     // The default of Node.js, plus an identity token.
     maxHeaderSize: 16_384 + tokenBytesMax,
     headersTimeout: 10_000,
@@ -94,7 +95,7 @@ const makeServer = (keepAliveMillis: number): Server => {
 /** Accepts connections, and passes each one to the Node.js HTTP parser only after TLS detection. */
 const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: ConnectionLimiter, served: Set<Socket>) {
   const pipelining = new Pipelining(server, yield* FairScheduler.make)
-  const trackBuffers = SocketBuffers.makeTracker(server, yield* CurrentClientMemory)
+  const trackBuffers = SocketBuffers.makeTracker(server, yield* CurrentClientMemory, pipelining)
   const [parse, ...others] = server.listeners("connection")
   if (parse === undefined) throw new Error("broken invariant: a node:http server has a connection listener")
   const serve = (socket: Socket) => {

@@ -20,13 +20,21 @@ export class Pipelining {
   constructor(server: Server, takeTurn: TakeTurn) {
     this.#takeTurn = takeTurn
     // An upgraded connection no longer has an HTTP parser.
-    server.on("upgrade", ({ socket }: IncomingMessage) => this.#pipelines.get(socket)?.detach())
+    server.on("upgrade", ({ socket }: IncomingMessage) => {
+      this.#pipelines.get(socket)?.detach()
+      this.#pipelines.delete(socket)
+    })
     for (const event of ["request", "checkContinue"]) {
       server.on(event, ({ socket }: IncomingMessage, response: ServerResponse) => {
         // Node assigns the socket only to the response at the head of the queue.
         if (response.socket === null) this.#pipelines.get(socket)?.enqueue(response)
       })
     }
+  }
+
+  /** The output of the responses that wait for an earlier response on this connection. */
+  queuedBytes(socket: Socket): number {
+    return this.#pipelines.get(socket)?.queuedBytes ?? 0
   }
 
   /** Starts throttling a connection. Call this immediately after passing the socket to the Node.js HTTP parser. */
@@ -55,7 +63,13 @@ class Pipeline {
     socket.on("data", this.#onData)
     // Node 22 reports a lost connection only to the response that has the socket; Node 24 reports it to all. Without
     // this, a pipelined acquire would keep waiting after its client is gone.
-    socket.once("close", () => this.#responses.forEach(abort))
+    socket.on("close", this.#onClose)
+  }
+
+  get queuedBytes(): number {
+    let bytes = 0
+    for (const { writableLength } of this.#responses) bytes += writableLength
+    return bytes
   }
 
   enqueue(response: ServerResponse): void {
@@ -68,8 +82,10 @@ class Pipeline {
 
   detach(): void {
     this.#isDetached = true
-    this.#socket.removeListener("data", this.#onData)
+    this.#socket.off("data", this.#onData).off("close", this.#onClose)
   }
+
+  readonly #onClose = (): void => this.#responses.forEach(abort)
 
   readonly #onData = (bytes: Buffer): void => {
     // Reading a request body also resumes the socket.

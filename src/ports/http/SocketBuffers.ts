@@ -1,9 +1,10 @@
 /**
  * Reports the buffers of the HTTP port's connections, and large request bodies, to the memory budget for clients.
  */
-import type { IncomingMessage, Server } from "node:http"
+import { type IncomingMessage, type Server, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import { type ClientMemory, ConnectionBuffers, smallBufferBytes } from "../../net/ClientMemory.ts"
+import type { Pipelining } from "./PipeliningThrottle.ts"
 
 /** A body is kept as bytes and as text until its response has been sent. */
 const bodyOverhead = 2
@@ -16,13 +17,25 @@ const bySocket = new WeakMap<Socket, ConnectionBuffers>()
 /** Undefined if the node has no memory limit. A WebSocket reports its own messages. */
 export const buffersOf = (socket: Socket): ConnectionBuffers | undefined => bySocket.get(socket)
 
+/** Reports its output. Node.js has no event for the end of a response that is queued behind another. */
+export class TrackedResponse<Request extends IncomingMessage = IncomingMessage> extends ServerResponse<Request> {
+  override end(...args: Array<unknown>): this {
+    super.end(...args as Parameters<ServerResponse["end"]>)
+    bySocket.get(this.req.socket)?.changed()
+    return this
+  }
+}
+
 /** Returns a function that starts tracking a connection of the server. */
-export const makeTracker = (server: Server, memory: ClientMemory | null): (socket: Socket) => void => {
+export const makeTracker = (
+  server: Server,
+  memory: ClientMemory | null,
+  pipelining: Pipelining
+): (socket: Socket) => void => {
   if (memory === null) return () => {}
   for (const event of ["request", "checkContinue"] as const) {
     server.on(event, (request, response) => {
       const buffers = bySocket.get(request.socket)!
-      response.on("prefinish", () => buffers.changed())
       request.on("end", () => {
         // The input may include later pipelined requests.
         const bytes = Math.min(buffers.consumed(), bodyBytesMaxOf(request))
@@ -32,5 +45,8 @@ export const makeTracker = (server: Server, memory: ClientMemory | null): (socke
       })
     })
   }
-  return (socket) => void bySocket.set(socket, new ConnectionBuffers(memory, socket))
+  return (socket) => {
+    const unreadBytes = () => socket.writableLength + pipelining.queuedBytes(socket)
+    bySocket.set(socket, new ConnectionBuffers(memory, socket, unreadBytes))
+  }
 }

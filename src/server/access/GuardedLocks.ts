@@ -9,6 +9,8 @@ import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/ProblemsAfter
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
 import type { LockChange, TransactStep } from "../../lock/LockCommand.ts"
+import { type ClientMemory, CurrentClientMemory } from "../../net/ClientMemory.ts"
+import { bytesOfAcquire } from "../locks/BudgetedLocks.ts"
 import { type AcquireFacts, type Cancel, cancelActionFor } from "../locks/Cancellation.ts"
 import { type LockPrimitives, Locks, makeLocks } from "../locks/Locks.ts"
 import type { Settle } from "../locks/Propose.ts"
@@ -32,6 +34,7 @@ export const make = Effect.gen(function*() {
   const perform = guardPerform(
     guard,
     locks,
+    yield* CurrentClientMemory,
     (operation, inSession) => void run(leaveQueue(locks, operation, inSession))
   )
   return makeLocks({
@@ -69,6 +72,7 @@ const onlyExtends = ({ changes }: TransactStep): boolean => changes.every(({ _ta
 const guardPerform = (
   guard: Guard["Service"],
   locks: LockPrimitives,
+  memory: ClientMemory | null,
   dequeue: (operation: AcquireOperation, inSession: SessionContext) => void
 ): Perform =>
 (sent, inSession, settle) => {
@@ -101,6 +105,8 @@ const guardPerform = (
     }
   }
   return whilePermitted({
+    operation,
+    memory,
     facts: acquireFactsOf(operation, inSession),
     start: (settle) => locks.perform(acquire, inSession, settle),
     watchPermissions,
@@ -152,6 +158,8 @@ const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyAr
 }
 
 interface GuardedAcquire {
+  readonly operation: AcquireOperation
+  readonly memory: ClientMemory | null
   readonly facts: AcquireFacts
   readonly start: (settle: Settle) => Cancel
   /** Returns a function that stops watching. */
@@ -165,7 +173,8 @@ interface GuardedAcquire {
  * until the acquire completes. That can take a while: an acquire can outlive its connection, and even a non-blocking
  * acquire may wait for a leader.
  */
-const whilePermitted = ({ dequeue, facts, settle, start, watchPermissions }: GuardedAcquire): Cancel => {
+const whilePermitted = (acquire: GuardedAcquire): Cancel => {
+  const { dequeue, facts, memory, operation, settle, start, watchPermissions } = acquire
   let awaitsReply = true
   let stopWatching = () => {}
   const cancelStarted = start((result) => {
@@ -175,8 +184,11 @@ const whilePermitted = ({ dequeue, facts, settle, start, watchPermissions }: Gua
     settle(result)
   })
   const cancel: Cancel = (reason) => {
-    awaitsReply = false
     const action = cancelActionFor(reason, facts)
+    if (action === "watch" && awaitsReply && memory !== null) {
+      stopWatching = retainUntil(memory, bytesOfAcquire(operation), stopWatching)
+    }
+    awaitsReply = false
     if (action === "watch") return
     stopWatching()
     cancelStarted(reason)
@@ -189,6 +201,17 @@ const whilePermitted = ({ dequeue, facts, settle, start, watchPermissions }: Gua
     if (reportsDenial) settle(denial)
   })
   return cancel
+}
+
+/** A port stops counting an acquire when it cancels it, but a watched acquire stays in memory. */
+const retainUntil = (memory: ClientMemory, bytes: number, stopWatching: () => void): () => void => {
+  let retained = bytes
+  memory.retain(retained)
+  return () => {
+    memory.release(retained)
+    retained = 0
+    stopWatching()
+  }
 }
 
 /**

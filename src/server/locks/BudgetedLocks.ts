@@ -2,7 +2,7 @@
  * Counts acquires and reads against the memory budget for clients, and rejects new work while that budget is full.
  * Renewals and releases are never rejected, nor is the resumption or cancellation of a wait in this node's state.
  */
-import { Effect, flow, Layer } from "effect"
+import { Context, Effect, flow, Layer } from "effect"
 import { Overloaded } from "../../api/Problems.ts"
 import { bytesOf } from "../../data/StringMemorySize.ts"
 import { type ClientMemory, CurrentClientMemory } from "../../net/ClientMemory.ts"
@@ -35,14 +35,23 @@ export const layer = Layer.effect(
 
 export type BudgetRead = <A, E, R>(read: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Overloaded, R>
 
-/** A stream also applies this to the reads in its own queue. */
+const IsAdmitted = Context.Reference<boolean>("server/locks/IsAdmitted", { defaultValue: () => false })
+
+/** A stream also applies this to the reads in its own queue. Such a read is not counted or rejected again. */
 export const makeBudgetRead = Effect.map(CurrentClientMemory, (memory): BudgetRead => {
   if (memory === null) return (read) => read
   const release = Effect.sync(() => memory.release(readBytes))
   const retain = Effect.suspend(() =>
     memory.isFull ? Effect.fail(reject(memory)) : Effect.succeed(memory.retain(readBytes))
   )
-  return (read) => Effect.acquireUseRelease(retain, () => read, () => release)
+  return (read) =>
+    Effect.flatMap(
+      IsAdmitted,
+      (isAdmitted) =>
+        isAdmitted
+          ? read
+          : Effect.acquireUseRelease(retain, () => Effect.provideService(read, IsAdmitted, true), () => release)
+    )
 })
 
 const budgetPerform =
@@ -71,7 +80,7 @@ const budgetPerform =
     }
   }
 
-const bytesOfAcquire = ({ holding, lock, owner, value = "" }: AcquireOperation): number => {
+export const bytesOfAcquire = ({ holding, lock, owner, value = "" }: AcquireOperation): number => {
   let bytes = acquireBytes + bytesOf(lock) + bytesOf(owner) + bytesOf(value)
   if (holding !== undefined) { for (const { name } of holding) bytes += heldLockBytes + bytesOf(name) }
   return bytes

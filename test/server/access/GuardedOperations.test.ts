@@ -5,6 +5,7 @@ import { TestClock } from "effect/testing"
 import type { LockPage } from "../../../src/api/LockEndpoints.ts"
 import { NoLeader, Overloaded } from "../../../src/api/Problems.ts"
 import { Deadlock } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { ClientMemory, CurrentClientMemory } from "../../../src/net/ClientMemory.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
@@ -105,6 +106,22 @@ describe("An acquire", () => {
       reply(granted)
       expect([settled, watches.size]).toEqual([[[granted]], 0])
     }))
+
+  it.effect.each(["reply", "denial"])(
+    "a detached waiter counts against the memory budget until its %s",
+    (end) =>
+      Effect.gen(function*() {
+        const memory = new ClientMemory(1e6)
+        const { reply, start, watches } = yield* Effect.provideService(setUp(), CurrentClientMemory, memory)
+        const cancel = start({ ...acquire, value: "v".repeat(4_000) })
+        cancel("detached")
+        assert.isAbove(memory.usedBytes, 4_000)
+        if (end === "denial") watches.get("Acquire a")!()
+        reply(granted)
+        cancel("detached")
+        assert.strictEqual(memory.usedBytes, 0)
+      })
+  )
 
   it.effect("an acquire with an immediate reply leaves no permission watch", () =>
     Effect.gen(function*() {

@@ -1,5 +1,5 @@
 /** Which requests a node rejects while its memory for clients is full. */
-import { assert } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { ClientMemory, CurrentClientMemory } from "../../../src/net/ClientMemory.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
@@ -10,6 +10,14 @@ import { clusterTest, during, makeCluster, pass } from "../../cluster/Cluster.ts
 
 const acquire = (owner: string, waitMs: number, value = "") =>
   ({ _tag: "Acquire", lock: "a", owner, waitMs, value }) as const
+
+it.effect("a read that a stream has admitted is not rejected when it starts, although it filled the budget", () =>
+  Effect.gen(function*() {
+    const memory = new ClientMemory(1_000)
+    const budgetRead = yield* Effect.provideService(BudgetedLocks.makeBudgetRead, CurrentClientMemory, memory)
+    assert.isTrue(yield* budgetRead(budgetRead(Effect.sync(() => memory.isFull))))
+    assert.strictEqual(memory.usedBytes, 0)
+  }))
 
 clusterTest(
   "waiters that fill the budget cause the rejection of new work only, and free it when they end",
