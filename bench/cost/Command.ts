@@ -96,7 +96,7 @@ const percent = (fraction: number): string => `${(fraction * 100).toFixed(1)}%`
 
 const comparison = (baseline: Baseline.Baseline, figures: Measure.Figures): string =>
   table([
-    ["per lock cycle", "measured", "baseline", "change"],
+    ["per cycle", "measured", "baseline", "change"],
     ...Record.collect(figures, (name, value) => {
       const before = baseline.platform === Baseline.platform ? baseline.figures[name] : undefined
       return [name, formatted(value), ...before === undefined ? [] : [formatted(before), percent(value / before - 1)]]
@@ -129,7 +129,7 @@ const printProfiles = Effect.fnUntraced(function*(
       const total = costs.reduce((sum, [, value]) => sum + value, 0)
       const rows = costs.toSorted(([, a], [, b]) => b - a).slice(0, top)
         .map(([name, value]) => [name.slice(0, 90), formatted(value), percent(value / total)])
-      const title = `${load}: ${role} ${units[kind]} per lock cycle`
+      const title = `${load}: ${role} ${units[kind]} per cycle`
       yield* Console.log(`${table([[title, formatted(total), ""], ...rows])}\n`)
     }
   }

@@ -32,8 +32,8 @@ const setTimeout = (callback: () => void, millis = 1): Timeout => {
   return timeout
 }
 
-const clearTimeout = (timeout: Timeout | undefined): void => {
-  if (timeout !== undefined) pending.get(timeout.deadline)?.delete(timeout)
+const clearTimeout = (timeout: Timeout | null | undefined): void => {
+  if (timeout) pending.get(timeout.deadline)?.delete(timeout)
 }
 
 /** Must run before the measured code is loaded, because that code keeps references to the timer functions. */

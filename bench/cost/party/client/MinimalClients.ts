@@ -1,6 +1,6 @@
 /**
  * The smallest clients that take a lock over plain HTTP, the streaming API and the etcd protocol. They exist to measure
- * the node, so they neither renew nor fail over.
+ * the node, so they never fail over, and renew only on request.
  */
 import { WebSocket } from "@effect/platform-node/NodeWS"
 import assert from "node:assert"
@@ -42,9 +42,20 @@ const http = (address: string): Promise<Client> => {
   })
 }
 
-const streaming = async (address: string): Promise<Client> => {
+const openSocket = async (address: string): Promise<WebSocket> => {
   const socket = new WebSocket(`ws://${address}/v1/stream`)
   await once(socket, "message")
+  return socket
+}
+
+export const connectAndClose = async (address: string): Promise<void> => {
+  const socket = await openSocket(address)
+  socket.close()
+  await once(socket, "close")
+}
+
+const streaming = async (address: string): Promise<Client & { readonly renew: () => Promise<unknown> }> => {
+  const socket = await openSocket(address)
   const call = async (body: Body): Promise<Body> => {
     socket.send(JSON.stringify([{ id: 1, ...body }]))
     const [response] = JSON.parse(String((await once(socket, "message"))[0]))
@@ -54,6 +65,7 @@ const streaming = async (address: string): Promise<Client> => {
   const { session } = await call({ op: "open", ttlMs: 300_000 })
   let seq = 0
   return {
+    renew: () => call({ op: "renew", session }),
     acquire: async (name) => {
       const { token } = await call({ op: "acquire", session, name, waitMs: 60_000, seqDone: seq, seq: ++seq })
       return { release: () => call({ op: "release", session, name, token, seqDone: seq, seq: ++seq }) }

@@ -13,9 +13,10 @@ const [library, address, pattern, protocol] = process.argv.slice(2) as [string, 
 Lockstep.install()
 const { createClient }: typeof Holdfast = await import(pathToFileURL(library).href)
 
+const minimal = protocol === "rpc" ? null : await import("./MinimalClients.ts")
 const connect = protocol === "rpc"
   ? () => createClient({ nodes: [address], label: "cost" })
-  : (await import("./MinimalClients.ts")).minimalClients[protocol]
+  : minimal!.minimalClients[protocol]
 
 /**
  * Separate programs do not act in unison. Without this limit, all workers would send in the same step, and the leader
@@ -29,8 +30,14 @@ const nextSlot = () => new Promise<void>((resolve) => waiting.push(resolve))
 let workers = 0
 let cycles = 0
 
+const repeat = async (operation: () => Promise<unknown>): Promise<never> => {
+  for (;; cycles++) await nextSlot().then(operation)
+}
+
 const work = async (worker: number): Promise<void> => {
   await nextSlot()
+  if (pattern === "connect") return repeat(() => minimal!.connectAndClose(address))
+  if (pattern === "renew") return repeat((await minimal!.minimalClients.streaming(address)).renew)
   const client = await connect(address)
   const cyclesMax = pattern === "once" ? 1 : Infinity
   for (let cycle = 0; cycle < cyclesMax; cycle++) {
