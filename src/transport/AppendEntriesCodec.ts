@@ -18,7 +18,7 @@ import type { PeerMessage } from "./PeerMessage.ts"
 type AppendEntries = Extract<RaftMessage, { _tag: "AppendEntries" }>
 type Appended = Extract<RaftMessage, { _tag: "Appended" }>
 
-const Bytes = satisfying((value): value is Uint8Array<ArrayBuffer> => value instanceof Uint8Array)
+export const Bytes = satisfying((value): value is Uint8Array<ArrayBuffer> => value instanceof Uint8Array)
 
 const CommandEntry = Schema.Struct({
   ...Entry.fields,

@@ -14,7 +14,7 @@ import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import * as Framing from "../net/Framing.ts"
 import { fromBytes, type Layout } from "../net/SchemaValidatedCodec.ts"
-import { ReplicationMessage } from "./AppendEntriesCodec.ts"
+import { Bytes, ReplicationMessage } from "./AppendEntriesCodec.ts"
 import { ConnectionEnded } from "./ByteTransport.ts"
 import { PeerMessage } from "./PeerMessage.ts"
 import { Hello, Refusal } from "./Transport.ts"
@@ -41,13 +41,19 @@ const FrameSchema = Schema.TaggedUnion({
   Messages: { messages: Schema.Array(PeerMessage) }
 })
 
+const FrequentMessage = Schema.Union([
+  ReplicationMessage,
+  Schema.Struct({ ...PeerMessage.cases.Propose.fields, command: Bytes }),
+  Schema.Struct({ ...PeerMessage.cases.Answer.fields, answer: Bytes })
+])
+
 /**
- * The Schema for received frames. The first union member covers only replication messages, which are almost all of the
+ * The Schema for received frames. The first union member covers replication and forwarding, which are almost all of the
  * traffic. It is a subset of the general `Messages` frame, but validates much faster. The union is flat, so that Effect
  * selects its members with one lookup of `_tag`.
  */
 const ReceivedFrame = Schema.toType(Schema.Union([
-  Schema.TaggedStruct("Messages", { messages: Schema.Array(ReplicationMessage) }),
+  Schema.TaggedStruct("Messages", { messages: Schema.Array(FrequentMessage) }),
   ...Object.values(FrameSchema.cases)
 ]))
 

@@ -5,10 +5,11 @@ import { Redacted, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { LockView } from "../../../api/LockEndpoints.ts"
 import { Problem } from "../../../api/rpc/StreamProtocol.ts"
+import { compiled } from "../../../net/SchemaValidatedCodec.ts"
 import type { Encoding, StreamResult } from "../../../server/streams/ClientStream.ts"
 
 const encodeProblem = Schema.encodeSync(Problem)
-const encodeLock = Schema.encodeSync(LockView)
+const encodeLock = Schema.encodeSync(compiled(LockView))
 
 export const statusOf = (result: StreamResult): number => {
   if (result instanceof Error) return result.status
