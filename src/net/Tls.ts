@@ -94,12 +94,17 @@ const verified = (connected: Effect.Effect<TLSSocket, Error>, verify: Verify): E
 const handshake = (start: () => TLSSocket, done: "secureConnect" | "secure"): Effect.Effect<TLSSocket, Error> =>
   Effect.callback((resume) => {
     const tls = start()
-    // The listener stays attached, because an error event without a listener would crash the process.
-    tls.on("error", (error: Error) => resume(Effect.fail(error)))
-    tls.once("close", () => resume(Effect.fail(closedDuringHandshake)))
-    tls.once(done, () => resume(Effect.succeed(tls)))
+    const onError = (error: Error) => resume(Effect.fail(error))
+    const onClose = () => onError(closedDuringHandshake)
+    tls.on("error", ignoreError).on("error", onError).on("close", onClose).once(done, () => {
+      // These listeners would retain the fiber for as long as the connection is open.
+      resume(Effect.succeed(tls.off("error", onError).off("close", onClose)))
+    })
     return Effect.sync(() => tls.destroy())
   })
+
+/** An error event without a listener would crash the process. */
+const ignoreError = () => {}
 
 const closedDuringHandshake = new Error("ended the connection")
 
@@ -124,7 +129,7 @@ const acceptWithCa = (net: Socket, key: ClusterKey): Effect.Effect<TLSSocket, Er
     }
     const onSecure = (tls: TLSSocket) => {
       unregister()
-      resume(Effect.succeed(tls.on("error", () => {})))
+      resume(Effect.succeed(tls.on("error", ignoreError)))
     }
     pending.set(endpoints, onSecure)
     net.once("close", () => {

@@ -14,6 +14,9 @@ import { Locks } from "../../server/locks/Locks.ts"
 export const isRuntimeService = (key: string): boolean =>
   /^~?effect\//.test(key) && !/cli|process|Terminal|Stdio|FileSystem|Path|Etag|HttpPlatform|crypto/.test(key)
 
+export const runtimeOnly = <R = Scope.Scope>({ mapUnsafe }: Context.Context<Scope.Scope>): Context.Context<R> =>
+  Context.makeUnsafe(new Map([...mapUnsafe].filter(([key]) => isRuntimeService(key))))
+
 type App<E> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, HttpServerRequest.HttpServerRequest | Scope.Scope>
 
 /** Runs the server's requests with only Effect's runtime services. */
@@ -25,8 +28,7 @@ export const withRuntimeOnly = ({ address, serve }: HttpServer.HttpServer["Servi
         // Effect declares the requirements of a middleware as `any`.
         // @effect-diagnostics-next-line anyUnknownInErrorContext:off
         middleware === undefined ? serve(app) : serve(app, middleware),
-        ({ mapUnsafe }: Context.Context<Scope.Scope>) =>
-          Context.makeUnsafe(new Map([...mapUnsafe].filter(([key]) => isRuntimeService(key))))
+        runtimeOnly
       )
   })
 

@@ -268,11 +268,11 @@ export const failWhenDenied = (
     Effect.callback<never, NotAllowed>((resume) =>
       Effect.sync(guard.watchPermission(caller, operation, name, (denial) => resume(Effect.fail(denial))))
     ),
-    () => Effect.sleep(graceMillis)
+    () => Effect.sleep(denialDelayMillis)
   )
 
 /**
  * The delay between losing a permission and the interruption of running operations. The delay lets a caller that
  * revokes its own permission still receive the response.
  */
-const graceMillis = 100
+export const denialDelayMillis = 100

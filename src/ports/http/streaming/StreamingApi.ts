@@ -6,16 +6,17 @@ import { Clock, Context, Data, Deferred, Effect, FiberSet, Layer, Stream } from 
 import { Limits } from "../../../api/Limits.ts"
 import { lossesPerRequestMax } from "../../../api/LossReport.ts"
 import { InvalidRequest, Overloaded } from "../../../api/Problems.ts"
-import { Forbidden, Unauthenticated } from "../../../api/ProblemsAfterFirstRelease.ts"
+import { Forbidden, type NotAllowed, Unauthenticated } from "../../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../../api/rpc/StreamProtocol.ts"
 import * as FairScheduler from "../../../net/FairScheduler.ts"
-import { failWhenDenied, Guard } from "../../../server/access/AuthorizationGuard.ts"
+import { denialDelayMillis, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, credentialIn, withCredential } from "../../../server/access/Caller.ts"
 import { LocalNode } from "../../../server/LocalNodeState.ts"
 import { stopped } from "../../../server/locks/Drain.ts"
 import { countStreamResponse, Traffic } from "../../../server/metrics/TrafficCounters.ts"
 import { type ClientStream, type StreamObserver, waitingMax } from "../../../server/streams/ClientStream.ts"
 import * as StreamSet from "../../../server/streams/StreamSet.ts"
+import * as IdleMonitor from "./IdleMonitor.ts"
 import * as NodeEvents from "./NodeEvents.ts"
 import {
   type Authenticate,
@@ -44,8 +45,6 @@ export class StreamingApi extends Context.Service<StreamingApi, {
 }>()("server/http/StreamingApi") {
   static readonly layer = Layer.effect(StreamingApi, Effect.suspend(() => make))
 }
-
-export const idleMillisMax = 30_000
 
 /** The `waitMs` setting limits HTTP requests, which can wait longer by polling. A stream needs no polling. */
 const waitMillisMin = 3_600_000
@@ -77,12 +76,13 @@ const makeShared = Effect.gen(function*() {
       messageRequests: messageRequestsMax,
       waits: waitingMax,
       waitMs,
-      idleMs: idleMillisMax,
+      idleMs: IdleMonitor.idleMillisMax,
       graceMs: graceMillis,
       losses: lossesPerRequestMax
     }),
     // Built on first use, so that a node without streaming clients does not keep the Schemas.
     decoder: yield* Effect.cached(Effect.sync(() => messageDecoder(limits))),
+    idle: yield* IdleMonitor.make,
     turn: FairScheduler.turn(yield* FairScheduler.make),
     fork: yield* FiberSet.makeRuntime()
   }
@@ -95,21 +95,29 @@ const make = Effect.map(
 )
 
 const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...connection }: Connection) {
-  const { fork, guard, node, now, responded, streams, traffic } = shared
+  const { fork, guard, idle, node, now, responded, streams, traffic } = shared
   // A copy, because `authenticate` changes it.
   const caller = { ...connection.caller }
-  const shutdown = yield* Deferred.make<never, GoingAway>()
+  const ended = yield* Deferred.make<void, GoingAway | InvalidRequest | NotAllowed>()
+  const goAway = (problem: Problem) => Deferred.doneUnsafe(ended, Effect.fail(new GoingAway({ problem })))
   const undelivered = new UndeliveredAcquires(node.freshness, now)
   const stream = yield* streams.add({
     caller,
     encoding,
     observer: { now, responded, undelivered: (cancel) => undelivered.add(cancel) },
     send: (items) => joinMessages(items, send),
-    ended: () => Deferred.doneUnsafe(shutdown, Effect.fail(new GoingAway({ problem: stopped() })))
+    ended: () => goAway(stopped())
   })
+  // Callbacks instead of fibers, because a node has thousands of connections.
+  const activity = { isActive: false, onIdle: () => goAway(idleTooLong) }
+  idle.add(activity)
+  const onDenied = (denial: NotAllowed) => fork(Effect.delay(Deferred.fail(ended, denial), denialDelayMillis))
+  const stopWatching = guard.isExempt(caller) ? null : guard.watchPermission(caller, "whoAmI", undefined, onDenied)
   traffic.streamConnections += 1
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
+      idle.remove(activity)
+      stopWatching?.()
       traffic.streamConnections -= 1
       fork(undelivered.withdrawAfterGrace(stream))
     })
@@ -123,15 +131,13 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
     send(`[${closingEvent(problem)}]`)
     return code
   }
-  return yield* Effect.raceAllFirst([
-    Stream.runForEach(messages, (message) => {
-      undelivered.forgetRetried()
-      return Effect.flatMapEager(decode(message), (requests) => handler.receive(requests, message.length))
-    }),
-    handler.failWhenIdle,
-    guard.isExempt(caller) ? Effect.never : failWhenDenied(guard, caller, "whoAmI"),
-    Deferred.await(shutdown)
-  ]).pipe(Effect.match({
+  const read = Stream.runForEach(messages, (message) => {
+    activity.isActive = true
+    undelivered.forgetRetried()
+    return Effect.flatMapEager(decode(message), (requests) => handler.receive(requests, message.length))
+  })
+  yield* Effect.forkScoped(Deferred.into(read, ended), { startImmediately: true })
+  return yield* Deferred.await(ended).pipe(Effect.match({
     onSuccess: () => closeCodes.normal,
     onFailure: (error) =>
       error._tag === "GoingAway" ? close(closeCodes.goingAway, error.problem) : close(closeCodes.policyViolation, error)
@@ -144,8 +150,6 @@ class RequestHandler {
   readonly #stream: ClientStream<string>
   readonly #caller: Caller
   #startedInTurn = 0
-  /** Whether a message has arrived since the last idle check. */
-  #isActive = true
 
   constructor(shared: Shared, stream: ClientStream<string>, caller: Caller) {
     this.#shared = shared
@@ -153,17 +157,7 @@ class RequestHandler {
     this.#caller = caller
   }
 
-  readonly failWhenIdle: Effect.Effect<never, GoingAway> = Effect.gen({ self: this }, function*() {
-    while (this.#isActive) {
-      this.#isActive = false
-      yield* Effect.sleep(idleMillisMax)
-    }
-    const detail = `The connection sent no message for ${idleMillisMax / 1000} seconds. Send \`ping\` to keep it open.`
-    return yield* new GoingAway({ problem: new InvalidRequest({ field: "message", detail }) })
-  })
-
   receive(requests: ReadonlyArray<Request>, length: number): Effect.Effect<void, InvalidRequest> {
-    this.#isActive = true
     // Decoding counts too, so that neither empty nor large messages can occupy the node.
     this.#startedInTurn += 1 + Math.floor(length / 1_024)
     return this.#start(requests, 0)
@@ -204,6 +198,12 @@ class RequestHandler {
     })
   }
 }
+
+const idleTooLong = new InvalidRequest({
+  field: "message",
+  detail: `The connection sent no message for ${IdleMonitor.idleMillisMax / 1000} seconds. ` +
+    "Send `ping` to keep it open."
+})
 
 const duplicateId = (id: number) =>
   new InvalidRequest({ field: "id", detail: `The \`id\` ${id} belongs to a request that has no response yet.` })

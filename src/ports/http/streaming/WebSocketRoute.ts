@@ -15,6 +15,7 @@ import { TimeShare } from "../../../net/TimeShare.ts"
 import { allowed, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../../server/access/Caller.ts"
 import { Authenticate } from "../AuthMiddleware.ts"
+import { runtimeOnly } from "../RequestContext.ts"
 import { buffersOf } from "../SocketBuffers.ts"
 import { messageBytesMax } from "./Requests.ts"
 import { closeCodes, StreamingApi } from "./StreamingApi.ts"
@@ -102,7 +103,8 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   }
   const api = yield* StreamingApi
   const identify = (yield* Authenticate)(allowed(yield* Guard, "whoAmI", undefined, CurrentCaller))
-  const fork = yield* FiberSet.makeRuntime()
+  // Each WebSocket retains two copies of its context.
+  const fork = yield* Effect.updateContext(FiberSet.makeRuntime(), runtimeOnly)
   const limit = yield* StreamLimit
   const upgrades = new TimeShare(upgradesPerBatch)
   const upgrade = Effect.gen(function*() {

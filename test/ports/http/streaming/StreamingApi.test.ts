@@ -178,6 +178,18 @@ describe("The end of a connection", () => {
         .toMatchObject([[], [{ event: "closing", field: "message", detail: containing("for 30 seconds") }]])
     }))
 
+  it.effect("each connection has its own idle period, and a message adds another", () =>
+    Effect.gen(function*() {
+      const { api, itemsIn, send, served } = yield* setUp
+      send([{ id: 1, op: "ping" }])
+      yield* itemsIn(10_000)
+      const later = yield* connect(api)
+      for (const [millis, ...areOpen] of [[29_999, true, true], [1, true, false], [20_000, false, false]] as const) {
+        yield* itemsIn(millis)
+        expect([served, later.served].map((fiber) => fiber.pollUnsafe() === undefined)).toEqual(areOpen)
+      }
+    }))
+
   it.effect("a connection is closed when its credential is no longer valid", () =>
     Effect.gen(function*() {
       const { itemsIn, watches } = yield* setUp
