@@ -14,7 +14,7 @@ import { Locks } from "../../server/locks/Locks.ts"
 export const isRuntimeService = (key: string): boolean =>
   /^~?effect\//.test(key) && !/cli|process|Terminal|Stdio|FileSystem|Path|Etag|HttpPlatform|crypto/.test(key)
 
-export const runtimeOnly = <R = Scope.Scope>({ mapUnsafe }: Context.Context<Scope.Scope>): Context.Context<R> =>
+export const runtimeOnly = ({ mapUnsafe }: Context.Context<Scope.Scope>): Context.Context<Scope.Scope> =>
   Context.makeUnsafe(new Map([...mapUnsafe].filter(([key]) => isRuntimeService(key))))
 
 type App<E> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, HttpServerRequest.HttpServerRequest | Scope.Scope>

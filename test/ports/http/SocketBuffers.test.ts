@@ -17,8 +17,10 @@ it.live("a connection is closed if the responses behind its waiting request exce
     const { address, serve } = yield* HttpServer.HttpServer
     const large = Effect.succeed(HttpServerResponse.text("x".repeat(300_000)))
     yield* serve(
-      Effect.flatMap(HttpServerRequest.HttpServerRequest, ({ url }) =>
-        url === "/wait" ? Effect.interruptible(Effect.never) : large)
+      Effect.flatMap(
+        HttpServerRequest.HttpServerRequest,
+        ({ url }) => url === "/wait" ? Effect.interruptible(Effect.never) : large
+      )
     )
     assert("port" in address)
     const closed = yield* Latch.make()

@@ -32,6 +32,9 @@ export class StreamLimit
 /** Twice the TLS handshakes of a batch, so that the clients whose handshake is complete form no lasting backlog. */
 const upgradesPerBatch = 8
 
+/** A load balancer that restarts closes all connections at once. Ending them together would delay heartbeats. */
+export const disconnectsPerBatch = 32
+
 /** The node stops reading from a client that has this many unread bytes, and disconnects the client at the maximum. */
 const unreadBytesToPause = 1024 * 1024
 const unreadBytesMax = 64 * 1024 * 1024
@@ -61,6 +64,16 @@ const hasHttpResponse = (socket: NetSocket): boolean => "_httpMessage" in socket
 /** Closes the socket of a rejected handshake. Effect only half-closes it, and HTTP timeouts no longer apply. */
 export const closeIfRejected = (socket: NetSocket): void => {
   socket.once("finish", () => hasHttpResponse(socket) && socket.destroy())
+}
+
+/** Delays the end of a socket's input, and with it the TLS shutdown and the closing of the socket. */
+const deferEnd = (socket: NetSocket, schedule: (end: () => void) => void): void => {
+  const { push } = socket
+  socket.push = (chunk, encoding) => {
+    if (chunk !== null) return push.call(socket, chunk, encoding)
+    schedule(() => push.call(socket, null))
+    return false
+  }
 }
 
 /** Limits the frames that would otherwise accumulate in memory while a client is not reading. */
@@ -104,9 +117,10 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   const api = yield* StreamingApi
   const identify = (yield* Authenticate)(allowed(yield* Guard, "whoAmI", undefined, CurrentCaller))
   // Each WebSocket retains two copies of its context.
-  const fork = yield* Effect.updateContext(FiberSet.makeRuntime(), runtimeOnly)
+  const fork = yield* Effect.updateContext(FiberSet.makeRuntime<never>(), runtimeOnly)
   const limit = yield* StreamLimit
   const upgrades = new TimeShare(upgradesPerBatch)
+  const disconnectTurn = new TimeShare(disconnectsPerBatch).admit()
   const upgrade = Effect.gen(function*() {
     const request = yield* HttpServerRequest.HttpServerRequest
     const caller = yield* identify
@@ -117,7 +131,7 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
     if (!limit.admitStream(net)) return yield* tooManyStreams
     const isOpen = yield* Deferred.make<boolean>()
     // The connection outlives its request, whose metrics and span thus cover only the handshake.
-    const served = serve(api, caller, socket, net, isOpen)
+    const served = serve({ api, disconnectTurn }, caller, socket, net, isOpen)
     fork(Effect.onError(served, () => Deferred.succeed(isOpen, false)))
     return HttpServerResponse.empty({ status: (yield* Deferred.await(isOpen)) ? 101 : 400 })
   })
@@ -125,7 +139,7 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
 })).pipe(Layer.provide(Authenticate.layer))
 
 const serve = Effect.fnUntraced(function*(
-  api: StreamingApi["Service"],
+  { api, disconnectTurn }: { readonly api: StreamingApi["Service"]; readonly disconnectTurn: Effect.Effect<void> },
   caller: Caller,
   socket: Socket.Socket,
   net: NetSocket,
@@ -146,6 +160,9 @@ const serve = Effect.fnUntraced(function*(
   const next: typeof pull = Effect.suspend(() =>
     net.writable && net.writableLength > unreadBytesToPause ? Effect.delay(next, "50 millis") : read
   )
-  const messages = Stream.fromPull(Effect.succeed(next.pipe(Effect.catch(() => Cause.done()))))
+  deferEnd(net, (end) => run(Effect.map(disconnectTurn, end)))
+  // After a reset, Node.js has closed the socket, and only the remaining cleanup can wait.
+  const onClosed = () => net.errored ? Effect.andThen(disconnectTurn, Cause.done()) : Cause.done()
+  const messages = Stream.fromPull(Effect.succeed(next.pipe(Effect.catch(onClosed))))
   yield* write(new Socket.CloseEvent(yield* api.serve({ caller, messages, send })))
 }, Effect.scoped)

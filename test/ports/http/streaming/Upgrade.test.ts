@@ -1,7 +1,7 @@
 /** Tests which requests are upgraded, and the limits for a client that does not read, without real sockets. */
 import { WebSocket } from "@effect/platform-node/NodeWS"
 import { afterEach, assert, expect, it, vi } from "@effect/vitest"
-import { Effect, Layer, Stream } from "effect"
+import { Effect, Fiber, Layer, Stream } from "effect"
 import { HttpRouter, HttpServerRequest } from "effect/http"
 import { TestClock } from "effect/testing"
 import { Socket } from "node:net"
@@ -52,31 +52,38 @@ it("An empty message reaches no listener, and closes the connection with a reaso
 })
 
 /** Sends a handshake to the route. Once `opens` has succeeded, the client has an endless supply of messages. */
-const handshake = Effect.fnUntraced(function*(opens: Effect.Effect<void, string> = Effect.void, readable = true) {
-  const net = { readable, writable: true, writableLength: 0, destroy: vi.fn(), remoteAddress: "127.0.0.1" }
-  const serve = vi.fn((_connection: Connection) => Effect.never)
-  const route = yield* HttpRouter.toHttpEffect(Layer.provide(WebSocketRoute.layer, [
-    Layer.succeed(StreamingApi, stub({ serve })),
-    Layer.succeed(Logins, stub({})),
-    Layer.succeed(WebSocketRoute.StreamLimit, { admitStream: () => true }),
-    FakeGuard.layer(),
-    serverDefaults
-  ]))
-  const upgrade = Effect.succeed({
-    reader: Effect.as(opens, { pull: Effect.succeed(["[]"]) }),
-    writer: Effect.succeed({ write: () => Effect.void })
-  })
-  const request = stub<HttpServerRequest.HttpServerRequest>({
-    method: "GET",
-    url: "/v1/stream",
-    headers: {},
-    source: { socket: net },
-    upgrade
-  })
-  const { status } = yield* Effect.provideService(route, HttpServerRequest.HttpServerRequest, request)
-  yield* TestClock.adjust(0)
-  return { connection: serve.mock.lastCall?.[0], net, status }
-})
+const handshake = Effect.fnUntraced(
+  function*(
+    opens: Effect.Effect<void, string> = Effect.void,
+    readable = true,
+    pull: Effect.Effect<unknown, string> = Effect.succeed(["[]"])
+  ) {
+    const push = vi.fn()
+    const net = { push, readable, writable: true, writableLength: 0, destroy: vi.fn(), remoteAddress: "127.0.0.1" }
+    const serve = vi.fn((_connection: Connection) => Effect.never)
+    const route = yield* HttpRouter.toHttpEffect(Layer.provide(WebSocketRoute.layer, [
+      Layer.succeed(StreamingApi, stub({ serve })),
+      Layer.succeed(Logins, stub({})),
+      Layer.succeed(WebSocketRoute.StreamLimit, { admitStream: () => true }),
+      FakeGuard.layer(),
+      serverDefaults
+    ]))
+    const upgrade = Effect.succeed({
+      reader: Effect.as(opens, { pull }),
+      writer: Effect.succeed({ write: () => Effect.void })
+    })
+    const request = stub<HttpServerRequest.HttpServerRequest>({
+      method: "GET",
+      url: "/v1/stream",
+      headers: {},
+      source: { socket: net },
+      upgrade
+    })
+    const { status } = yield* Effect.provideService(route, HttpServerRequest.HttpServerRequest, request)
+    yield* TestClock.adjust(0)
+    return { connection: serve.mock.lastCall?.[0], net, push, status }
+  }
+)
 
 it.effect("A handshake has the status 101, or 400 if the WebSocket does not open", () =>
   Effect.gen(function*() {
@@ -86,6 +93,25 @@ it.effect("A handshake has the status 101, or 400 if the WebSocket does not open
 it.effect("A handshake whose client has disconnected is not upgraded", () =>
   Effect.gen(function*() {
     expect(yield* handshake(Effect.void, false)).toMatchObject({ connection: undefined, status: 499 })
+  }))
+
+it.effect("Simultaneous disconnects close one batch of sockets per iteration of the event loop", () =>
+  Effect.gen(function*() {
+    const { net, push } = yield* handshake()
+    for (let count = 0; count <= WebSocketRoute.disconnectsPerBatch; count++) net.push(null)
+    expect(push).toHaveBeenCalledTimes(WebSocketRoute.disconnectsPerBatch)
+    yield* Effect.replicateEffect(Effect.yieldNow, 3)
+    expect(push).toHaveBeenCalledTimes(WebSocketRoute.disconnectsPerBatch + 1)
+  }))
+
+it.effect("Simultaneous resets end one batch of connections per iteration of the event loop", () =>
+  Effect.gen(function*() {
+    const { connection, net } = yield* handshake(Effect.void, true, Effect.fail("closed"))
+    Object.assign(net, { errored: new Error("reset") })
+    const read = Effect.forkChild(Stream.runDrain(connection!.messages), { startImmediately: true })
+    const readers = yield* Effect.replicateEffect(read, WebSocketRoute.disconnectsPerBatch + 1)
+    assert.lengthOf(readers.filter((fiber) => fiber.pollUnsafe() === undefined), 1)
+    yield* Fiber.joinAll(readers)
   }))
 
 it.effect.each([{ writableLength: 2 ** 20 }, { writable: false }])(
