@@ -64,7 +64,7 @@ const publishGo = Effect.gen(function*() {
   const cache = (yield* run("go", "env", "GOMODCACHE")).trim()
   const prefix = `${url.replace("https://", "")}.git`
   yield* evict(() => [
-    ...globSync(`${cache}/{,cache/download/}${prefix}`),
+    ...globSync(`${cache}/{,cache/download/}${prefix}*`),
     ...globSync(`${cache}/cache/vcs/*.info`)
       .flatMap((file) => readFileSync(file, "utf8").includes(url) ? [file, file.replace(/\.info$/, "")] : [])
   ])
