@@ -14,10 +14,14 @@ import { needsNewerJava, reportSkips, takeSkips } from "./surefire.ts"
 
 const modules = ["client", "spring-boot-starter"]
 
-/** The tests that expect a wrong result. */
+/** Expects the message of a loss to end with its reason. The message now states the diagnosis. */
+const lossMessage = "HoldfastClientTest#lossInterruptsTheWorkDespiteBlockedListenersAndClearsTheInterrupt"
+
+/** The tests that expect a wrong result or an earlier wording. */
 const outdated: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "0.3.0": [lossMessage],
   // Releasing the lock of a thread that had ended allowed two holders. The current tests cover the opt-in property.
-  "0.4.0": ["HoldfastLockRegistryTest#lockIsReleasedOnlyIfItsThreadHasEndedWithoutCallingGrant"]
+  "0.4.0": ["HoldfastLockRegistryTest#lockIsReleasedOnlyIfItsThreadHasEndedWithoutCallingGrant", lossMessage]
 }
 
 /** Replaces the tests of a project from `copyJavaSources` that was built. */

@@ -1,6 +1,9 @@
 package holdfast;
 
+import com.google.gson.JsonPrimitive;
 import java.util.Locale;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** A lock is no longer held. */
 public final class LockLostException extends HoldfastException {
@@ -27,14 +30,24 @@ public final class LockLostException extends HoldfastException {
     private final String name;
     private final long token;
     private final Reason reason;
+    private final @Nullable Diagnosis diagnosis;
 
     /** Creates the exception. */
     public LockLostException(String name, long token, Reason reason) {
-        super("lock \"" + name + "\" (token " + token + ") is no longer held: "
-                + reason.name().toLowerCase(Locale.ROOT).replace('_', '-'));
+        this(name, token, reason, null);
+    }
+
+    /** Creates the exception, with a message that states the diagnosis if there is one. */
+    public LockLostException(String name, long token, Reason reason, @Nullable Diagnosis diagnosis) {
+        super(
+                diagnosis != null
+                        ? "Lost " + new JsonPrimitive(name) + " (token " + token + "): " + diagnosis.detail() + "."
+                        : "lock \"" + name + "\" (token " + token + ") is no longer held: "
+                                + reason.name().toLowerCase(Locale.ROOT).replace('_', '-'));
         this.name = name;
         this.token = token;
         this.reason = reason;
+        this.diagnosis = diagnosis;
     }
 
     /** Returns the name of the lock. */
@@ -50,5 +63,10 @@ public final class LockLostException extends HoldfastException {
     /** Returns why the lock is no longer held. */
     public Reason reason() {
         return reason;
+    }
+
+    /** Returns what the client observed before the loss. It is empty after a release, or if the client was closed. */
+    public Optional<Diagnosis> diagnosis() {
+        return Optional.ofNullable(diagnosis);
     }
 }

@@ -114,7 +114,7 @@ class HoldfastClientTest {
                     }
                 }))
                 .isInstanceOf(LockLostException.class)
-                .hasMessageEndingWith("session-ended");
+                .hasMessageContaining("the cluster ended its session");
         assertThat(Thread.interrupted()).isFalse();
         assertThat(client.statistics().lost()).isEqualTo(1);
         gate.release();

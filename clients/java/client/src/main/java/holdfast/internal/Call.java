@@ -143,7 +143,7 @@ final class Call {
             }
         } else if (isSuccess || (isLatest(attempt) && response.isFinalRejection())) {
             cluster.accessFailures.record(sent, response);
-            cluster.dispatcher.onAnswered(attempt);
+            cluster.dispatcher.onAnswered(attempt, response);
             result.complete(response);
         } else if (isLatest(attempt)) {
             cluster.outage.record(response);

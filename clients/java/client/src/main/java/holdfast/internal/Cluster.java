@@ -14,6 +14,8 @@ final class Cluster {
     final Driver driver;
     final Dispatcher dispatcher;
     final Outage outage;
+    final Pauses pauses = new Pauses();
+    final LossReports lossReports = new LossReports(this);
     final Renewer renewer;
     final AccessFailures accessFailures = new AccessFailures();
     final OptionWarnings optionWarnings;
@@ -49,6 +51,7 @@ final class Cluster {
 
     void close() {
         isClosed = true;
+        lossReports.send();
         idleSessions.endAll();
         cleanups.close();
         disconnectIfDone();

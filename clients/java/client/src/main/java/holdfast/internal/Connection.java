@@ -24,6 +24,9 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     NodeState state = NodeState.UNKNOWN;
     boolean hasOpened;
     boolean isClosed;
+    boolean acceptsReports;
+    /** The status of the latest report of lost locks. */
+    CompletableFuture<Integer> report = CompletableFuture.completedFuture(204);
 
     private final Set<Attempt> requests = new LinkedHashSet<>();
     private @Nullable Timer drainTimer;
@@ -41,10 +44,15 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     /** Ends an attempt that its call no longer needs, if the transport can. */
     abstract void cancel(Attempt attempt);
 
+    /** Returns the status of the response. The result may never complete. */
+    abstract CompletableFuture<Integer> sendReport(Request request);
+
     /** Frees the sockets and timers that belong to no attempt. */
     abstract void dispose();
 
     void tick() {}
+
+    void onApiVersion(int api) {}
 
     final boolean isOpen() {
         return hasOpened && !isClosed;
@@ -121,6 +129,9 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
             boolean isReplaced = error == null && request.isWait() && response.is("outcome-unknown");
             if (!sent.isCancelled() && !isReplaced && (error != null || response.status() >= 500)) {
                 cluster.transport.discardConnections(node, sentAt);
+            }
+            if (error == null && response.api() > 0) {
+                onApiVersion(response.api());
             }
             onResult.accept(response, error);
         });

@@ -92,10 +92,10 @@ final class CredentialCache {
         try {
             return reload.get(timeout, MILLISECONDS);
         } catch (ExecutionException e) {
-            throw new IOException(
+            throw new Credentials.UnusableException(
                     "cannot reload the credentials: " + Futures.unwrap(e).getMessage(), e);
         } catch (TimeoutException | InterruptedException e) {
-            throw new IOException("cannot reload the credentials in time", e);
+            throw new Credentials.UnusableException("cannot reload the credentials in time", e);
         }
     }
 }

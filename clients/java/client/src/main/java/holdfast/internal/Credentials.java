@@ -142,4 +142,13 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
     public String toString() {
         return isToken ? "an identity token" : "an access key";
     }
+
+    /** The credentials cannot be read, or a node has stopped accepting them on a stream. */
+    static final class UnusableException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        UnusableException(String message, @Nullable Throwable cause) {
+            super(message, cause);
+        }
+    }
 }

@@ -50,7 +50,7 @@ public final class DefaultClient implements HoldfastClient {
     public static HoldfastClient create(Settings settings) {
         var scheduler = new ThreadScheduler();
         var transport = new HttpTransport(settings, scheduler);
-        return new DefaultClient(settings.urls(), settings.ttl(), settings.labelOrDefault(), scheduler, transport);
+        return new DefaultClient(settings.urls(), settings.ttl(), transport.label, scheduler, transport);
     }
 
     @Override

@@ -1,6 +1,7 @@
 package holdfast.internal;
 
 import holdfast.ClosedException;
+import holdfast.Diagnosis;
 import holdfast.HoldfastLock;
 import holdfast.LockLostException;
 import holdfast.LockLostException.Reason;
@@ -11,6 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +24,7 @@ final class DefaultLock implements HoldfastLock {
     private final Lease lease;
     private final long token;
     private final long progress;
+    private final AtomicReference<@Nullable Diagnosis> diagnosis = new AtomicReference<>();
 
     DefaultLock(Session session, long token) {
         this.session = session;
@@ -54,7 +57,7 @@ final class DefaultLock implements HoldfastLock {
         markUsed();
         Reason reason = lease.stopReason();
         if (reason != null) {
-            throw new LockLostException(name(), token, reason);
+            throw lossFor(reason);
         }
     }
 
@@ -62,7 +65,24 @@ final class DefaultLock implements HoldfastLock {
     @Nullable
     LockLostException loss() {
         Reason reason = lease.stopReason();
-        return reason == null || reason == Reason.RELEASED ? null : new LockLostException(name(), token, reason);
+        return reason == null || reason == Reason.RELEASED ? null : lossFor(reason);
+    }
+
+    private LockLostException lossFor(Reason reason) {
+        return new LockLostException(name(), token, reason, diagnose(reason));
+    }
+
+    /** The first call after a loss determines the diagnosis, and queues its report. */
+    @Nullable
+    Diagnosis diagnose(Reason reason) {
+        if (reason != Reason.RELEASED && reason != Reason.CLOSED && diagnosis.get() == null) {
+            Diagnosis found = session.lossFacts(reason).diagnose();
+            if (diagnosis.compareAndSet(null, found)) {
+                var loss = new LossReports.Loss(session.claim.name(), token, found, scheduler.now());
+                scheduler.execute(() -> session.cluster.lossReports.add(loss));
+            }
+        }
+        return diagnosis.get();
     }
 
     @Override
@@ -82,7 +102,7 @@ final class DefaultLock implements HoldfastLock {
     public void onLost(Consumer<? super LockLostException> listener) {
         markUsed();
         Objects.requireNonNull(listener, "listener");
-        lease.onLoss(reason -> listener.accept(new LockLostException(name(), token, reason)));
+        lease.onLoss(reason -> listener.accept(lossFor(reason)));
     }
 
     @Override

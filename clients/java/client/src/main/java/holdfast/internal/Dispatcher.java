@@ -99,7 +99,8 @@ final class Dispatcher {
         hasNewWait |= call.lane == Lane.WAIT;
     }
 
-    void onAnswered(Attempt attempt) {
+    void onAnswered(Attempt attempt, Response response) {
+        cluster.lossReports.onResponse(attempt.connection, response.status());
         cluster.outage.onResponse(attempt.sentAt);
         if (attempt.connection == cluster.driver.active()) {
             hasProgress = true;

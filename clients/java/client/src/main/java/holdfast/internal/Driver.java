@@ -104,8 +104,7 @@ final class Driver {
         active = null;
         serving = null;
         events.clear();
-        timer.cancel();
-        tickAt = NEVER;
+        cancelTick();
         List.copyOf(connections.values()).forEach(each -> each.close("the client has closed the connection"));
         nodes.all().forEach(cluster.transport::disconnect);
     }
@@ -143,12 +142,18 @@ final class Driver {
             timer.cancel();
             timer = scheduler.schedule(time - now, this::tick);
             tickAt = time;
+            cluster.pauses.expectTick(now, time);
         }
     }
 
-    private void tick() {
+    private void cancelTick() {
         timer.cancel();
         tickAt = NEVER;
+        cluster.pauses.expectTick(scheduler.now(), NEVER);
+    }
+
+    private void tick() {
+        cancelTick();
         var undrained = new ArrayList<Long>();
         for (Connection connection : connections.values()) {
             connection.tick();

@@ -58,7 +58,10 @@ final class Engine {
             } else {
                 long grantedAt = scheduler.now();
                 counters.onGrant(grantedAt - startedAt);
-                lock.session.lease.onStop(reason -> counters.onStop(reason, scheduler.now() - grantedAt));
+                lock.session.lease.onStop(reason -> {
+                    counters.onStop(reason, scheduler.now() - grantedAt);
+                    lock.diagnose(reason);
+                });
             }
         });
         counters.onAcquire();

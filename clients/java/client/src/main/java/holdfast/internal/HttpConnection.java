@@ -28,6 +28,8 @@ final class HttpConnection extends Connection {
     private static final long MAX_POLL = 30_000;
     /** How late the response to a poll may be before the wait is resent. */
     private static final long POLL_GRACE = 1_500;
+    /** How long a report may outlast its connection. */
+    private static final long REPORT_LINGER = 1_000;
 
     private final Sockets requestSockets = new Sockets();
     private final Sockets renewalSockets = new Sockets();
@@ -89,7 +91,23 @@ final class HttpConnection extends Connection {
     }
 
     @Override
+    CompletableFuture<Integer> sendReport(Request request) {
+        return Futures.map(cluster.transport.send(node, request), Response::status);
+    }
+
+    @Override
+    void onApiVersion(int api) {
+        acceptsReports = api >= Response.REPORT_API;
+        if (api < Response.BATCH_API) {
+            batchSize = 1; // The node runs release 0.2.0 or earlier.
+        }
+    }
+
+    @Override
     void dispose() {
+        if (!report.isDone()) {
+            scheduler.schedule(REPORT_LINGER, () -> report.cancel(false));
+        }
         refill.cancel();
         if (probe != null) {
             probe.cancel(false);
@@ -254,9 +272,6 @@ final class HttpConnection extends Connection {
         void send(List<Attempt> carried, Request request, BiConsumer<Response, Throwable> onResult) {
             used++;
             exchange(carried, request, (response, error) -> {
-                if (error == null && response.api() > 0 && response.api() < Response.BATCH_API) {
-                    batchSize = 1; // The node runs release 0.2.0 or earlier.
-                }
                 onResult.accept(response, error);
                 used--;
                 sendRenewals();

@@ -9,6 +9,7 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.net.URLEncoder;
 import java.net.UnknownHostException;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
@@ -17,6 +18,8 @@ import java.net.http.HttpResponse.BodySubscribers;
 import java.net.http.HttpResponse.ResponseInfo;
 import java.nio.channels.UnresolvedAddressException;
 import java.security.GeneralSecurityException;
+import java.security.SecureRandom;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +37,8 @@ final class HttpTransport implements Transport {
     /** The first handshake of a JVM loads many classes, and further dials would only slow it. */
     private static final long WARM_UP = 1_000;
 
+    private static final String VERSION = "0.5.0";
+    private static final int MAX_IDENTITY_LENGTH = 1_024;
     private static final int MAX_RETRY_AFTER_SECONDS = 60;
     private static final String UNVERIFIED =
             "an http:// node cannot be verified, and the client has an identity token and a CA file";
@@ -41,6 +46,8 @@ final class HttpTransport implements Transport {
     private static final Credentials PLAINTEXT = new Credentials("", false, List.of(Pools.NO_TLS));
 
     final CredentialCache credentials;
+    final String label;
+    private final String identity;
 
     private final Scheduler scheduler;
     private final boolean allowsStreaming;
@@ -52,6 +59,8 @@ final class HttpTransport implements Transport {
 
     HttpTransport(Settings settings, Scheduler scheduler) {
         this.scheduler = scheduler;
+        label = settings.labelOrDefault();
+        identity = identityOf(label);
         allowsStreaming = settings.streamingOrDefault(scheduler);
         expectsTls = !settings.caFileOrDefault().isEmpty();
         if (settings.urls().stream().anyMatch(url -> new Node(url, null).isEncrypted())) {
@@ -68,6 +77,14 @@ final class HttpTransport implements Transport {
                 throw new IllegalArgumentException(UNVERIFIED + ": node URLs must start with https://");
             }
         }
+    }
+
+    /** Returns a new value for the header by which nodes list their clients. */
+    private static String identityOf(String label) {
+        String id = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
+        String unlabeled = "id=" + id + "&library=holdfast-java&version=" + VERSION;
+        String labeled = unlabeled + "&label=" + URLEncoder.encode(label, UTF_8);
+        return labeled.length() <= MAX_IDENTITY_LENGTH ? labeled : unlabeled;
     }
 
     private static boolean hasToken(Settings settings) {
@@ -139,14 +156,16 @@ final class HttpTransport implements Transport {
     }
 
     /** Sets the URL and the headers that every request has. It may block for DNS. */
-    static HttpRequest.Builder newRequest(Node node, Trust trust, Credentials used, String path)
+    HttpRequest.Builder newRequest(Node node, Trust trust, Credentials used, String path)
             throws UnknownHostException, URISyntaxException {
         URI url = node.url();
         InetAddress address = node.address();
         if (address == null && node.isEncrypted() && trust instanceof Trust.Pin) {
             address = InetAddress.getByName(url.getHost()); // Otherwise the JDK sends the host as the server name.
         }
-        var builder = HttpRequest.newBuilder().header("Cache-Control", "no-cache, no-store");
+        var builder = HttpRequest.newBuilder()
+                .header("Cache-Control", "no-cache, no-store")
+                .header("Holdfast-Client", identity);
         if (address == null) {
             builder.uri(new URI(url + path));
         } else {

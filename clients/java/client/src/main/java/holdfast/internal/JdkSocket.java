@@ -60,7 +60,7 @@ final class JdkSocket implements Dialer.Socket, WebSocket.Listener {
     /** Each handshake has its own pool, because a pooled connection would reach the same node behind a load balancer. */
     private void connect(List<Trust> trusts, boolean mayReload)
             throws IOException, GeneralSecurityException, URISyntaxException {
-        var target = HttpTransport.newRequest(node, trusts.get(0), used, PATH).build();
+        var target = http.newRequest(node, trusts.get(0), used, PATH).build();
         var url = new URI(target.uri().toString().replaceFirst("http", "ws"));
         var pool = new Pool(node, trusts.get(0), scheduler);
         try {

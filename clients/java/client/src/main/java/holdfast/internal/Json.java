@@ -43,6 +43,10 @@ final class Json {
         }
     }
 
+    static String quote(String text) {
+        return new JsonPrimitive(text).toString();
+    }
+
     Json with(String name, String value) {
         fields.addProperty(name, value);
         return this;

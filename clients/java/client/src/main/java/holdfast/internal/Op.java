@@ -9,6 +9,7 @@ enum Op {
     RELEASE("release", "POST", "/v1/locks/release", "released"),
     CHECK("check", "POST", "/v1/locks/check", "valid"),
     GET("get", "GET", "/v1/lock", "holders"),
+    REPORT("report", "POST", "/v1/losses", ""),
     RENEW_MANY("", "POST", "/v1/sessions/renew-many", "results"),
     EVENTS("", "GET", "/v1/events", ""),
     READY("", "GET", "/readyz", "ready"),
@@ -31,7 +32,7 @@ enum Op {
     /** Distinguishes a node's success from, for example, the login page of a proxy. */
     boolean isSuccess(Response response) {
         return switch (this) {
-            case END -> response.status() == 204;
+            case END, REPORT -> response.status() == 204;
             case EVENTS -> response.events() != null;
             default -> response.status() / 100 == 2 && response.body().has(resultField);
         };

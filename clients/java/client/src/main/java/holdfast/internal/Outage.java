@@ -1,30 +1,34 @@
 package holdfast.internal;
 
 import holdfast.UnavailableException;
-import java.util.HashMap;
+import holdfast.internal.manager.Event.NodeState;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The latest failure at each address, from which the client explains an outage. */
+/** The latest failure at each address, from which the client explains outages and lost locks. */
 final class Outage {
     private static final long WARN_AFTER = 3_000;
     /** An overloaded cluster alternates between silence and responses. */
     private static final long MIN_WARNING_INTERVAL = 30_000;
 
     private final Scheduler scheduler;
-    private final Map<Node, Entry> failures = new HashMap<>();
+    private final Map<Node, Entry> failures = new ConcurrentHashMap<>();
+    private final Map<Node, String> nodeIds = new ConcurrentHashMap<>();
+    private final Map<Connection, NodeState> openStreams = new ConcurrentHashMap<>();
     /** A time at which the cluster is known to have worked. */
     private long workedAt;
 
     private boolean hasWarned;
     private long quietUntil;
 
-    private record Entry(long at, String text, @Nullable Throwable cause) {}
+    private record Entry(long at, String text, @Nullable Throwable cause, Fault fault) {}
 
     Outage(Scheduler scheduler) {
         this.scheduler = scheduler;
@@ -33,16 +37,45 @@ final class Outage {
     void record(Node node, Throwable error) {
         Throwable cause = Futures.unwrap(error);
         String text = Objects.requireNonNullElseGet(cause.getMessage(), cause::toString);
-        failures.put(node, new Entry(scheduler.now(), text, cause));
+        failures.put(node, new Entry(scheduler.now(), text, cause, Fault.of(cause, text)));
     }
 
     void record(Response response) {
         String text = "status " + response.status() + " " + response.body().string("detail");
-        failures.put(response.node(), new Entry(scheduler.now(), text.strip(), null));
+        failures.put(response.node(), new Entry(scheduler.now(), text.strip(), null, Fault.of(response)));
     }
 
     void retain(List<Node> nodes) {
         failures.keySet().retainAll(nodes);
+        nodeIds.keySet().retainAll(nodes);
+    }
+
+    void onState(StreamConnection stream) {
+        nodeIds.put(stream.node, stream.state.node());
+        openStreams.put(stream, stream.state);
+    }
+
+    void onClosed(StreamConnection stream) {
+        openStreams.remove(stream);
+    }
+
+    /** Any thread may call this method. */
+    boolean hasOpenStream() {
+        return !openStreams.isEmpty();
+    }
+
+    /** Returns the latest fault of each node, by its ID or address. Any thread may call this method. */
+    SortedMap<String, Fault> faultsSince(long start) {
+        var faults = new TreeMap<String, Fault>();
+        failures.forEach((node, entry) -> {
+            if (entry.at >= start) {
+                faults.put(nodeIds.getOrDefault(node, node.url().getAuthority()), entry.fault);
+            }
+        });
+        openStreams.values().stream()
+                .filter(state -> state.leader().isEmpty())
+                .forEach(state -> faults.put(state.node(), Fault.NO_LEADER));
+        return faults;
     }
 
     void onResponse(long sentAt) {

@@ -23,6 +23,7 @@ record Response(
         @Nullable EventSource events) {
     static final int BATCH_API = 4;
     static final int STREAM_API = 5;
+    static final int REPORT_API = 6;
 
     private static final String PROBLEMS = "/problems/";
 
@@ -51,6 +52,14 @@ record Response(
         return isProblem() && body.string("type").equals(PROBLEMS + problem);
     }
 
+    String problem() {
+        return body.string("type").replace(PROBLEMS, "");
+    }
+
+    boolean deniesAccess() {
+        return status == 401 || status == 403;
+    }
+
     boolean isRejection() {
         return status >= 400;
     }
@@ -63,7 +72,7 @@ record Response(
     }
 
     RejectedException rejection() {
-        return rejection(body.string("type").replace(PROBLEMS, ""));
+        return rejection(problem());
     }
 
     RejectedException rejection(String type) {

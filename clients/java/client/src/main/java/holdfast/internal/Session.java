@@ -51,6 +51,11 @@ final class Session {
     /** The stream that was active at the grant. If it closes, a notice may be lost. */
     private @Nullable StreamConnection stream;
 
+    // The facts for a diagnosis, which any thread may read.
+    private volatile boolean isRenewalPending;
+    private volatile Json latestNotice = new Json();
+    private volatile @Nullable Json expiry;
+
     private long dueAt;
     private boolean isRenewing;
     private boolean hasWarned;
@@ -212,11 +217,17 @@ final class Session {
         Supplier<Json> fields = () -> number == 0
                 ? new Json()
                 : ttlChange(Math.max(claim.ttl(), until - scheduler.now()), number, number - 1);
+        isRenewalPending = true;
         return Futures.map(track(renewals, sendRenewal(lane, fields, Millis.FOREVER)), response -> {
+            isRenewalPending = false;
+            if (response.deniesAccess()) {
+                cluster.outage.record(response);
+            }
             if (!response.isRejection()) {
                 hasLongTtl &= number != seq || !restoresTtl;
                 extend(response.sentAt(), response.body());
             } else if (response.is("session-expired")) {
+                expiry = lease.isValid() ? response.body() : null;
                 grantEndsBy = 0;
                 lease.stop(Reason.SESSION_ENDED);
             } else if (response.is("unauthenticated")) {
@@ -230,11 +241,28 @@ final class Session {
         List<Json> notices = noticesOf(renewal);
         for (Json notice : notices) {
             isRevoked = true;
+            latestNotice = notice;
             grantEndsBy = Math.min(grantEndsBy, scheduler.now() + notice.number("endsInMs"));
         }
         lease.extend(sentAt, notices);
         dueAt = (lease.isValid() ? lease.renewedAt() : sentAt) + claim.ttl() / 3;
         reschedule();
+    }
+
+    /** Any thread may call this method. */
+    LossFacts lossFacts(Reason reason) {
+        long start = lease.renewedAt();
+        long now = scheduler.now();
+        return new LossFacts(
+                claim,
+                reason,
+                now - start,
+                cluster.pauses.totalSince(start, now),
+                cluster.outage.faultsSince(start),
+                cluster.outage.hasOpenStream(),
+                isRenewalPending,
+                latestNotice,
+                expiry);
     }
 
     /** Omits the notices of the session's earlier grants. Tokens increase across all locks. */

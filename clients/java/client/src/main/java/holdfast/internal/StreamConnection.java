@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.StringJoiner;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,7 @@ final class StreamConnection extends Connection {
     private final Queue<Attempt> queuedWaits = new ArrayDeque<>();
     private final Map<Long, Consumer<Json>> unanswered = new HashMap<>();
     private final Set<Attempt> overHttp = new HashSet<>();
+    private @Nullable Control queuedReport;
     private Json limits = new Json();
     private long lastId;
     private boolean isWriting;
@@ -84,7 +86,17 @@ final class StreamConnection extends Connection {
     }
 
     @Override
+    CompletableFuture<Integer> sendReport(Request request) {
+        var status = new CompletableFuture<Integer>();
+        Consumer<Json> onReply = reply -> status.complete((int) reply.number("status"));
+        queuedReport = new Control(request.op().streamName, request.fields(), onReply);
+        scheduleWrite();
+        return status;
+    }
+
+    @Override
     void dispose() {
+        cluster.outage.onClosed(this);
         socket.close();
         unanswered.clear();
     }
@@ -112,10 +124,11 @@ final class StreamConnection extends Connection {
         while (!controls.isEmpty() && message.offer(controls.element())) {
             controls.remove();
         }
-        if (fill(message, queuedRenewals)
-                && fill(message, queuedRequests)
-                && !areWaitsPaused
-                && !fill(message, queuedWaits)) {
+        boolean hasRoom = fill(message, queuedRenewals) && fill(message, queuedRequests);
+        if (hasRoom && queuedReport != null && message.offer(queuedReport)) {
+            queuedReport = null;
+        }
+        if (hasRoom && !areWaitsPaused && !fill(message, queuedWaits)) {
             // The rest waits until the node has read this message. No renewal could overtake it in the socket's buffer.
             areWaitsPaused = true;
             message.add("ping", "{}", reply -> {
@@ -179,7 +192,7 @@ final class StreamConnection extends Connection {
                     Optional.ofNullable(unanswered.remove(item.number("id"))).ifPresent(to -> to.accept(item));
                 case "node" -> onState(item);
                 case "notice" -> noticed.add(item.string("session"));
-                case "closing" -> fail(new IOException("the node has closed the connection: " + item.string("detail")));
+                case "closing" -> onClosing(item);
                 default -> {}
             }
         }
@@ -187,6 +200,12 @@ final class StreamConnection extends Connection {
             cluster.idleSessions.onNotices(noticed);
             cluster.renewer.onNotices(noticed);
         }
+    }
+
+    private void onClosing(Json problem) {
+        String message = "the node has closed the connection: " + problem.string("detail");
+        boolean isUnauthenticated = problem.number("status") == 401;
+        fail(isUnauthenticated ? new Credentials.UnusableException(message, null) : new IOException(message));
     }
 
     private void onState(Json event) {
@@ -197,6 +216,8 @@ final class StreamConnection extends Connection {
         limits = event.object("limits");
         long idleLimit = limits.number("idleMs") > 0 ? limits.number("idleMs") : NEVER;
         state = new NodeState(event.string("nodeId"), leader, event.isTrue("ready"), idleLimit);
+        acceptsReports = limits.has("losses");
+        cluster.outage.onState(this);
         cluster.driver.report(isFirst ? new Event.Opened(id, state) : new Event.NodeChanged(id, state));
         if (hasNewLeader && this == cluster.driver.stream()) {
             cluster.dispatcher.forEachRunning(Call::endBackoff);
@@ -207,7 +228,7 @@ final class StreamConnection extends Connection {
         int status = (int) reply.number("status");
         if (status == 401) {
             // A new handshake reloads the credentials, and only then is the rejection final.
-            fail(new IOException("the node has rejected the connection's credentials"));
+            fail(new Credentials.UnusableException("unauthenticated", null));
         } else {
             var response = new Response(node, attempt.sentAt, status, Response.STREAM_API, RETRY_AFTER, reply, null);
             attempt.respond(request, response);

@@ -78,15 +78,15 @@ class DriverTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"0, 2", "6000, 1"})
+    @CsvSource({"0, 2", "15000, 1"})
     void switchResendsARenewalOnlyWhileItsLeaseIsValid(long pause, int renewals) {
-        sim.hold(client, "x");
-        nodes.withheld.add("renew");
-        sim.advance(TTL / 3);
+        sim.hold(sim.client("a", "b"), "x");
+        sim.freeze("a");
+        sim.advance(Simulation.TTL / 3);
         sim.suspend(pause);
-        nodes.dials.get(0).close();
+        sim.inFlight().get(0).response().completeExceptionally(new ConnectException("refused"));
         sim.advance(0);
-        assertThat(nodes.received("renew")).hasSize(renewals);
+        assertThat(sim.sent(Op.RENEW)).hasSize(renewals);
     }
 
     @Test

@@ -67,6 +67,7 @@ class HttpTransportTest {
 
     private final Map<String, String> environment = new HashMap<>();
     private final List<String> authorizations = new CopyOnWriteArrayList<>();
+    private final List<String> identities = new CopyOnWriteArrayList<>();
     private final List<String> serverNames = new CopyOnWriteArrayList<>();
     private final List<Integer> clientPorts = new CopyOnWriteArrayList<>();
     private final List<HttpServer> servers = new ArrayList<>();
@@ -125,6 +126,7 @@ class HttpTransportTest {
         server.createContext("/", exchange -> {
             String authorization = String.valueOf(exchange.getRequestHeaders().getFirst("Authorization"));
             authorizations.add(authorization);
+            identities.add(String.valueOf(exchange.getRequestHeaders().getFirst("Holdfast-Client")));
             clientPorts.add(exchange.getRemoteAddress().getPort());
             if (exchange instanceof HttpsExchange secure) {
                 ((ExtendedSSLSession) secure.getSSLSession())
@@ -528,5 +530,17 @@ class HttpTransportTest {
                     .isEqualTo(Failure.UNREACHABLE);
             assertThatThrownBy(() -> send(node)).matches(error -> HttpTransport.classify(error) == Failure.UNREACHABLE);
         }
+    }
+
+    @Test
+    void requestsAndHandshakesCarryTheSameIdentityWithTheVersionOfThePom() throws Exception {
+        Node node = plain();
+        var transport = transport(node);
+        transport.send(node, Request.READY).join();
+        assertThat(dialFailure(transport, node)).hasMessage("status 200");
+        String version = Files.readString(Path.of("pom.xml")).replaceFirst("(?s).*?<version>(.*?)<.*", "$1");
+        assertThat(identities).hasSize(2).containsOnly(identities.get(0));
+        assertThat(identities.get(0))
+                .matches("id=[0-9a-f]{16}&library=holdfast-java&version=" + version + "&label=.+%40.+");
     }
 }

@@ -40,6 +40,7 @@ final class ScriptedStreams implements Transport, Dialer {
     IOException dialError;
 
     boolean isHttpDown;
+    boolean acceptsReports;
     String leader = "a";
     String sessionLimit = "null";
     String newKey = "";
@@ -171,8 +172,8 @@ final class ScriptedStreams implements Transport, Dialer {
         }
 
         void pushState(boolean isReady) {
-            var event = Json.parse("{limits: {messageBytes: %d, messageRequests: %d, idleMs: 30000, sessions: %s}}"
-                    .formatted(MESSAGE_BYTES, MESSAGE_REQUESTS, sessionLimit));
+            var event = Json.parse("{limits: {messageBytes: %d, messageRequests: %d, idleMs: 30000, sessions: %s%s}}"
+                    .formatted(MESSAGE_BYTES, MESSAGE_REQUESTS, sessionLimit, acceptsReports ? ", losses: 16" : ""));
             push(event.with("event", "node")
                     .with("nodeId", nodeId)
                     .with("leaderId", leader)

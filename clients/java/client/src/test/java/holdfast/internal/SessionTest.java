@@ -52,7 +52,7 @@ class SessionTest {
         var lock = hold();
         sim.reject(Op.RENEW, status, type);
         sim.advance(5_000);
-        assertThat(lock.loss()).hasMessageEndingWith("session-ended");
+        assertThat(lock.loss()).hasFieldOrPropertyWithValue("reason", Reason.SESSION_ENDED);
         assertThat(sim.warnings).hasSize(warnings);
     }
 

@@ -145,7 +145,11 @@ public final class HoldfastLockProvider implements LockProvider {
     }
 
     private static void logLoss(LockLostException loss) {
-        String message = "A job is still running, but " + loss.getMessage();
+        String message = "A job is still running, but "
+                + loss.diagnosis()
+                        .map(diagnosis -> "lock \"%s\" (token %d) is no longer held: %s"
+                                .formatted(loss.name(), loss.token(), diagnosis.detail()))
+                        .orElse(loss.getMessage());
         if (loss.reason() == LockLostException.Reason.EXPIRED || loss.reason() == LockLostException.Reason.CLOSED) {
             message += ". Renewals continue, so other hosts stay excluded unless the cluster has expired the lock";
         }

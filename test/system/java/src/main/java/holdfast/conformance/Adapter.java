@@ -3,6 +3,7 @@ package holdfast.conformance;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import holdfast.ClosedException;
+import holdfast.Diagnosis;
 import holdfast.Holder;
 import holdfast.HoldfastClient;
 import holdfast.HoldfastLock;
@@ -232,7 +233,11 @@ public final class Adapter {
                 command.emit(
                         "lost",
                         "reason",
-                        e.reason().name().toLowerCase(Locale.ROOT).replace('_', '-'));
+                        e.reason().name().toLowerCase(Locale.ROOT).replace('_', '-'),
+                        "cause",
+                        e.diagnosis().map(Diagnosis::cause).orElse(null),
+                        "message",
+                        e.getMessage());
                 return true;
             }
         }

@@ -38,6 +38,7 @@ public final class ConnectionManager {
     private @Nullable Connection active;
     private @Nullable Connection spare;
     private Load load = new Load(0, 0, 0, 0, false, false, 0, NEVER, NEVER, List.of());
+    private boolean isRenewingInBulk;
     private String leader = "";
     /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
     private long now;
@@ -128,6 +129,7 @@ public final class ConnectionManager {
     private void tick() {
         long elapsed = now - tickedAt;
         tickedAt = now;
+        isRenewingInBulk = load.renewals() >= (isRenewingInBulk ? 1 : Constants.BULK_RENEWALS);
         // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         boolean isAtRisk = load.leaseMillis() < load.ttlMillis() / 3;
         long counted = isAtRisk ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
@@ -215,8 +217,8 @@ public final class ConnectionManager {
 
     /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
     private long renewalMillis() {
-        long renewalsMin = load.waits() == 0 ? 1 : Constants.BULK_RENEWALS;
-        boolean isOnlyRenewing = load.renewals() >= renewalsMin && load.requests() == load.renewals();
+        boolean isOnlyRenewing =
+                load.renewals() > 0 && load.requests() == load.renewals() && (load.waits() == 0 || isRenewingInBulk);
         return isOnlyRenewing ? Math.min(load.leaseMillis() / 2, Constants.RENEWAL_MAX) : 0;
     }
 

@@ -1,0 +1,153 @@
+package holdfast.internal;
+
+import static holdfast.internal.ScriptedStreams.TTL;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.Diagnosis;
+import holdfast.LockLostException;
+import holdfast.LockLostException.Reason;
+import holdfast.LockOptions;
+import java.net.ConnectException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class DiagnosisTest {
+    private final Simulation sim = new Simulation();
+    private final ScriptedStreams nodes = new ScriptedStreams(sim);
+    private final DefaultClient client = nodes.client("a", "b");
+    private final LockOptions.Builder options = LockOptions.builder();
+    private final Json operator = new Json().with("by", "ops").with("reason", "stuck\ndeploy");
+
+    private Diagnosis assertLoss(DefaultClient owner, Runnable fault, String cause, String detail) {
+        var loss = new CompletableFuture<LockLostException>();
+        sim.hold(owner, "x", options).onLost(loss::complete);
+        fault.run();
+        sim.advance(Simulation.TTL);
+        assertThat(sim.result(loss)).hasMessage("Lost \"x\" (token 1): " + detail + ".");
+        Diagnosis diagnosis = loss.join().diagnosis().orElseThrow();
+        assertThat(diagnosis.cause()).isEqualTo(cause);
+        return diagnosis;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void forceReleaseOfALockOrASessionNamesTheOperator(boolean isSession) {
+        Json reply = isSession
+                ? Json.parse("{status: 404, type: '/problems/session-expired', forceRelease: " + operator + "}")
+                : nodes.success("renew").with("notices", List.of(operator));
+        String detail = "force-released by \"ops\": \"stuck\\ndeploy\"";
+        var diagnosis = assertLoss(client, () -> nodes.nextReply.put("renew", reply), "force-released", detail);
+        assertThat(List.of(diagnosis.by(), diagnosis.reason())).containsExactly("ops", "stuck\ndeploy");
+    }
+
+    @Test
+    void maximumHoldIsNamed() {
+        options.maxHold(ofSeconds(4));
+        assertLoss(sim.client("a"), () -> {}, "max-hold", "it reached its maximum hold of 4 s");
+    }
+
+    @Test
+    void missingProgressIsNamed() {
+        options.progress(Duration.ofMillis(500));
+        assertLoss(client, () -> {}, "no-progress", "its work reported no progress within 0.5 s");
+    }
+
+    @Test
+    void pauseOutranksMissingProgress() {
+        options.progress(Duration.ofMillis(500));
+        assertLoss(
+                client, () -> sim.suspend(16_200), "paused", "this process did not run for 16.2 s, and the TTL is 6 s");
+    }
+
+    @Test
+    void pauseIsDiagnosedBeforeTheNextTick() {
+        var lock = (DefaultLock) sim.hold(client, "x");
+        sim.suspend(10_100);
+        assertThat(lock.loss()).hasMessageContaining("did not run for 10 s");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            value = {
+                "401|unauthenticated|credentials|the client's credentials were rejected (a: unauthenticated)",
+                "403|forbidden|credentials|the client's credentials were rejected (a: forbidden)",
+                "404|session-expired|unknown|the cluster ended its session, and the cause is unknown",
+                "503|no-leader|no-leader|%s, and a node reported that it had no leader (a: no-leader)",
+                "429|overloaded|slow|%s, because responses were late or missing (a: overloaded)"
+            })
+    void errorOfTheRenewalsDeterminesTheCause(int status, String type, String cause, String detail) {
+        String expected = detail.replace("%s", "no renewal succeeded for 13.5 s");
+        assertLoss(sim.client("a"), () -> sim.reject(Op.RENEW, status, type), cause, expected);
+    }
+
+    @Test
+    void unreachableNodesAreGroupedByTheirError() {
+        Runnable stop = () -> {
+            nodes.dialError = new ConnectException("refused");
+            nodes.dials.get(0).close();
+        };
+        String detail = "no renewal succeeded for 5.4 s, and no node was reachable (a, b: refused)";
+        assertThat(assertLoss(client, stop, "unreachable", detail).failures()).containsOnlyKeys("a", "b");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "a, slow, because responses were late or missing",
+        "'', no-leader, 'and a node reported that it had no leader (a, b: no-leader)'"
+    })
+    void unansweredRenewalIsSlowUnlessTheNodesKnowNoLeader(String leader, String cause, String clause) {
+        nodes.leader = leader;
+        assertLoss(client, () -> nodes.withheld.add("renew"), cause, "no renewal succeeded for 5.4 s, " + clause);
+    }
+
+    @Test
+    void lossWithoutAnyObservationHasAnUnknownCause() {
+        var lock = (DefaultLock) sim.hold(client, "x");
+        lock.session.lease.stop(Reason.EXPIRED);
+        assertThat(lock.loss()).hasMessageEndingWith("no renewal succeeded for 0 s, and the cause is unknown.");
+    }
+
+    private void loseLocks(int count) {
+        IntStream.range(0, count).forEach(i -> sim.hold(client, "x" + i));
+        sim.suspend(TTL);
+        sim.advance(1_000);
+        assertThat(nodes.received("report")).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 1000", "false, 0"})
+    void upTo1000LossesAreReportedInBatchesAfterTheNextResponseIfTheNodeAcceptsThem(boolean accepts, int reported) {
+        nodes.acceptsReports = accepts;
+        loseLocks(1_001);
+        sim.result(client.holdersAsync("x"));
+        assertThat(nodes.received("report"))
+                .map(each -> each.fields().objects("losses"))
+                .allMatch(batch -> batch.size() <= 16)
+                .flatMap(batch -> batch)
+                .allMatch(loss -> loss.string("cause").equals("paused"))
+                .hasSize(reported);
+    }
+
+    @Test
+    void unansweredReportIsRepeatedOnlyOnAnotherConnectionAndDoesNotDelayTheClose() {
+        nodes.acceptsReports = true;
+        nodes.withheld.add("report");
+        loseLocks(1);
+        sim.result(client.holdersAsync("x"));
+        sim.result(client.holdersAsync("x"));
+        nodes.dials.get(0).close();
+        sim.result(client.holdersAsync("x"));
+        sim.result(client.stop());
+        assertThat(nodes.received("report")).extracting(each -> each.nodeId()).containsExactly("a", "b");
+        assertThat(nodes.connectedNodes()).isEmpty();
+    }
+}
