@@ -36,6 +36,8 @@ type cluster struct {
 	driver    *driver
 	idle      *sessionPool
 	lifetime  *lifetime
+	observer  *observer
+	losses    lossQueue
 	now       clock
 	logf      func(format string, args ...any)
 }
@@ -64,6 +66,7 @@ func New(config Config) (*Client, error) {
 	cluster := &cluster{nodes: nodes, transport: transport, lifetime: lifetime, now: leaseClock, logf: config.Logf}
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
 	cluster.idle = &sessionPool{cluster: cluster, byTTL: map[time.Duration][]idleSession{}}
+	cluster.observer = &observer{tickDueAt: forever, streams: map[*connection]*nodeState{}}
 	cluster.driver = newDriver(cluster, renewer, !config.disablesStreaming())
 	return &Client{config: config, cluster: cluster, renewer: renewer, closed: lifetime.closed}, nil
 }
@@ -203,6 +206,7 @@ func (c *Client) Close(ctx context.Context) error {
 	for _, s := range sessions {
 		s.stop(ReasonClosed)
 	}
+	c.cluster.driver.reportBeforeClose(ctx)
 	for _, s := range sessions {
 		if err := s.drain(ctx); err != nil {
 			return err

@@ -20,8 +20,9 @@ type connection struct {
 	http   httpSender // Next to a stream, it sends only what a stream cannot encode, such as a watch.
 
 	inFlight   map[int64]*attempt
-	unanswered int         // The attempts in flight that expect a prompt response.
-	drainTimer *time.Timer // Set when the connection begins to drain.
+	unanswered int           // The attempts in flight that expect a prompt response.
+	drainTimer *time.Timer   // Set when the connection begins to drain.
+	reported   chan struct{} // Nil unless a report of losses is in flight. Closed at its end.
 }
 
 func (d *driver) dial(id int, n *node, kind manager.Kind) {
@@ -93,6 +94,7 @@ func (c *connection) close(cause error) {
 	c.deactivate()
 	stopTimer(c.drainTimer)
 	delete(c.driver.connections, c.id)
+	c.driver.observer.setState(c, nil)
 	for _, a := range c.inFlight {
 		a.end(nil, cause)
 	}
@@ -118,7 +120,7 @@ type attempt struct {
 }
 
 func (a *attempt) expectsPromptResponse() bool {
-	return a.blocks == 0 && !a.is(opPing) && !a.is(opWatch)
+	return a.blocks == 0 && !a.is(opPing) && !a.is(opWatch) && !a.is(opReport)
 }
 
 // begin puts the attempt in flight. It reports false if the attempt is no longer needed.
@@ -156,6 +158,7 @@ func (a *attempt) end(resp *response, err error) {
 	if a.onEnd != nil {
 		a.onEnd(resp)
 	}
+	a.conn.reportAfter(resp)
 	a.conn.closeIfDrained()
 }
 

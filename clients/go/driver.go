@@ -117,6 +117,7 @@ func (d *driver) tickWithin(millis int64) {
 	if at := d.uptime() + delay; at < d.tickAt {
 		stopTimer(d.timer)
 		d.tickAt, d.timer = at, d.after(delay, d.tick)
+		d.observer.expectTick(d.now(), d.now()+delay)
 	}
 }
 
@@ -125,6 +126,7 @@ func (d *driver) tick() {
 		c.setTimer() // Most calls end before their first tick, and need no timer.
 	}
 	d.newCalls, d.tickAt = nil, forever
+	d.observer.expectTick(d.now(), forever)
 	if d.isClosed && d.pending() == 0 {
 		d.reset(false, randomSeed()) // Work that ends later releases its lock over HTTP.
 		return

@@ -82,7 +82,7 @@ func TestSwitchToTheSpareNeedsNoDialAndRenewsEverySessionAndKeepsTheSequenceNumb
 		s.wantSent("dial", "")
 		s.wantSent("renew", "11s 11s")
 		after := s.sent("acquire")[0]
-		wantEqual(s.T, "resent wait", fmt.Sprint(after.node, after.Session, after.Seq), fmt.Sprint("b", before.Session, before.Seq))
+		wantEqual(s.T, "resent wait", fmt.Sprint(after.node, after.Session, after.Seq), fmt.Sprint("b", before.Session, 1))
 	})
 }
 

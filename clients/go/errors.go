@@ -97,10 +97,16 @@ type LostError struct {
 	// WorkErr is the error that the work of [Client.Do] or [Client.DoAll] returned, if any. [errors.Is] does not match
 	// it, so that a handler for the work's errors, such as [context.Canceled], cannot hide the loss.
 	WorkErr error
+
+	// Diagnosis explains the loss. It is nil for [ReasonReleased] and [ReasonClosed].
+	Diagnosis *Diagnosis
 }
 
 func (e *LostError) Error() string {
 	message := fmt.Sprintf("holdfast: lock %q (token %d) is no longer held: %s", e.Name, e.Token, e.Reason)
+	if e.Diagnosis != nil {
+		message = fmt.Sprintf("holdfast: lost %s (token %d): %s", quote(e.Name), e.Token, e.Diagnosis.Detail)
+	}
 	if e.hasWorkFailed() {
 		message += fmt.Sprintf("; the work failed: %v", e.WorkErr)
 	}

@@ -35,12 +35,16 @@ type history struct {
 	warnAt     time.Duration // 0 unless the call is failing.
 }
 
-func statusError(resp *response) error {
-	return errors.New(strings.TrimSpace(fmt.Sprintf("status %d %s", resp.status, resp.Detail)))
+// A statusError is a response that is not a success.
+type statusError struct{ *response }
+
+func (e statusError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("status %d %s", e.status, e.Detail))
 }
 
 func (d *driver) recordFailure(n *node, err error) {
 	n.failure = failure{err, d.uptime()}
+	d.observer.recordFailure(n, err, d.now())
 	d.nodes.refresh(minAgeAfterFailure)
 }
 
@@ -49,7 +53,7 @@ func (c *call) recordFailure(a *attempt, resp *response, err error) {
 		c.warnAt = 0 // The failures of a long wait can belong to different outages.
 	}
 	if c.overloaded = nil; resp != nil {
-		if err = statusError(resp); resp.status == http.StatusTooManyRequests && resp.isProblem() {
+		if err = (statusError{resp}); resp.status == http.StatusTooManyRequests && resp.isProblem() {
 			c.overloaded = resp
 		}
 	}

@@ -52,7 +52,7 @@ func (c *connection) probe() {
 		case err != nil:
 			c.fail(err)
 		case isTransient(resp.status):
-			c.fail(statusError(resp))
+			c.fail(statusError{resp})
 		default:
 			c.report(manager.Event{Type: manager.Opened})
 			c.close(nil)
@@ -119,12 +119,13 @@ func (h *httpSender) takeResentWaits() []*attempt {
 func (h *httpSender) start(batch ...*attempt) {
 	ctx, cancel := context.WithCancel(detached{batch[0].call.ctx})
 	open := len(batch)
-	for _, a := range batch {
-		a.cancel = func() {
-			if open--; open == 0 {
-				cancel()
-			}
+	release := func() {
+		if open--; open == 0 {
+			cancel()
 		}
+	}
+	for _, a := range batch {
+		a.cancel = release
 	}
 	h.driver.running.spawn(func() {
 		if len(batch) > 1 {
@@ -190,7 +191,7 @@ func (h *httpSender) renewBatch(ctx context.Context, batch []*attempt) {
 		h.testRoute(calls)
 	}
 	if err == nil && !isTransient(resp.status) {
-		resp, err = nil, statusError(resp) // It concerns the route, and no single session.
+		resp, err = nil, statusError{resp} // It concerns the route, and no single session.
 	}
 	for _, a := range batch {
 		a.end(resp, err)

@@ -64,7 +64,7 @@ func TestOversizedStreamMessageFailsTheConnection(t *testing.T) {
 		_ = conn.WriteMessage(websocket.TextMessage, make([]byte, maxResponseBytes+1))
 	}))
 	defer server.Close()
-	_, err := handshake(background, newNodeList([]string{server.URL}, monotonicClock).all()[0], credentials{})
+	_, err := new(transport).handshake(background, newNodeList([]string{server.URL}, monotonicClock).all()[0], credentials{})
 	wantError(t, err, websocket.ErrReadLimit)
 }
 

@@ -41,7 +41,7 @@ func (l *Lock) Context() context.Context { return l.ctx }
 // to call before every step.
 func (l *Lock) Err() error {
 	if _, reason := l.session.status(); reason != "" {
-		return &LostError{Name: l.Name(), Token: l.token, Reason: reason}
+		return &LostError{Name: l.Name(), Token: l.token, Reason: reason, Diagnosis: l.session.diagnosis}
 	}
 	return nil
 }

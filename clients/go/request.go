@@ -24,6 +24,7 @@ var (
 	opAcquire      = method{op: "acquire", path: "/v1/locks/acquire", succeeded: hasLease}
 	opRelease      = method{op: "release", path: "/v1/locks/release", succeeded: hasReleased}
 	opCheck        = method{op: "check", path: "/v1/locks/check", succeeded: hasValidity}
+	opReport       = method{op: "report", path: "/v1/losses"}
 	opGet          = method{op: "get", path: "/v1/lock", isGet: true, succeeded: hasHolders}
 	opWatch        = method{path: "/v1/events", isGet: true, succeeded: hasEvents}
 	opRenewMany    = method{path: "/v1/sessions/renew-many"}
@@ -60,6 +61,7 @@ type response struct {
 		By, Reason      string
 		Token, EndsInMs int64
 	}
+	ForceRelease *forceRelease
 	Type, Detail string
 
 	status     int

@@ -54,7 +54,10 @@ type session struct {
 	endsAt     time.Duration // When a revocation or the maximum hold ends the lock, regardless of renewals.
 	endReason  LossReason
 	reason     LossReason // Empty until the session stops. It never changes afterward.
+	diagnosis  *Diagnosis // Set together with reason.
 	notice     *Notice
+
+	latestNotice, sessionRelease *forceRelease
 
 	endOnce sync.Once
 	ending  chan struct{} // Closed when the work has ended.
@@ -109,7 +112,23 @@ func (s *session) stop(reason LossReason) {
 
 func (s *session) stopLocked(reason LossReason) {
 	s.reason = reason
-	s.cancel(&LostError{Name: s.claim.name, Token: s.token, Reason: reason})
+	if reason != ReasonReleased && reason != ReasonClosed {
+		s.diagnosis = diagnose(s.factsLocked())
+	}
+	lost := &LostError{Name: s.claim.name, Token: s.token, Reason: reason, Diagnosis: s.diagnosis}
+	if s.diagnosis != nil && s.token != 0 {
+		s.losses.add(lost, s.now())
+	}
+	s.cancel(lost)
+}
+
+func (s *session) factsLocked() lossFacts {
+	f := s.observer.facts(s.nodes.all(), s.renewedAt, s.now())
+	f.reason, f.claim, f.isRenewing, f.forced = s.reason, s.claim, s.isRenewing, s.sessionRelease
+	if s.reason == ReasonFreed {
+		f.forced = s.latestNotice
+	}
+	return f
 }
 
 func (s *session) sinceRenewal() time.Duration {
@@ -202,7 +221,10 @@ func (s *session) applyRenewal(resp *response, err error) error {
 	case err == nil:
 		s.extend(resp)
 	case errors.Is(err, errSessionExpired) || errors.Is(err, ErrUnauthenticated):
-		s.stop(ReasonSessionEnded)
+		s.update(func() {
+			s.sessionRelease = resp.ForceRelease
+			s.stopLocked(ReasonSessionEnded)
+		})
 	default:
 		return err
 	}
@@ -268,6 +290,7 @@ func (s *session) extend(resp *response) {
 				continue
 			}
 			s.endByLocked(resp.sentAt+usable(time.Duration(n.EndsInMs)*time.Millisecond), ReasonFreed)
+			s.latestNotice = &forceRelease{By: n.By, Reason: n.Reason}
 			if s.notice == nil {
 				s.notice = &Notice{By: n.By, Reason: n.Reason, Deadline: time.Now().Add(s.endsAt - s.now())}
 				close(s.noticed)

@@ -35,6 +35,8 @@ type simulation struct {
 	server    memory.Server
 	lockCount atomic.Int64
 
+	acceptsReports bool
+
 	mu         sync.Mutex
 	network    network
 	dials      network       // Replaces network for handshakes.
@@ -50,6 +52,7 @@ type operation struct {
 	Op       string
 	TTLMs    int64
 	Leaves   bool
+	Losses   []queuedLoss
 	Sessions []*operation
 
 	op, node string
@@ -237,6 +240,9 @@ func (s *simulation) openStreams() {
 		}
 		state := &nodeState{NodeID: pipe.node, Ready: true}
 		state.Limits.MessageBytes, state.Limits.MessageRequests, state.Limits.IdleMs = 1<<20, 1024, 30000
+		if s.acceptsReports {
+			state.Limits.Losses = new(int)
+		}
 		return &socket{messageConn: pipe, state: state, close: func() {}}, nil
 	}
 }

@@ -59,6 +59,9 @@ func (c *connection) runStream() {
 
 func (s *stream) setState(event manager.EventType, state *nodeState) {
 	previous := s.state.Swap(state)
+	if s.ctx.Err() == nil {
+		s.driver.observer.setState(s.connection, state)
+	}
 	s.report(manager.Event{Type: event, NodeState: manager.NodeState{
 		Node: state.NodeID, Leader: state.LeaderID, IsReady: state.Ready, IdleMillis: state.Limits.IdleMs,
 	}})
@@ -168,6 +171,8 @@ func (s *stream) deliver(items []*item) (noticed map[string]bool) {
 				noticed = map[string]bool{}
 			}
 			noticed[item.Session] = true
+		case item.Event == "closing" && item.Status == http.StatusUnauthorized:
+			s.fail(fmt.Errorf("%w: %s", errStaleCredentials, item.Detail))
 		case item.Event == "closing":
 			s.fail(fmt.Errorf("%w: %s", errStreamClosed, item.Detail))
 		}
@@ -181,7 +186,7 @@ func (s *stream) respond(item *item) {
 	}
 	switch a := s.inFlight[item.ID]; {
 	case a == nil:
-	case item.status == http.StatusUnauthorized && !a.is(opAuthenticate):
+	case item.status == http.StatusUnauthorized && !a.is(opAuthenticate) && !a.is(opReport):
 		s.fail(errStaleCredentials) // The next handshake reloads the credentials.
 	default:
 		a.end(&item.response, nil)

@@ -29,6 +29,8 @@ type dialError struct {
 	failure manager.Failure
 }
 
+func (e dialError) Unwrap() error { return e.error }
+
 func classify(err error) manager.Failure {
 	classified := dialError{failure: manager.Failed}
 	errors.As(err, &classified)
@@ -42,7 +44,7 @@ func handshakeError(raw *http.Response) error {
 	case resp.status == http.StatusUnauthorized && (resp.isProblem() || apiVersion(raw) > 0):
 		return dialError{errStaleCredentials, manager.Unauthenticated}
 	case isTransient(resp.status):
-		return statusError(resp)
+		return statusError{resp}
 	}
 	return dialError{fmt.Errorf("status %d", raw.StatusCode), manager.Refused}
 }
@@ -61,20 +63,20 @@ func (t *transport) upgrade(ctx context.Context, n *node) (*socket, error) {
 	if err != nil {
 		return nil, dialError{err, manager.Unreachable}
 	}
-	conn, err := handshake(ctx, n, used)
+	conn, err := t.handshake(ctx, n, used)
 	switch {
 	case err == nil || ctx.Err() != nil || !isEncrypted(n.url) || classify(err) == manager.Refused:
 	case classify(err) != manager.Unauthenticated:
 		t.credentials.connectionFailed()
 	default:
 		if current, _ := t.credentials.reload(ctx); current != used {
-			return handshake(ctx, n, current)
+			return t.handshake(ctx, n, current)
 		}
 	}
 	return conn, err
 }
 
-func handshake(ctx context.Context, n *node, c credentials) (*socket, error) {
+func (t *transport) handshake(ctx context.Context, n *node, c credentials) (*socket, error) {
 	// The library does not interrupt a handshake when its context is canceled.
 	finished := make(chan struct{})
 	defer close(finished)
@@ -90,7 +92,7 @@ func handshake(ctx context.Context, n *node, c credentials) (*socket, error) {
 		go interrupt(ctx, finished, func() { closeSocket(conn) })
 		return conn, nil
 	}
-	header := http.Header{}
+	header := http.Header{"Holdfast-Client": {t.identity}}
 	if c.key != "" {
 		header.Set("Authorization", "Bearer "+c.key)
 	}

@@ -28,7 +28,7 @@ type nodeState struct {
 	Limits           struct {
 		MessageBytes, MessageRequests int
 		IdleMs                        int64
-		Sessions                      *int
+		Sessions, Losses              *int
 	}
 }
 

@@ -29,6 +29,7 @@ type transport struct {
 	custom      http.RoundTripper // Config.Transport.
 	expectsTLS  bool              // Whether a CA file is configured.
 	closed      <-chan struct{}   // Closed when the client is.
+	identity    string
 	hasWarned   atomic.Bool
 }
 
@@ -41,6 +42,7 @@ func newTransport(config Config) (*transport, error) {
 		server.UseLeaseClock(leaseClock)
 	}
 	t := &transport{credentials: cache, custom: config.Transport, expectsTLS: config.caPath() != "" && !isInProcess}
+	t.identity = newIdentity(config.Label)
 	var err error
 	if config.usesTLS() {
 		cache.current, err = cache.load()
@@ -79,7 +81,8 @@ func (t *transport) send(ctx context.Context, node *node, req request) (*respons
 	current, err := t.credentials.reload(ctx)
 	if err != nil {
 		// The file may be half written. A rejection would end the lease, so report a failure that is retried.
-		return nil, fmt.Errorf("the credentials were rejected, and cannot be reloaded: %w", err)
+		err = fmt.Errorf("the credentials were rejected, and cannot be reloaded: %w", err)
+		return nil, alsoMatching(err, errStaleCredentials)
 	}
 	if current == used {
 		return resp, nil
@@ -177,6 +180,7 @@ func (t *transport) roundTrip(ctx context.Context, node *node, req request, c cr
 	if err != nil {
 		return nil, err
 	}
+	message.Header.Set("Holdfast-Client", t.identity)
 	node.wasUsed.Store(true)
 	pool := t.custom
 	if pool == nil {

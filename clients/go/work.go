@@ -137,7 +137,7 @@ func (set lockSet) run(ctx context.Context, work func(context.Context) error) (l
 		for _, lock := range set {
 			if _, reason := lock.session.status(); reason != ReasonReleased && lost == nil {
 				lost = &LostError{Name: lock.Name(), Token: lock.token, Reason: reason, WorkErr: err}
-				err = lost
+				lost.Diagnosis, err = lock.session.diagnosis, lost
 			}
 		}
 	}()

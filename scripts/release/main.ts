@@ -48,6 +48,9 @@ const releaseBlocker = (): string | null => {
   if (!read("clients/python/pyproject.toml").includes(`\nversion = "${version}"\n`)) {
     return `Set the version in clients/python/pyproject.toml to ${version}.`
   }
+  if (!read("clients/go/report.go").includes(`libraryVersion = "${version}"`)) {
+    return `Set libraryVersion in clients/go/report.go to ${version}.`
+  }
   const outdated = outdatedJavaFiles(version)
   if (outdated.length > 0) return `Set the version in ${outdated.join(", ")} to ${version}.`
   if (!read(`${chartPath}/Chart.yaml`).includes(`\nversion: ${version}\nappVersion: ${version}\n`)) {

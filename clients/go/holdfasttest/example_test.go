@@ -21,7 +21,7 @@ func ExampleCluster_Expire() {
 	fmt.Println(err)
 	// Output:
 	// context canceled
-	// holdfast: lock "invoices" (token 1) is no longer held: session-ended
+	// holdfast: lost "invoices" (token 1): the cluster ended its session, and the cause is unknown
 }
 
 func ExampleCluster_Revoke() {

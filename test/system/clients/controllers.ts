@@ -77,7 +77,7 @@ export const assertManagersTakeTurns = Effect.fnUntraced(function*(cluster: Clus
   yield* cluster.free(election, 0)
   const loss = yield* second.exit
   assert.equal(loss.code, 1, loss.errors)
-  assert.match(loss.errors, /is no longer held: freed/)
+  assert.match(loss.errors, /lost .+: force-released/)
   const terms = [["first", firstToken], ["second", secondToken]]
   assert.deepEqual(log(), terms.flatMap(([pod, token]) => [`${pod} begins ${token}`, `${pod} ends ${token}`]))
 })

@@ -113,6 +113,7 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     ["stream_test.go", "TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead"],
     ["stream_test.go", "TestSlowHandshakeThatSucceedsEndsTheFallback"],
     ["stream_test.go", "TestKeyForAnotherClusterIsNotSentOnAnOpenStream"],
+    ["limits_test.go", "TestOversizedStreamMessageFailsTheConnection"],
     ["limits_test.go", "TestCallBeyondTheLimitOfAttemptsKeepsItsOldestAttemptOpen"],
     ["lease_lifecycle_test.go", "TestIdleSessionIsEndedInsteadOfReusedAfterASuspendOrAFailover"],
     ["session_pool_test.go", "TestSessionBeyondThePoolLimitIsEnded"],
@@ -120,6 +121,9 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     ["session_pool_test.go", "TestCloseEndsIdleSessionsAndConnectionsAndLaterWorkStillReleases"]
   ]
 }
+
+/** In every release, this example prints the message of a loss, which now states the diagnosis. */
+const rewordedInGo = ["holdfasttest/example_test.go", "ExampleCluster_Expire"] as const
 
 /** Unpacks the test files of one package of a release, without the private tests, into a temporary directory. */
 const unpackTests = Effect.fnUntraced(function*({ commit, version }: Released, language: string, pathspec: string) {
@@ -165,7 +169,7 @@ const goHarnesses = new Set(["harness_test.go", "simulation_test.go", "stream_ha
 export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "go", "*_test.go")
-    for (const [file, test] of outdatedInGo[release.version] ?? []) {
+    for (const [file, test] of [rewordedInGo, ...outdatedInGo[release.version] ?? []]) {
       const path = join(directory, file)
       writeFileSync(path, withoutGoTest(readFileSync(path, "utf8"), test))
     }

@@ -83,7 +83,7 @@ const terminate = ({ ended, kill }: Process) => Effect.map(Effect.andThen(kill("
 
 const assertReportsLoss = Effect.fnUntraced(function*(running: Process) {
   assert.strictEqual((yield* running.ended).code, 1)
-  assert.match(running.stderr(), /LockLost|is no longer held/)
+  assert.match(running.stderr(), /LockLost|holdfast: lost /)
 })
 
 const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"

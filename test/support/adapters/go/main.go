@@ -128,7 +128,11 @@ func (c command) reportLoss(locks []*holdfast.Lock) {
 	var lost *holdfast.LostError
 	for _, lock := range locks {
 		if errors.As(lock.Err(), &lost) {
-			c.emit("lost", "reason", lost.Reason)
+			var cause any
+			if lost.Diagnosis != nil {
+				cause = lost.Diagnosis.Cause
+			}
+			c.emit("lost", "reason", lost.Reason, "cause", cause, "message", lost.Error())
 			return
 		}
 	}

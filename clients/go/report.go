@@ -1,0 +1,139 @@
+package holdfast
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+	"unicode/utf16"
+)
+
+const libraryVersion = "0.5.0"
+
+const (
+	maxIdentityLength = 1024
+	maxQueuedLosses   = 1000
+	maxReportSize     = 16
+	maxDetailLength   = 500 // In UTF-16 code units, as nodes count.
+	reportAPIVersion  = 6
+	reportWriteTime   = 50 * time.Millisecond // How long Close keeps a connection open for a report.
+)
+
+// newIdentity returns the value of the Holdfast-Client header, by which an operator can list this client.
+func newIdentity(label string) string {
+	var id [8]byte
+	_, _ = rand.Read(id[:]) // Without randomness, clients are only listed as one.
+	identity := "id=" + hex.EncodeToString(id[:]) + "&library=holdfast-go&version=" + url.QueryEscape(libraryVersion)
+	if labeled := identity + "&label=" + url.QueryEscape(label); len(labeled) <= maxIdentityLength {
+		return labeled
+	}
+	return identity
+}
+
+// A lossQueue holds the losses that no node has confirmed yet.
+type lossQueue struct {
+	mu      sync.Mutex
+	losses  []queuedLoss
+	removed int
+}
+
+type queuedLoss struct {
+	Name   string    `json:"name"`
+	Token  int64     `json:"token"`
+	Cause  LossCause `json:"cause"`
+	Detail string    `json:"detail"`
+	AgoMs  int64     `json:"agoMs"`
+	at     time.Duration
+}
+
+func (q *lossQueue) add(lost *LostError, now time.Duration) {
+	detail := string(utf16.Decode(firstOf(utf16.Encode([]rune(lost.Diagnosis.Detail)), maxDetailLength)))
+	loss := queuedLoss{Name: lost.Name, Token: lost.Token, Cause: lost.Diagnosis.Cause, Detail: detail, at: now}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.losses = firstOf(append(q.losses, loss), maxQueuedLosses)
+}
+
+// oldest returns up to limit losses, and the position after them. They stay queued, because the connection may close.
+func (q *lossQueue) oldest(limit int, now clock) (batch []queuedLoss, end int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, loss := range firstOf(q.losses, limit) {
+		loss.AgoMs = (now() - loss.at).Milliseconds()
+		batch = append(batch, loss)
+	}
+	return batch, q.removed + len(batch)
+}
+
+func (q *lossQueue) removeUpTo(end int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if end > q.removed {
+		q.losses, q.removed = q.losses[end-q.removed:], end
+	}
+}
+
+// reportAfter reports losses if the response shows that the node is serving this client.
+func (c *connection) reportAfter(resp *response) {
+	if resp != nil && (resp.status/100 == 2 || resp.isRejection()) && resp.status != http.StatusUnauthorized {
+		c.reportLosses()
+	}
+}
+
+// reportLosses sends one batch. The manager does not see it, so it causes no dial, no switch and no resend.
+func (c *connection) reportLosses() {
+	d := c.driver
+	if c != d.active || c.reported != nil {
+		return
+	}
+	batch, end := d.losses.oldest(maxReportSize, d.now)
+	if batch == nil {
+		return
+	} else if !c.acceptsReports() {
+		_, end = d.losses.oldest(maxQueuedLosses, d.now)
+		d.losses.removeUpTo(end)
+		return
+	}
+	c.reported = make(chan struct{})
+	body, onEnd := fields{"losses": batch}, func(resp *response) {
+		close(c.reported)
+		if c.reported = nil; resp != nil {
+			d.losses.removeUpTo(end)
+			c.reportAfter(resp)
+		}
+	}
+	if c.stream != nil {
+		c.stream.post(opReport, body, onEnd)
+		return
+	}
+	d.running.spawn(func() {
+		resp, _ := d.transport.send(c.ctx, c.node, request{method: opReport, body: body})
+		d.locked(func() { onEnd(resp) })
+	})
+}
+
+func (c *connection) acceptsReports() bool {
+	if c.stream != nil {
+		return c.stream.state.Load().Limits.Losses != nil
+	}
+	return c.driver.transport.custom == nil && c.node.api.Load() >= reportAPIVersion
+}
+
+// reportBeforeClose gives one batch the time to be written, because a program often exits right after a loss.
+func (d *driver) reportBeforeClose(ctx context.Context) {
+	var reported chan struct{}
+	d.locked(func() {
+		if d.active != nil {
+			d.active.reportLosses()
+			reported = d.active.reported
+		}
+	})
+	if reported != nil {
+		ctx, cancel := until(ctx, reported)
+		defer cancel()
+		sleep(ctx, reportWriteTime)
+	}
+}
