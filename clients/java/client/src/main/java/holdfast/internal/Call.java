@@ -100,8 +100,9 @@ final class Call {
         active.send(latest);
     }
 
+    /** Returns whether the call depends on this attempt. */
     boolean isLatest(Attempt attempt) {
-        return attempt == latest;
+        return attempt == latest && !result.isDone();
     }
 
     /** Returns whether the latest attempt was sent at least this long ago, and has no response. */
@@ -113,6 +114,11 @@ final class Call {
         if (isUnansweredFor(millis)) {
             send();
         }
+    }
+
+    /** A gateway may block watches only, which must not move the sessions of a healthy stream. */
+    boolean isHiddenFromManager() {
+        return lane == Lane.WATCH && cluster.driver.stream() != null && cluster.renewer.size() > 0;
     }
 
     void endBackoff() {
@@ -160,7 +166,7 @@ final class Call {
     }
 
     void onError(Attempt attempt, Throwable error) {
-        if (isLatest(attempt) && !result.isDone()) {
+        if (isLatest(attempt)) {
             cluster.outage.record(attempt.connection.node, error);
             overloaded = null;
             retry(attempt.connection, countFailure(attempt));
@@ -190,7 +196,7 @@ final class Call {
         backoff = scheduler.schedule(delay, this::send);
         boolean isRepeated = failures >= 2 && failed == failedOn;
         failedOn = failed;
-        if (isRepeated) {
+        if (isRepeated && !isHiddenFromManager()) {
             cluster.driver.report(new Event.Failing(failed.id));
         }
     }

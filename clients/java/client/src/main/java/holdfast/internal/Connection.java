@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
 
 /** A connection to one address, from the start of its dial. It encodes attempts, and never selects a node. */
 abstract sealed class Connection permits StreamConnection, HttpConnection {
+    /** Nodes reject a shorter poll. */
+    static final long MIN_POLL = 1_000;
+
     private static final long MAX_DRAIN = 30_000;
 
     final Cluster cluster;
@@ -108,6 +111,13 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
         if (!isClosed) {
             close(cause);
             cluster.driver.onFailure(this, cause);
+        }
+    }
+
+    /** Turns a longer wait into a long poll of this length. */
+    static void limitToPoll(Request request, long length) {
+        if (request.fields().number("waitMs") > length) {
+            request.fields().with("waitMs", Millis.FOREVER).with("pollMs", length);
         }
     }
 

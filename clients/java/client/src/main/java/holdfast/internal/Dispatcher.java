@@ -14,6 +14,8 @@ import java.util.stream.Stream;
 
 /** The pending calls of a client. It starts them within the windows of their lanes, and summarizes them for ticks. */
 final class Dispatcher {
+    private static final long WATCH_TIMEOUT = 4_000;
+
     private final Cluster cluster;
     private final Set<Call> pending = new LinkedHashSet<>();
     private final Map<Lane, Window> windows = new EnumMap<>(Lane.class);
@@ -116,12 +118,18 @@ final class Dispatcher {
     /** Returns the summary for a tick, and reports a long outage. It visits no wait and no queued call. */
     Load tick(List<Long> undrained) {
         long now = cluster.scheduler.now();
+        int hidden = 0;
         long oldest = 0;
         long ttl = Math.min(cluster.renewer.shortestTtl(), NEVER);
         long lease = NEVER;
         for (Lane lane : EnumSet.complementOf(EnumSet.of(Lane.WAIT))) {
             for (Call call : window(lane).running) {
                 cluster.outage.warnIfLong(now - call.firstSentAt, call);
+                if (call.isHiddenFromManager()) {
+                    hidden++;
+                    call.resendIfUnansweredFor(WATCH_TIMEOUT);
+                    continue;
+                }
                 oldest = Math.max(oldest, now - call.firstSentAt);
                 ttl = Math.min(ttl, call.ttl);
                 if (lane == Lane.RENEWAL && call.session != null) {
@@ -138,7 +146,7 @@ final class Dispatcher {
         }
         int sessions = cluster.isClosed() ? 0 : cluster.renewer.size();
         int waits = window(Lane.WAIT).running.size();
-        int requests = pending.size() - waits;
+        int requests = pending.size() - waits - hidden;
         int renewals = window(Lane.RENEWAL).running.size();
         var load =
                 new Load(sessions, waits, requests, renewals, hasProgress, hasNewWait, oldest, ttl, lease, undrained);

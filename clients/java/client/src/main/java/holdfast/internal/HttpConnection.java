@@ -22,8 +22,6 @@ final class HttpConnection extends Connection {
     static final int WAIT_BURST = 16;
     /** Keeps a batch and its response under 32 KiB. */
     private static final int MAX_BATCH_SIZE = 500;
-    /** Nodes reject a shorter poll. */
-    private static final long MIN_POLL = 1_000;
 
     private static final long MAX_POLL = 30_000;
     /** How late the response to a poll may be before the wait is resent. */
@@ -148,14 +146,13 @@ final class HttpConnection extends Connection {
         long left = request.fields().number("waitMs");
         // If a response with a grant is lost, the lock is idle until the next poll. A crash costs as much time.
         long length = Math.max(MIN_POLL, Math.min(call.ttl, MAX_POLL));
-        if (left > length) {
-            request.fields().with("waitMs", Millis.FOREVER).with("pollMs", length);
-        }
+        limitToPoll(request, length);
         long sentAt = scheduler.now();
         Timer overdue = scheduler.schedule(Math.min(left, length) + POLL_GRACE, () -> {
             if (call.isLatest(attempt)) {
                 cluster.transport.discardConnections(node, sentAt);
                 call.send();
+                cluster.driver.report(new Event.Failing(id)); // The address may pass renewals, but no long polls.
             }
         });
         exchange(List.of(attempt), request, (response, error) -> {
@@ -223,15 +220,17 @@ final class HttpConnection extends Connection {
                     batch.get(i).respond(batch.get(i).call.request.get(), response.item(results.get(i)));
                 }
             } else if (!overdue.get()) {
-                onBatchFailure(batch, response);
+                onBatchFailure(batch, response, error);
             }
         });
     }
 
-    private void onBatchFailure(List<Attempt> batch, @Nullable Response response) {
-        if (response != null && response.isProblem() && Response.isTransient(response.status())) {
+    private void onBatchFailure(List<Attempt> batch, Response response, @Nullable Throwable error) {
+        if (error != null) {
+            batch.forEach(each -> onError(each, error));
+        } else if (Response.isTransient(response.status())) {
             batch.forEach(each -> each.respond(each.call.request.get(), response));
-        } else if (response != null && response.status() == 413) {
+        } else if (response.status() == 413) {
             batchSize = (batch.size() + 1) / 2;
             unbatched.addAll(batch);
         } else {

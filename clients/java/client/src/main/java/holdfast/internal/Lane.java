@@ -10,6 +10,8 @@ enum Lane {
     OPEN(128, HttpConnection.SOCKETS),
     /** The ends of sessions without a lock. */
     CLEANUP(1_024, HttpConnection.SOCKETS / 2),
+    /** The requests that start a watch. */
+    WATCH(HttpConnection.SOCKETS, HttpConnection.SOCKETS),
     WAIT(Integer.MAX_VALUE, Integer.MAX_VALUE);
 
     final int streamWindow;

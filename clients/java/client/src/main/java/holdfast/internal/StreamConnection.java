@@ -170,8 +170,9 @@ final class StreamConnection extends Connection {
         return true;
     }
 
-    /** Sends what no stream can carry: a watch, a readiness check, or a request that is too large. */
+    /** Sends what no stream can carry: a watch, a readiness check, or an oversized or rejected request. */
     private void sendOverHttp(Attempt attempt, Request request) {
+        limitToPoll(request, MIN_POLL);
         overHttp.add(attempt);
         exchange(List.of(attempt), request, (response, error) -> {
             overHttp.remove(attempt);
@@ -226,9 +227,11 @@ final class StreamConnection extends Connection {
 
     private void onReply(Attempt attempt, Request request, Json reply) {
         int status = (int) reply.number("status");
-        if (status == 401) {
-            // A new handshake reloads the credentials, and only then is the rejection final.
-            fail(new Credentials.UnusableException("unauthenticated", null));
+        if (status == 401 && attempt.call.isLatest(attempt) && overHttp.size() < HttpConnection.SOCKETS) {
+            // An HTTP request reloads the credentials, and only then is the rejection final.
+            sendOverHttp(attempt, request);
+        } else if (status == 401) {
+            attempt.fail(new Credentials.UnusableException("unauthenticated", null));
         } else {
             var response = new Response(node, attempt.sentAt, status, Response.STREAM_API, RETRY_AFTER, reply, null);
             attempt.respond(request, response);

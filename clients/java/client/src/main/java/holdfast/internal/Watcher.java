@@ -161,7 +161,7 @@ final class Watcher {
         if (closed.isDone()) {
             return;
         }
-        call = cluster.call(Lane.REQUEST, request, deadline);
+        call = cluster.call(request.op() == Op.EVENTS ? Lane.WATCH : Lane.REQUEST, request, deadline);
         scheduler.when(call, (response, error) -> {
             if (error != null || response.isRejection()) {
                 closed.completeExceptionally(error != null ? error : response.rejection());

@@ -246,4 +246,12 @@ class FailoverTest {
         attempts.subList(1, attempts.size() - 5).clear();
         assertThat(sim.inFlight()).isEqualTo(attempts);
     }
+
+    @Test
+    void waiterLeavesAnAddressThatPassesRenewalsButNoLongPolls() {
+        sim.drop(Op.ACQUIRE);
+        var lock = client.acquireAsync("x");
+        sim.advance(Simulation.TTL + 1_500);
+        assertThat(lock).isCompleted();
+    }
 }

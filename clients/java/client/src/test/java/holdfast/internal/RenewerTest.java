@@ -273,4 +273,13 @@ class RenewerTest {
         assertThat(locks).allMatch(HoldfastLock::isHeld);
         assertThat(renewals).hasValue(9 * 50);
     }
+
+    @Test
+    void batchIsRetriedAsABatchDuringABriefOutageOfAProxy() {
+        hold(100);
+        sim.faults.put("a", sim.responding(null, 502, 0, 0, ""));
+        sim.advance(8_000);
+        assertThat(batchSizes()).hasSizeGreaterThan(1);
+        assertThat(sim.sent(Op.RENEW)).hasSizeLessThan(100);
+    }
 }

@@ -292,6 +292,7 @@ class StreamConnectionTest {
         sim.advance(12_000);
         var rejected = nodes.last("acquire");
         rejected.reply(problem(401, "unauthenticated"));
+        rejected.connection().push(problem(401, "unauthenticated").with("event", "closing"));
         sim.advance(500);
         var resumed = nodes.last("acquire");
         assertThat(resumed.connection()).isNotSameAs(rejected.connection());
@@ -301,12 +302,12 @@ class StreamConnectionTest {
     }
 
     @Test
-    void renewalWithRejectedCredentialsIsResentAfterANewHandshake() {
+    void renewalWithRejectedCredentialsIsResentOverHttp() {
         var lock = sim.hold(client, "x");
         nodes.nextReply.put("renew", problem(401, "unauthenticated"));
         sim.advance(TTL / 3);
         assertThat(lock.isHeld()).isTrue();
-        assertThat(nodes.received("renew")).extracting(Received::nodeId).containsExactly("a", "b");
+        assertThat(nodes.httpRequests).extracting(Request::op).containsExactly(Op.RENEW);
     }
 
     @Test
@@ -347,5 +348,24 @@ class StreamConnectionTest {
             assertThat(run.stepsUntilOutOfMemory).isZero();
             assertThat(lock.isHeld()).as("step %d", step).isTrue();
         }
+    }
+
+    @Test
+    void waitThatNeedsCredentialsIsRejectedAtOnceAndKeepsTheStream() {
+        sim.reject(Op.ACQUIRE, 401, "unauthenticated");
+        nodes.forwardingTo(sim.network);
+        assertThat(sim.failure(client.acquireAsync("x"))).hasMessageStartingWith("unauthenticated");
+        assertThat(nodes.dials).hasSize(1);
+    }
+
+    @Test
+    void blockedWatchIsRetriedWithoutMovingTheSessions() {
+        sim.drop(Op.EVENTS);
+        nodes.forwardingTo(sim.network);
+        var lock = (DefaultLock) sim.hold(client, "x");
+        new Watcher(lock.session.cluster, "x").open();
+        sim.advance(9_999);
+        assertThat(sim.sent(Op.EVENTS)).extracting(Simulation.Sent::host).containsExactly("a", "a", "a");
+        assertThat(client.statistics().failovers()).isZero();
     }
 }
