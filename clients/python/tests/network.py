@@ -30,7 +30,7 @@ from holdfast._transport import RENEW_MANY, Node, Request
 from holdfast._types import Json
 
 PATHS = {operation: path for operation, (_, path) in ROUTES.items()}
-OPERATIONS = {path: operation for operation, path in PATHS.items()} | {RENEW_MANY: "renew"}
+OPERATIONS = {path: operation for operation, path in PATHS.items()} | {RENEW_MANY: "renew", "/v1/losses": "report"}
 SEED = 121
 """With this seed, the client dials a, b and c in that order, and searches for a spare after about 8 seconds."""
 
@@ -46,6 +46,7 @@ class Network:
         self.server = MemoryServer()
         self.credentials = Credentials("eyJ.first.token")
         self.limits: Json = {"messageBytes": 2**20, "messageRequests": 1024, "idleMs": 30_000, "sessions": None}
+        self.api = 5
         self.leader = "a"
         self.backends: Iterator[str] = itertools.cycle("abc")
         self.frozen: set[str] = set()
@@ -103,7 +104,7 @@ class Network:
         self.received.append(request)
         if (scripted := self.script(request)) is not None:
             return scripted
-        if request["op"] in ("ping", "authenticate"):
+        if request["op"] in ("ping", "authenticate", "report"):
             return {"status": 204}
         await asyncio.sleep(self.delays.get(request["node"], 0))
         response = await self.server.send(Node(""), Request(path, request))
@@ -198,5 +199,5 @@ class Peer(asyncio.Protocol):
 
     def _write_http(self, response: Json) -> None:
         body = "" if response["status"] == 204 else json.dumps(response)
-        head = f"HTTP/1.1 {response['status']} \r\nHoldfast-Api: 5\r\nContent-Length: {len(body)}\r\n\r\n"
-        self._write((head + body).encode())
+        headers = f"Holdfast-Api: {self._net.api}\r\nContent-Length: {len(body)}\r\n"
+        self._write(f"HTTP/1.1 {response['status']} \r\n{headers}\r\n{body}".encode())

@@ -101,7 +101,7 @@ def test_loss_of_any_of_several_locks_cancels_the_block(cluster: FakeCluster) ->
             await asyncio.sleep(TIMEOUT)
             pytest.fail("the block was not cancelled")
 
-    with pytest.raises(LockLost, match="'a'"):
+    with pytest.raises(LockLost, match='"a"'):
         asyncio.run(work())
     assert cluster.holders("b") == []
 

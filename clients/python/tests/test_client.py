@@ -121,7 +121,7 @@ def test_notice_precedes_the_loss_and_both_reach_their_callbacks(cluster: FakeCl
     assert (lock.notice.by, lock.notice.reason) == ("ann", "deploy")
     assert events.get(timeout=TIMEOUT) == lock.notice
     cluster.revoke("a", 0)
-    with pytest.raises(LockLost, match="freed"):
+    with pytest.raises(LockLost, match="force-released"):
         lock.sleep(TIMEOUT)
     assert isinstance(events.get(timeout=TIMEOUT), LockLost)
 
@@ -300,7 +300,7 @@ def test_check_accepts_only_the_token_of_a_current_holder(cluster: FakeCluster) 
 
 def test_hung_work_loses_its_lock_to_a_waiter(cluster: FakeCluster) -> None:
     hung = cluster.client().acquire("a", ttl=2, progress=0.01)
-    with cluster.client().lock("a"), pytest.raises(LockLost, match="no-progress"):
+    with cluster.client().lock("a"), pytest.raises(LockLost, match="no progress"):
         hung.check()
 
 

@@ -290,7 +290,7 @@ async def test_loss_during_the_wait_for_another_lock_releases_all(sim: Simulatio
     both = asyncio.create_task(sim.engine.acquire(Claim.parse(["y", "x"], 30, {}), Caller()))
     await asyncio.sleep(1)
     sim.server.expire("x")
-    with pytest.raises(LockLost, match="'x'"):
+    with pytest.raises(LockLost, match='"x"'):
         await both
     await asyncio.sleep(1)
     assert sim.server.waiters("y") == 0

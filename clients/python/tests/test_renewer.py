@@ -32,7 +32,7 @@ async def test_state_of_a_later_session_does_not_delay_a_renewal(sim: Simulation
     first = await sim.acquire("x", ttl=0.3)
     second = await sim.acquire("y", progress=0.01 if other == "stalled" else None)
     if other == "renewing":
-        sim.engine._renewer._renewing.add(second)
+        second.pending_renewals = 1
     if other == "lost":
         second.stop(LossReason.FREED)
     await asyncio.sleep(0.05)

@@ -137,14 +137,22 @@ const unpackTests = Effect.fnUntraced(function*({ commit, version }: Released, l
   return directory
 })
 
-const withCurrentPrivateNames = (source: string) =>
-  source.replaceAll("engine._nodes.streams", "engine._driver.streams").replaceAll("engine._nodes", "engine._dispatcher")
+/** The private names, and the wording of `LockLost`, that have changed since a release. */
+const renamedInPython = [
+  ["engine._nodes.streams", "engine._driver.streams"],
+  ["engine._nodes", "engine._dispatcher"],
+  ["sim.engine._renewer._renewing.add(second)", "second.pending_renewals = 1"],
+  [`LockLost, match="'a'"`, `LockLost, match='"a"'`],
+  [`LockLost, match="freed"`, `LockLost, match="force-released"`],
+  [`LockLost, match="no-progress"`, `LockLost, match="no progress"`]
+] as const
 
 export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "python", "tests")
     for (const path of globSync(join(directory, "tests/test_*.py"))) {
-      writeFileSync(path, withCurrentPrivateNames(readFileSync(path, "utf8")))
+      const source = readFileSync(path, "utf8")
+      writeFileSync(path, renamedInPython.reduce((text, [from, to]) => text.replaceAll(from, to), source))
     }
     // conftest.py imports the simulation and the network, which depend on private code.
     for (const path of ["src", "pyproject.toml", "tests/simulation.py", "tests/network.py"]) {

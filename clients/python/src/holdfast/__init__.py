@@ -31,7 +31,7 @@ from ._errors import (
     WaitTimeout,
 )
 from ._sync import Client, Lock
-from ._types import Holder, LockEvent, LockOptions, LossReason, Notice
+from ._types import Diagnosis, Holder, LockEvent, LockOptions, LossReason, Notice
 
 __all__ = [
     "AsyncClient",
@@ -41,6 +41,7 @@ __all__ = [
     "ClientClosed",
     "ConfigError",
     "Deadlock",
+    "Diagnosis",
     "Forbidden",
     "Holder",
     "HoldfastError",

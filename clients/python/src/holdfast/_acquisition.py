@@ -17,7 +17,6 @@ from ._errors import (
     Deadlock,
     Forbidden,
     LockHeld,
-    LockLost,
     NodeTooOld,
     Rejected,
     SessionExpired,
@@ -90,7 +89,7 @@ class Acquisition:
             idle = None
             for held in self._held:
                 if held.loss is not None:
-                    raise LockLost(held.name, held.token, held.loss)
+                    raise held.error(held.loss)
             if self._caller.is_gone():
                 raise Cancelled("the caller is no longer waiting")
             if now() >= deadline:

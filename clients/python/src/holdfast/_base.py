@@ -82,9 +82,9 @@ class BaseClient:
         """Returns the engine of this process. A forked child must not share connections or sessions with its parent."""
         pid = os.getpid()
         if pid not in self._engines:
-            kind = StreamTransport if self._streaming else HttpTransport
-            transport = self._transport or kind(CredentialCache(self._credentials, self._reload, lease_clock))
             label = _default_label() if self._label is None else self._label
+            kind = StreamTransport if self._streaming else HttpTransport
+            transport = self._transport or kind(CredentialCache(self._credentials, self._reload, lease_clock), label)
             self._engines.setdefault(pid, Engine(Driver(self._urls, transport), label))
         return self._engines[pid]
 

@@ -17,7 +17,6 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any, Generic, TypeVar
 
-from ._errors import LockLost
 from ._lock import BaseLock
 from ._runtime import call_soon, log
 from ._types import LossReason
@@ -89,7 +88,7 @@ class Block:
         if (error is None or isinstance(error, Exception)) and not any(lock._is_own_loss(error) for lock in self.locks):
             for lock in self.locks:
                 if (loss := lock._loss) is not None and loss not in (LossReason.RELEASED, LossReason.FORKED):
-                    lost = LockLost(lock.name, lock.token, loss)
+                    lost = lock._session.error(loss)
                     if error is None:
                         raise lost
                     raise lost from error

@@ -14,6 +14,7 @@ from ._manager.events import ConnectionEvent
 from ._operation import LANES, Attempt, Lane, Name
 from ._runtime import now
 from ._transport import MIN_POLL, RENEW, Node, NoResponse, Request, Response, poll_fields
+from ._types import Json
 
 if TYPE_CHECKING:
     from ._driver import Driver
@@ -40,6 +41,7 @@ class Channel(ABC):
         self.id = id
         self.node = node
         self.is_closed = False
+        self.accepts_reports = False
         self._driver = driver
         self._dispatcher = driver.dispatcher
         self._loop = asyncio.get_running_loop()
@@ -58,6 +60,9 @@ class Channel(ABC):
     @abstractmethod
     def flush(self) -> None:
         """Sends the attempts that `send` has collected."""
+
+    @abstractmethod
+    def send_report(self, fields: Json) -> None: ...
 
     @property
     def has_requests(self) -> bool:
@@ -106,6 +111,7 @@ class Channel(ABC):
         self.is_closed = True
         self._deactivate()
         del self._driver.channels[self.id]
+        self._dispatcher.losses.requeue(self)
         if self._drain_timer is not None:
             self._drain_timer.cancel()
         self._withdraw([attempt for attempts in self._attempts.values() for attempt in attempts])
@@ -123,8 +129,20 @@ class Channel(ABC):
     def _respond(self, attempt: Attempt, response: Response) -> None:
         self.remove(attempt)
         self._dispatcher.received(attempt, response)
+        if self._dispatcher.losses.queue:
+            self._report_losses_after(response)
+
+    def _report_answered(self, response: Response) -> None:
+        self._dispatcher.losses.answered(self)
+        self._report_losses_after(response)
+
+    def _report_losses_after(self, response: Response) -> None:
+        """Losses are reported only to a node that works, and after the requests that are ready."""
+        if self._driver.active is self and response.api and response.status < 500 and response.status not in (401, 429):
+            self._loop.call_soon(self._dispatcher.losses.send, self)
 
     def _fail(self, attempts: list[Attempt], error: NoResponse) -> None:
+        self._dispatcher.observations.record(self.node, error)
         for attempt in attempts:
             self.remove(attempt)
             self._dispatcher.failed(attempt, str(error))

@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from ._credentials import Credentials
 from ._runtime import in_thread, spawn, warn
-from ._transport import NoResponse
+from ._transport import CredentialsRejected
 
 _TOKEN_MAX_AGE = 5.0
 """A waiter keeps its place in the queue only if it sends the new identity token before the old one expires."""
@@ -47,12 +47,12 @@ class CredentialCache:
         self._start_if_older_than(_MIN_AGE_AFTER_FAILURE)
 
     async def reload(self) -> Credentials:
-        """Returns credentials that were loaded after this call began, or raises `NoResponse`."""
+        """Returns credentials that were loaded after this call began, or raises `CredentialsRejected`."""
         if self._pending is not None:
             await asyncio.wait([self._pending])
         if (error := await asyncio.shield(self._start())) is not None:
             # The file may be half written. A rejection would end the lease, so the request is retried instead.
-            raise NoResponse(f"the credentials were rejected, and cannot be reloaded: {error}") from error
+            raise CredentialsRejected(f"the credentials were rejected, and cannot be reloaded: {error}") from error
         return self.latest
 
     def _start_if_older_than(self, age: float) -> None:

@@ -12,9 +12,11 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
+from ._diagnosis import Observations
 from ._errors import HoldfastError, Overloaded, Unavailable
 from ._latch import Latch
 from ._lifetime import Lifetime
+from ._loss_reports import LossReports
 from ._manager.constants import NEVER
 from ._manager.events import Load
 from ._operation import LANES, Attempt, Call, Lane, Operation, Reply
@@ -43,6 +45,8 @@ _MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 128, 2
 class Dispatcher:
     def __init__(self, driver: "Driver") -> None:
         self.lifetime = Lifetime()
+        self.observations = Observations()
+        self.losses = LossReports()
         self.moved: Latch[bool] = Latch()
         """Set, and replaced, when another connection becomes active."""
         self.has_batches = False
@@ -180,7 +184,10 @@ class Dispatcher:
     def received(self, attempt: Attempt, response: Response) -> None:
         call, operation = attempt.call, attempt.operation
         is_success = response.status < 300 and response.status != 202
-        if not operation.is_decided_by(response):
+        is_decided = operation.is_decided_by(response)
+        if attempt is call.latest and (not is_decided or (operation.name == "renew" and response.status in (401, 403))):
+            self.observations.record(attempt.channel.node, response)
+        if not is_decided:
             operation.discard(response)
             self.failed(attempt, response.summary, response if response.status == 429 else None)
         elif call.result.done() or not (is_success or attempt is call.latest):

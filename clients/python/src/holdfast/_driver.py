@@ -18,7 +18,7 @@ from ._manager.manager import ConnectionManager
 from ._runtime import Tasks, now, warn
 from ._stream import NodeStream
 from ._stream_transport import UPGRADE, StreamTransport, Upgraded
-from ._transport import Node, NoResponse, Request, Transport, Unreachable
+from ._transport import Node, NoResponse, Request, Response, Transport, Unreachable
 
 _PROBE = Request("/readyz", {}, "GET")
 
@@ -48,6 +48,7 @@ class Driver:
         self.channels: dict[int, Channel] = {}
         self.failures: dict[Node, str] = {}
         """The latest failure at each address that has not worked since."""
+        self._observations = self.dispatcher.observations
         self._seed = seed or 1 + secrets.randbelow(2**31 - 2)  # The application may have seeded `random`.
         self._manager = self._new_manager(can_stream=self.streams is not None)
         self._directory = Directory(urls, transport, self.tasks, self._set_addresses)
@@ -76,8 +77,9 @@ class Driver:
             self._is_stepping = False
             self._tick_within(self._manager.tick_millis)
 
-    def report_closed(self, id: int, node: Node, failure: Failure, error: str) -> None:
-        self.record_failure(node, error)
+    def report_closed(self, id: int, node: Node, failure: Failure, error: Response | NoResponse) -> None:
+        self._observations.record(node, error)
+        self.record_failure(node, error.summary if isinstance(error, Response) else str(error))
         self.report(ConnectionEvent("closed", id, failure=failure))
         if self.active is None:
             self._tick_within(0)
@@ -118,6 +120,7 @@ class Driver:
     def _set_addresses(self, nodes: list[Node], errors: dict[Node, str]) -> None:
         self.failures = {node: error for node, error in self.failures.items() if node in nodes} | errors
         if nodes != list(self._nodes.values()):
+            self._observations.retain(nodes)
             self._nodes = {repr(node): node for node in nodes}
             self.report(Addresses(list(self._nodes)))
             for channel in [channel for channel in self.channels.values() if channel.node not in nodes]:
@@ -129,10 +132,12 @@ class Driver:
             if self._timer is not None:
                 self._timer.cancel()
             self._timer = asyncio.get_running_loop().call_at(when, self._tick)
+            self._observations.tick_due_at = when
 
     def _tick(self) -> None:
         self._timer = None
         try:
+            self._observations.record_tick()
             if not self.dispatcher.is_idle or self.active is not None:
                 self._directory.refresh(MAX_AGE_AFTER_FAILURE if self.active is None else MAX_AGE)
             for stream in [channel for channel in self.channels.values() if isinstance(channel, NodeStream)]:
@@ -194,15 +199,15 @@ class Driver:
         try:
             response = await self.transport.send(node, request)
         except NoResponse as error:
-            self.report_closed(id, node, "unreachable" if isinstance(error, Unreachable) else "failed", str(error))
+            self.report_closed(id, node, "unreachable" if isinstance(error, Unreachable) else "failed", error)
             return
         if isinstance(response, Upgraded):
             self.channels[id] = NodeStream(self, id, node, response)
         elif response.status in (408, 429) or response.status >= 500:
-            self.report_closed(id, node, "failed", response.summary)
+            self.report_closed(id, node, "failed", response)
         elif request is _PROBE:
             self.report(ConnectionEvent("opened", id))
         elif response.status == 401 and response.is_problem:
-            self.report_closed(id, node, "unauthenticated", response.summary)
+            self.report_closed(id, node, "unauthenticated", response)
         else:
-            self.report_closed(id, node, "refused", f"the upgrade got status {response.status}")
+            self.report_closed(id, node, "refused", NoResponse(f"the upgrade got status {response.status}"))

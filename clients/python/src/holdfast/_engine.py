@@ -68,6 +68,7 @@ class Engine:
             session.stop(LossReason.CLOSED)
             if session.needs_end:
                 session.end()
+        self._dispatcher.losses.send(self._driver.active)
         self._pool.clear()
         self._driver.transport.close()
         others = [session for session in sessions if session.worker is None or session.worker != worker]

@@ -1,6 +1,6 @@
 """The exceptions of this package. They can be pickled, which `multiprocessing` requires."""
 
-from ._types import Holder, Json, LossReason
+from ._types import Diagnosis, Holder, Json, LossReason, quote
 
 
 class HoldfastError(Exception):
@@ -29,6 +29,9 @@ class Unavailable(HoldfastError):
 class LockLost(HoldfastError):
     """The lock is no longer held. Stop the work that it protects."""
 
+    diagnosis: Diagnosis | None = None
+    """Why the lock was lost. None after a release, after `close` and in a forked process."""
+
     def __init__(self, name: str, token: int, reason: LossReason) -> None:
         super().__init__(name, token, reason)
         self.name = name
@@ -36,6 +39,8 @@ class LockLost(HoldfastError):
         self.reason = reason
 
     def __str__(self) -> str:
+        if self.diagnosis is not None:
+            return f"Lost {quote(self.name)} (token {self.token}): {self.diagnosis.detail}."
         return f"lock {self.name!r} (token {self.token}) is no longer held: {self.reason}"
 
 

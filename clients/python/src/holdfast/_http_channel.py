@@ -9,10 +9,12 @@ from ._manager.constants import HTTP_WAIT_MILLIS
 from ._operation import Attempt, Call, Lane
 from ._runtime import now
 from ._transport import RENEW_MANY, Node, NoResponse, Request, Response, Unreachable
+from ._types import Json
 
 if TYPE_CHECKING:
     from ._driver import Driver
 
+_FIRST_API_WITH_REPORTS = 6
 _MAX_SOCKETS = 64
 _MAX_BATCH = 500
 """Keeps the request and its response below 32 KiB."""
@@ -26,6 +28,7 @@ class HttpChannel(Channel):
         self._batch: list[Attempt] = []
         self._batch_size = _MAX_BATCH
         self._resend_at = -math.inf
+        self._report: asyncio.Task[None] | None = None
 
     def has_room(self, lane: Lane) -> bool:
         sockets = self._exchanges
@@ -40,8 +43,19 @@ class HttpChannel(Channel):
         if batch:
             self._start_exchange(batch, self._renew_many(batch) if len(batch) > 1 else self._send_over_http(batch[0]))
 
+    def send_report(self, fields: Json) -> None:
+        async def send() -> None:
+            try:
+                self._report_answered(await self._driver.transport.send(self.node, Request("/v1/losses", fields)))
+            except NoResponse:
+                self._dispatcher.losses.requeue(self)
+
+        self._report = self._driver.tasks.spawn(send())
+
     def close(self) -> None:
         super().close()
+        if self._report is not None:
+            self._report.cancel()
         if not any(isinstance(each, HttpChannel) and each.node == self.node for each in self._driver.channels.values()):
             self._driver.transport.reset(self.node)
 
@@ -56,11 +70,16 @@ class HttpChannel(Channel):
         else:
             self._start_exchange([attempt], self._send_over_http(attempt))
 
+    def _respond(self, attempt: Attempt, response: Response) -> None:
+        if response.api:
+            self.accepts_reports = response.api >= _FIRST_API_WITH_REPORTS
+        super()._respond(attempt, response)
+
     def _fail(self, attempts: list[Attempt], error: NoResponse) -> None:
         super()._fail(attempts, error)
         if isinstance(error, Unreachable) and self._driver.active is self:
             self.drain()
-            self._driver.report_closed(self.id, self.node, "unreachable", str(error))
+            self._driver.report_closed(self.id, self.node, "unreachable", error)
 
     async def _resend_wait(self, attempt: Attempt, wait_until: float) -> None:
         """Each wait needs a socket, so all at once would overload the node."""

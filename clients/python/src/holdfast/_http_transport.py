@@ -6,6 +6,7 @@ import json
 import math
 import os
 import re
+import secrets
 import socket
 import ssl
 import sys
@@ -24,6 +25,9 @@ from ._runtime import in_thread, now
 from ._transport import MIN_POLL, Node, NoResponse, Request, Response, Unreachable, poll_fields
 from ._types import Json, LockEvent
 
+VERSION = "0.5.0"
+
+_MAX_IDENTITY_LENGTH = 1024
 _MAX_IDLE_CONNECTIONS = 64
 _IDLE_TIMEOUT = 30.0
 _MAX_HANDSHAKES = 16
@@ -94,7 +98,8 @@ class _Pool:
 
 
 class HttpTransport:
-    def __init__(self, credentials: CredentialCache) -> None:
+    def __init__(self, credentials: CredentialCache, label: str = "") -> None:
+        self._identity = _identity(label)
         self._credentials = credentials
         self._pools: dict[Node, _Pool] = {}
         self._used: set[Node] = set()
@@ -162,7 +167,7 @@ class HttpTransport:
             self._polls -= 1
 
     async def _exchange(self, node: Node, request: Request, credentials: Credentials) -> Response:
-        target, headers = request_head(node, request.path, credentials)
+        target, headers = self._request_head(node, request.path, credentials)
         body = b""
         if request.method == "GET":
             target += "?" + urlencode(request.body, quote_via=quote)
@@ -196,6 +201,14 @@ class HttpTransport:
             pool.idle.append(connection)
         return response(content)
 
+    def _request_head(self, node: Node, path: str, credentials: Credentials) -> tuple[str, list[tuple[str, str]]]:
+        """Returns the target of a request, and the headers that every request has."""
+        origin = _parse_url(node.url)
+        headers = {"Host": origin.authority, "Cache-Control": "no-cache, no-store", "Holdfast-Client": self._identity}
+        if credentials.key is not None:
+            headers["Authorization"] = f"Bearer {credentials.key}"
+        return origin.path + path, list(headers.items())
+
     def _pool(self, node: Node, trust: Trust) -> _Pool:
         is_tls = _parse_url(node.url).is_tls
         if is_tls and trust != self._trust:  # New credentials must not use a connection that the old ones verified.
@@ -217,13 +230,11 @@ class HttpTransport:
         self._sweep_timer = asyncio.get_running_loop().call_later(_IDLE_TIMEOUT, self._sweep) if self._pools else None
 
 
-def request_head(node: Node, path: str, credentials: Credentials) -> tuple[str, list[tuple[str, str]]]:
-    """Returns the target of a request, and the headers that every request has."""
-    origin = _parse_url(node.url)
-    headers = [("Host", origin.authority), ("Cache-Control", "no-cache, no-store")]
-    if credentials.key is not None:
-        headers.append(("Authorization", f"Bearer {credentials.key}"))
-    return origin.path + path, headers
+def _identity(label: str) -> str:
+    """Identifies the client in `holdfast clients`."""
+    fields = {"id": secrets.token_hex(8), "library": "holdfast-python", "version": VERSION}
+    labeled = urlencode({**fields, "label": label}, errors="replace")
+    return labeled if len(labeled) <= _MAX_IDENTITY_LENGTH else urlencode(fields)
 
 
 def _with_poll(request: Request, poll: float) -> Request:

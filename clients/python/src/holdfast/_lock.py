@@ -48,7 +48,7 @@ class BaseLock:
     def check(self) -> None:
         """Raises `LockLost` unless the lock is held. It only reads the clock, so call it before every step."""
         if (reason := self._loss) is not None:
-            raise LockLost(self.name, self.token, reason)
+            raise self._session.error(reason)
 
     def beat(self) -> None:
         """Reports that the work has made progress. See the `progress` option."""
@@ -60,7 +60,7 @@ class BaseLock:
 
         def notify() -> None:
             if (reason := self._loss) is not None and reason is not LossReason.RELEASED:
-                dispatch(partial(callback, LockLost(self.name, self.token, reason)))
+                dispatch(partial(callback, self._session.error(reason)))
 
         if self.held:
             self._when_stopped(notify)

@@ -28,7 +28,6 @@ class Renewer:
         """The sessions that the cluster may still have, in order of creation."""
         self._by_id: dict[str, Session] = {}
         self._dispatcher = dispatcher
-        self._renewing: set[Session] = set()
         self._pool = pool
         self._ttls: Counter[float] = Counter()
         """The TTLs of the sessions that hold or await a lock."""
@@ -64,7 +63,7 @@ class Renewer:
         self._start([session])
 
     def renew_in_use(self, skips_pending: bool) -> None:
-        self._start([session for session in self.sessions if not (skips_pending and session in self._renewing)])
+        self._start([session for session in self.sessions if not (skips_pending and session.pending_renewals)])
 
     def renew_one_waiter(self) -> None:
         waiters = (session for session in reversed(self.sessions) if not (session.token or session.loss))
@@ -112,7 +111,7 @@ class Renewer:
                     scan_at = min(scan_at, session.expires_at)
                 else:
                     self._remove(session)
-            elif session in self._renewing:
+            elif session.pending_renewals:
                 scan_at = min(scan_at, session.deadline)
             elif session.is_stalled:
                 scan_at = min(scan_at, session.deadline, time + _TICK)
@@ -137,7 +136,7 @@ class Renewer:
 
         def finished(result: asyncio.Future[Reply]) -> None:
             unsubscribe()
-            self._renewing.discard(session)
+            session.pending_renewals -= 1
             try:
                 if not result.cancelled():
                     (reply := result.result()).raise_if_rejected()
@@ -148,7 +147,7 @@ class Renewer:
 
         call = Call(build, Lane.RENEWAL, session.ttl, session.lease_end)
         self._dispatcher.submit(call)
-        self._renewing.add(session)
+        session.pending_renewals += 1
         unsubscribe = session.stopped.subscribe(lambda: self._dispatcher.finish(call))
         call.result.add_done_callback(finished)
         return call.result
@@ -156,7 +155,7 @@ class Renewer:
 
 def _failed(session: Session, error: Exception) -> None:
     if isinstance(error, SessionExpired | Unauthenticated):
-        session.stop(LossReason.SESSION_ENDED)
+        session.stop(LossReason.SESSION_ENDED, error.problem.get("forceRelease"))
     else:  # The session may still exist, so the lease stays valid.
         session.renew_at = now() + min(1, session.ttl / 10)
         warn("cannot renew lock %r: %s", session.name, error)

@@ -12,14 +12,15 @@ import math
 from collections.abc import Callable
 from contextlib import suppress
 
+from ._diagnosis import Loss, diagnose
 from ._dispatcher import SURPLUS_GRACE, SURPLUS_TIMEOUT, Dispatcher
-from ._errors import HoldfastError, InvalidRequest, Rejected
+from ._errors import HoldfastError, InvalidRequest, LockLost, Rejected
 from ._latch import Latch
 from ._operation import Operation, Reply
 from ._runtime import now, unless, warn
 from ._session_pool import RENEW_AFTER, Lease, SessionPool
 from ._stream import NodeStream
-from ._types import Json, LossReason, Notice, millis
+from ._types import Diagnosis, Json, LossReason, Notice, millis
 
 _LOST_AFTER = 0.9
 _LEASE_TOLERANCE = 0.005
@@ -32,7 +33,7 @@ _MAX_OUTAGE = 3600.0
 
 
 class Session:
-    """Any thread can use attributes, properties, `beat`, `lose` and `start_work`. The rest needs the I/O loop."""
+    """Any thread can use attributes, properties, `beat`, `error`, `lose` and `start_work`, and nothing else."""
 
     def __init__(self, dispatcher: Dispatcher, pool: SessionPool, name: str, lease: Lease) -> None:
         self.id = lease.session
@@ -42,6 +43,7 @@ class Session:
         self.renew_at = lease.renew_at
         self.seq = lease.seq + 1
         """The sequence number of the acquire."""
+        self.pending_renewals = 0
         self.is_reusable = True
         self.keep_until = -math.inf
         """The time at which the minimum hold (`at_least`) ends."""
@@ -62,11 +64,13 @@ class Session:
         """The stream at the time of the grant. A later stream may have missed a revocation of the session."""
         self._last_grant = lease.last_grant
         self._clock = asyncio.get_running_loop().time
-        self._loss: dict[None, LossReason] = {}  # `setdefault` decides a race between threads without a mutex.
+        self._loss: dict[None, tuple[LossReason, Diagnosis | None]] = {}
+        """`setdefault` decides a race between threads without a mutex."""
         self._renewed_at = lease.renewed_at
         self._limit = math.inf, LossReason.FREED
         """The time and the reason of a loss that renewals cannot prevent."""
-        self.progress = math.inf
+        self._notice: Json = {}
+        self.progress = self._max_hold = math.inf
         self._beat_at = lease.renewed_at
 
     @property
@@ -74,8 +78,8 @@ class Session:
         # A race with a renewal can only report a loss that the renewal would have prevented, which is safe.
         if not self._loss and self._clock() >= (deadline := self.deadline):
             expiry = LossReason.NO_PROGRESS if self.is_stalled else LossReason.EXPIRED
-            self._loss.setdefault(None, self._limit[1] if deadline == self._limit[0] else expiry)
-        return self._loss.get(None)
+            self._decide(self._limit[1] if deadline == self._limit[0] else expiry)
+        return self._loss[None][0] if self._loss else None
 
     @property
     def lease_end(self) -> float:
@@ -106,21 +110,39 @@ class Session:
     def beat(self) -> None:
         self._beat_at = self._clock()
 
-    def lose(self, reason: LossReason) -> None:
+    def lose(self, reason: LossReason, force_release: Json | None = None) -> None:
         """Marks the lock as no longer held, which stops the renewals. The cluster keeps it until `end` or the TTL."""
         if self.loss is None:
-            self._loss.setdefault(None, reason)
+            self._decide(reason, force_release)
 
-    def stop(self, reason: LossReason) -> None:
+    def stop(self, reason: LossReason, force_release: Json | None = None) -> None:
         """Like `lose`, and notifies the subscribers."""
-        self.lose(reason)
-        self.stopped.set(self._loss[None])
+        self.lose(reason, force_release)
+        reason, diagnosis = self._loss[None]
+        if diagnosis is not None and self.stopped.value is None:
+            self._dispatcher.losses.add(self.name, self.token, diagnosis)
+        self.stopped.set(reason)
+
+    def error(self, reason: LossReason) -> LockLost:
+        error = LockLost(self.name, self.token, reason)
+        if reason is not LossReason.FORKED:
+            error.diagnosis = self._loss[None][1]
+        return error
+
+    def _decide(self, reason: LossReason, force_release: Json | None = None) -> None:
+        diagnosis = None
+        if self.token and reason not in (LossReason.RELEASED, LossReason.CLOSED):
+            force_release = self._notice if reason is LossReason.FREED else force_release or {}
+            loss = Loss(reason, self.ttl, self._max_hold, self.progress, self.pending_renewals > 0, force_release)
+            diagnosis = diagnose(loss, self._dispatcher.observations.window(self._renewed_at, self._clock()))
+        self._loss.setdefault(None, (reason, diagnosis))
 
     def granted(self, reply: Reply, at_least: float, max_hold: float) -> None:
         self.token = int(reply.body["token"])
         self._stream = self._dispatcher.stream
         self.keep_until = self._clock() + at_least
         if max_hold != math.inf:
+            self._max_hold = max_hold
             lost_at = reply.sent_at + reply.body["holdEndsInMs"] / 1000 - max_hold * (1 - _LOST_AFTER)
             self._limit = min(self._limit, (lost_at, LossReason.MAX_HOLD))
 
@@ -148,6 +170,7 @@ class Session:
             return
         # The notice comes first, so that another thread never reads the longer lease without the revocation.
         if notice is not None:
+            self._notice = notice
             self._limit = min(self._limit, (sent_at + notice["endsInMs"] / 1000 * _LOST_AFTER, LossReason.FREED))
         self._renewed_at = max(self._renewed_at, sent_at)
         self.renew_at = self._renewed_at + self.ttl * RENEW_AFTER

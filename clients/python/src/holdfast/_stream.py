@@ -16,7 +16,7 @@ from ._manager.events import ConnectionEvent, NodeState
 from ._operation import Attempt, Lane
 from ._runtime import now
 from ._stream_transport import Upgraded
-from ._transport import Node, NoResponse, Response
+from ._transport import CredentialsRejected, Node, NoResponse, Response
 from ._types import Json, millis
 from ._websocket import WebSocket
 
@@ -48,7 +48,7 @@ class NodeStream(Channel):
         self._cache, self._credentials = upgraded.cache, upgraded.credentials
         self._authenticating = asyncio.Lock()
         self._authenticate_at = -math.inf
-        self._socket = WebSocket(upgraded.connection, self._receive, self._on_error)
+        self._socket = WebSocket(upgraded.connection, self._receive, lambda text: self._on_error(NoResponse(text)))
 
     def has_room(self, lane: Lane) -> bool:
         used = self._sent_waits - self._read_waits if lane is Lane.WAIT else len(self._attempts[lane])
@@ -61,6 +61,11 @@ class NodeStream(Channel):
 
     def ping(self, on_pong: Callable[[], None]) -> None:
         self._append("ping", {}, lambda _: on_pong())
+        self.flush()
+
+    def send_report(self, fields: Json) -> None:
+        if not self._append("report", fields, self._report_answered):
+            self._dispatcher.losses.answered(self)
         self.flush()
 
     async def request(self, name: str, fields: Json) -> Response:
@@ -88,10 +93,11 @@ class NodeStream(Channel):
         if not self.is_closed:
             super().close()
             self._socket.close()
+            self._dispatcher.observations.streams.pop(self.id, None)
             self._handlers.clear()
             self._closed.cancel()
 
-    def _on_error(self, error: str) -> None:
+    def _on_error(self, error: NoResponse) -> None:
         if not self.is_closed:
             self.close()
             self._driver.report_closed(self.id, self.node, "failed", error)
@@ -152,12 +158,14 @@ class NodeStream(Channel):
 
     def _handle_event(self, event: Json) -> None:
         match event["event"]:
-            case "node":
+            case "node" if not self.is_closed:
                 limits, previous = event["limits"], self._state
                 self._max_bytes, self._max_requests = limits["messageBytes"], limits["messageRequests"]
                 self.has_session_limit = limits["sessions"] is not None
+                self.accepts_reports = bool(limits.get("losses"))
                 state = NodeState(event["nodeId"], event["leaderId"] or "", event["ready"], limits["idleMs"])
-                self._state = state
+                self._state = self._dispatcher.observations.streams[self.id] = state
+                self._dispatcher.observations.node_ids[self.node] = state.node
                 if previous is None:
                     self._driver.failures.pop(self.node, None)
                 elif self._driver.active is self and state.leader not in ("", previous.leader):
@@ -166,7 +174,8 @@ class NodeStream(Channel):
             case "notice":
                 self._driver.sessions.fetch_notice(event["session"])
             case "closing":
-                raise ConnectionError(event.get("detail", "the node has closed the connection"))
+                kind = CredentialsRejected if event.get("status") == 401 else NoResponse
+                self._on_error(kind(event.get("detail", "the node has closed the connection")))
 
     async def _refresh(self, cache: CredentialCache) -> None:
         with suppress(NoResponse):
@@ -178,7 +187,7 @@ class NodeStream(Channel):
         try:
             current = await cache.reload()
             if current != used and await self._authenticate(current):
-                raise NoResponse("the credentials have changed")
+                raise CredentialsRejected("the credentials have changed")
         except NoResponse as error:
             self._fail([attempt], error)
         else:

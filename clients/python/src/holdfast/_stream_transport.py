@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials
 from ._http import ERRORS, Connection
-from ._http_transport import HttpTransport, read_json, request_head
+from ._http_transport import HttpTransport, read_json
 from ._transport import Node, NoResponse, Request, Response
 from ._websocket import upgrade_headers
 
@@ -27,7 +27,7 @@ class StreamTransport(HttpTransport):
     async def _send(self, node: Node, request: Request, credentials: Credentials) -> Response:
         if request is not UPGRADE:
             return await super()._send(node, request, credentials)
-        target, headers = request_head(node, request.path, credentials)
+        target, headers = self._request_head(node, request.path, credentials)
         upgrade, accept = upgrade_headers()
         try:
             with ExitStack() as cleanup:

@@ -81,6 +81,10 @@ class Unreachable(NoResponse):
     """No socket could be opened."""
 
 
+class CredentialsRejected(NoResponse):
+    """A node has rejected the credentials, and a retry may have newer ones."""
+
+
 class Transport(Protocol):
     async def resolve(self, url: str) -> list[Address]:
         """Returns at least one address, or raises `NoResponse`."""

@@ -1,7 +1,8 @@
 """The option and result types of the public API, and conversions of durations."""
 
+import json
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import StrEnum
@@ -27,6 +28,10 @@ def seconds(name: str, duration: Duration) -> float:
 
 def millis(seconds: float) -> int:
     return math.ceil(seconds * 1000)
+
+
+def quote(text: str) -> str:
+    return json.dumps(text, ensure_ascii=False)
 
 
 class LockOptions(TypedDict, total=False):
@@ -78,6 +83,27 @@ class LossReason(StrEnum):
     """The holder released the lock."""
     FORKED = "forked"
     """The lock belongs to the process from which this one was forked."""
+
+
+@dataclass(frozen=True)
+class Diagnosis:
+    """What the client observed before it lost a lock."""
+
+    cause: str
+    """``force-released``, ``max-hold``, ``no-progress``, ``credentials``, ``paused``, ``no-leader``, ``unreachable``,
+    ``slow`` or ``unknown``. Later releases can add causes."""
+    detail: str
+    """A clause that explains the cause."""
+    since_renewal: float
+    """Seconds since the last successful renewal was sent."""
+    pause: float
+    """For how many of those seconds the client did not run."""
+    failures: Mapping[str, str]
+    """The latest failure of each node in that time, by node ID or address."""
+    by: str | None = None
+    """Who force-released the lock, if that is known."""
+    reason: str | None = None
+    """The reason that was given for a force-release."""
 
 
 @dataclass(frozen=True)

@@ -52,7 +52,8 @@ def names(command: Command) -> list[str]:
 def report(command: Command, lock: Lock | AsyncLock, locks: Iterable[Lock | AsyncLock]) -> None:
     def lost(error: LockLost) -> None:
         if first_loss.acquire(blocking=False):
-            emit(command, "lost", reason=error.reason)
+            cause = error.diagnosis and error.diagnosis.cause
+            emit(command, "lost", reason=error.reason, cause=cause, message=str(error))
 
     first_loss = threading.Lock()
     emit(command, "granted", token=lock.token)

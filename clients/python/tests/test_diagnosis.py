@@ -1,0 +1,141 @@
+"""How the client explains a loss, reports it, and identifies itself, in virtual time."""
+
+import asyncio
+import pickle
+import tomllib
+from pathlib import Path
+from urllib.parse import parse_qsl
+
+import pytest
+
+from holdfast import Diagnosis, LossReason
+from holdfast._diagnosis import Failure, Loss, Window, diagnose
+from holdfast._http_transport import HttpTransport, _identity
+from holdfast._session import Session
+from holdfast._stream_transport import StreamTransport
+
+from network import Network, problem
+from simulation import Simulation, simulated
+
+EXPIRED, ENDED = Loss(LossReason.EXPIRED, 15), Loss(LossReason.SESSION_ENDED, 15)
+REFUSED = Failure("unreachable", "refused")
+NO_RENEWAL = "no renewal succeeded for 13.5 s"
+SLOW = f"slow: {NO_RENEWAL}, because responses were late or missing"
+
+
+def window(pause: float = 0, has_stream: bool = False, **failures: Failure) -> Window:
+    return Window(13.5, pause, failures, has_stream)
+
+
+def diagnosis_of(session: Session) -> Diagnosis:
+    assert session.loss is not None
+    diagnosis = session.error(session.loss).diagnosis
+    assert diagnosis is not None
+    return diagnosis
+
+
+@pytest.mark.parametrize(
+    ("loss", "observed", "expected"),
+    [
+        (Loss(LossReason.FREED, 15), window(9), "force-released: force-released"),
+        (Loss(LossReason.MAX_HOLD, 15, max_hold=4), window(9), "max-hold: it reached its maximum hold of 4 s"),
+        (EXPIRED, window(7.5, a=REFUSED), "paused: this process did not run for 7.5 s, and the TTL is 15 s"),
+        (
+            Loss(LossReason.NO_PROGRESS, 15, progress=0.5),
+            window(),
+            "no-progress: its work reported no progress within 0.5 s",
+        ),
+        (
+            ENDED,
+            window(a=Failure("credentials", "forbidden")),
+            "credentials: the client's credentials were rejected (a: forbidden)",
+        ),
+        (ENDED, window(a=REFUSED), "unknown: the cluster ended its session, and the cause is unknown"),
+        (
+            EXPIRED,
+            window(c=REFUSED, a=Failure("no-leader", "no-leader"), b=REFUSED),
+            f"no-leader: {NO_RENEWAL}, and a node reported that it had no leader (a: no-leader; b, c: refused)",
+        ),
+        (
+            EXPIRED,
+            window(0, False, **dict.fromkeys("abcdef", REFUSED)),
+            f"unreachable: {NO_RENEWAL}, and no node was reachable (a, b, c, d, e: refused)",
+        ),
+        (EXPIRED, window(has_stream=True, a=REFUSED), f"{SLOW} (a: refused)"),
+        (Loss(LossReason.EXPIRED, 15, is_renewing=True), window(), SLOW),
+        (EXPIRED, window(7.4), f"unknown: {NO_RENEWAL}, and the cause is unknown"),
+    ],
+)
+def test_first_rule_that_applies_explains_the_loss(loss: Loss, observed: Window, expected: str) -> None:
+    diagnosis = diagnose(loss, observed)
+    assert f"{diagnosis.cause}: {diagnosis.detail}" == expected
+
+
+@pytest.mark.parametrize("has_ticked", [False, True])
+@simulated
+async def test_pause_is_counted_once_before_and_after_the_late_tick(sim: Simulation, has_ticked: bool) -> None:
+    session = await sim.acquire()
+    sim.frozen = {"a", "b", "c"}
+    sim.suspend(pause := 20 if has_ticked else 30)
+    if has_ticked:
+        await session.stopped.wait_async()
+    assert diagnosis_of(session).cause == "paused"
+    assert diagnosis_of(session).pause == pytest.approx(pause, abs=0.5)
+
+
+@simulated
+async def test_failure_before_the_last_renewal_is_not_blamed(net: Network) -> None:
+    session = await net.acquire(ttl=3)
+    net.reject_once("renew", problem(503, "no-leader"))
+    await asyncio.sleep(1.5)
+    net.frozen = {"a", "b", "c"}
+    await session.stopped.wait_async()
+    assert (diagnosis_of(session).cause, diagnosis_of(session).failures) == ("slow", {})
+
+
+@simulated
+async def test_force_released_session_keeps_its_reason_and_its_error_can_be_pickled(net: Network) -> None:
+    session = await net.acquire()
+    net.reject_once("renew", problem(404, "session-expired") | {"forceRelease": {"by": "ops", "reason": "a\nb"}})
+    await session.stopped.wait_async()
+    assert session.loss is LossReason.SESSION_ENDED
+    error = pickle.loads(pickle.dumps(session.error(session.loss)))
+    assert str(error) == 'Lost "lock" (token 1): force-released by "ops": "a\\nb".'
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@pytest.mark.parametrize(("api", "batches"), [(5, []), (6, [16, 2])])
+@simulated
+async def test_losses_up_to_the_limit_are_reported_once_in_batches_if_the_node_accepts_reports(
+    net: Network, monkeypatch: pytest.MonkeyPatch, transport: type[HttpTransport], api: int, batches: list[int]
+) -> None:
+    monkeypatch.setattr("holdfast._loss_reports._MAX_QUEUED", 18)
+    net.api, net.limits["losses"] = api, 16 if batches else None
+    net.connect("a", transport=transport)
+    sessions = [await net.acquire(str(index)) for index in range(21)]
+    for session in sessions[:20]:
+        session.stop(LossReason.EXPIRED)
+    for session in sessions:
+        await net.release(session)
+    assert [len(each["losses"]) for each in net.received if each["op"] == "report"] == batches
+
+
+@simulated
+async def test_close_writes_a_report_that_a_closed_stream_left_unanswered_and_does_not_wait(net: Network) -> None:
+    net.limits["losses"] = 16
+    (await net.acquire()).stop(LossReason.EXPIRED)
+    net.peers[0].is_silent = True
+    net.engine._dispatcher.losses.send(net.engine._driver.active)
+    net.peers[0].transport.close()
+    await asyncio.sleep(0.05)
+    assert net.values("report", "node") == []
+    await net.engine.close(timeout=0)
+    await asyncio.sleep(0.001)
+    assert net.values("report", "node") == ["b"]
+
+
+@pytest.mark.parametrize(("label", "expected"), [("é&\n", "é&\n"), ("x" * 1000, None)])
+def test_identity_has_the_version_of_the_package_and_omits_a_long_label(label: str, expected: str | None) -> None:
+    project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text())["project"]
+    fields = dict(parse_qsl(_identity(label)))
+    assert (fields["version"], fields.get("label")) == (project["version"], expected)
