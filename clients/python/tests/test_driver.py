@@ -98,12 +98,31 @@ async def test_minute_with_all_nodes_faulty_stays_within_the_budget_of_dials_and
 
 
 @simulated
-async def test_client_stops_dialing_when_its_only_lock_is_lost(sim: Simulation) -> None:
-    session = await sim.acquire(ttl=3)
-    sim.down = {"a", "b", "c"}
-    await session.stopped.wait_async()
-    await asyncio.sleep(10)
-    assert 2 < sim.sent[-1].at < 3
+async def test_client_stops_dialing_when_its_only_lock_is_lost(net: Network) -> None:
+    session = await net.acquire(ttl=3)
+    with patch.object(Connection, "open", side_effect=ConnectionRefusedError) as dial:
+        net.peers[0].transport.close()
+        await session.stopped.wait_async()
+        dials = dial.call_count
+        await asyncio.sleep(10)
+    assert dial.call_count == dials > 0
+
+
+@simulated
+async def test_switch_resends_the_unanswered_requests_ahead_of_the_backlog(net: Network) -> None:
+    net.delays = {"a": 60}
+    names = [str(index) for index in range(300)]
+    await asyncio.gather(*map(net.engine.holders, names))
+    assert net.values("get", "name") == names[:256] + names
+
+
+@simulated
+async def test_idle_watch_stays_if_a_gateway_does_not_forward_the_readiness_check(sim: Simulation) -> None:
+    sim.gateway = {"/readyz": Response(404, {})}
+    watch = sim.engine.watch("x")
+    for _ in range(3):
+        await watch.next()
+    assert {sent.node for sent in sim.requests("/readyz")} == {"a"}
 
 
 @simulated

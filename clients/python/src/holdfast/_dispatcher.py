@@ -161,9 +161,11 @@ class Dispatcher:
     # For the connections
 
     def resend(self, calls: Iterable[Call]) -> None:
-        for call in calls:
+        """Queues the calls ahead of the backlog, in the given order."""
+        for call in reversed(list(calls)):
             if call.pause is None and not call.result.done():
                 self._queues[call.lane][call] = None
+                self._queues[call.lane].move_to_end(call, last=False)
         self.flush_soon()
 
     def retry(self, attempts: Iterable[Attempt]) -> None:
@@ -211,7 +213,7 @@ class Dispatcher:
             return
         if now() - attempt.sent_at >= _FAILURE_RESET:
             call.backoff = call.failures = 0
-        call.error, call.failures = error, call.failures + 1
+        call.error, call.failures = error, (call.failures + 1 if limit is None else 0)
         backoff = call.backoff = min(2 * call.backoff or _FIRST_BACKOFF, _MAX_BACKOFF, max(call.ttl, _MIN_TTL) / 6)
         if limit is not None and limit.body.get("type") == "/problems/overloaded":
             call.overloaded = limit.body, now() + limit.retry_after * 1.2 + REQUEST_TIMEOUT / 2
@@ -225,7 +227,7 @@ class Dispatcher:
             self._backoffs.setdefault(backoff, []).append(attempt)
         self._driver.record_failure(attempt.channel.node, error)
         self._warn_if_stuck(call)
-        if limit is None and call.failures >= 2:
+        if call.failures >= 2:
             attempt.channel.report_failing()
 
     def abort(self, call: Call, error: Exception) -> None:

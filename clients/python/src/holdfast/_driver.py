@@ -203,7 +203,7 @@ class Driver:
             return
         if isinstance(response, Upgraded):
             self.channels[id] = NodeStream(self, id, node, response)
-        elif response.status in (408, 429) or response.status >= 500:
+        elif response.is_unavailable:
             self.report_closed(id, node, "failed", response)
         elif request is _PROBE:
             self.report(ConnectionEvent("opened", id))

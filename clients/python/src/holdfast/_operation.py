@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 Name = Literal["open", "renew", "end", "acquire", "release", "get", "check", "watch", "ready"]
 
-_RESULT_FIELDS = {"release": "released", "get": "holders", "check": "valid", "ready": "ready"}
+_RESULT_FIELDS = {"release": "released", "get": "holders", "check": "valid"}
 
 
 @dataclass(slots=True)
@@ -39,6 +39,8 @@ class Operation:
 
     def is_decided_by(self, response: Response) -> bool:
         """Whether a node has accepted or rejected the operation. A page from a proxy counts as neither."""
+        if self.name == "ready":  # A gateway need not forward this route.
+            return not response.is_unavailable
         if not 200 <= response.status < 300:
             return response.is_problem and not response.is_transient
         if self.name == "end":
@@ -67,7 +69,7 @@ class Reply:
 
     def raise_if_rejected(self) -> None:
         if self.response.status >= 400:
-            raise rejection({"status": self.response.status, **self.body})
+            raise rejection({"type": "unknown", "status": self.response.status, **self.body})
 
 
 class Lane(IntEnum):

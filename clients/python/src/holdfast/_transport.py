@@ -69,6 +69,10 @@ class Response:
         return self.status == 429 or not 400 <= self.status < 500
 
     @property
+    def is_unavailable(self) -> bool:
+        return self.status in (408, 429) or self.status >= 500
+
+    @property
     def summary(self) -> str:
         return f"{self.status} {self.body.get('detail', 'not a Holdfast response')}"
 

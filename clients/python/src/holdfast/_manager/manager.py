@@ -29,6 +29,7 @@ class ConnectionManager:
         self._active: Connection | None = None
         self._spare: Connection | None = None
         self._load = Load()
+        self._is_renewing_in_bulk = False
         self._leader = ""
         self._now = 0
         """The manager's time excludes pauses of the process, which would otherwise look like a slow node."""
@@ -86,6 +87,7 @@ class ConnectionManager:
     def _tick(self, load: Load) -> None:
         now, elapsed = self._now, self._now - self._ticked_at
         self._ticked_at, self._load = now, load
+        self._is_renewing_in_bulk = load.renewals >= (1 if self._is_renewing_in_bulk else c.BULK_RENEWALS)
         # A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         is_at_risk = load.lease_millis < load.ttl_millis // 3
         counted = elapsed if is_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
@@ -164,7 +166,7 @@ class ConnectionManager:
     def _renewal_millis(self) -> int:
         """Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease."""
         load = self._load
-        is_only_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or load.renewals >= c.BULK_RENEWALS)
+        is_only_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or self._is_renewing_in_bulk)
         return min(load.lease_millis // 2, c.RENEWAL_MILLIS_MAX) if is_only_renewing else 0
 
     @property
