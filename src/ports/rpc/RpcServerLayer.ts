@@ -86,7 +86,9 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
       const history = locks.history(name, consistency)
       return enumVersionOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
     },
-    lockLosses: ({ name }) => losses(name),
+    // The other members would reject an invalid name, and then appear to be missing.
+    lockLosses: ({ name }) =>
+      locks.checkLimits({ lock: name }) === null ? losses(name) : Effect.succeed({ losses: [], missingNodes: [] }),
     listClients: ({ limit, ...query }) => clients({ ...query, limit: Math.min(limit, pageLengthMax) }),
     listLocks: ({ limit, ...options }) => locks.list({ ...options, limit: Math.min(limit, pageLengthMax) }),
     listSessions: ({ limit, ...options }) => locks.sessions({ ...options, limit: Math.min(limit, pageLengthMax) })

@@ -35,10 +35,14 @@ export class Clients extends Context.Service<Clients, {
   static readonly layer = Layer.effect(Clients, Effect.suspend(() => make))
 }
 
-const peerTimeoutMillis = 2_000
+const pageTimeoutMillis = 2_000
+
+/** `holdfast explain` waits this long for a frozen member. */
+const lossesTimeoutMillis = 800
 
 /** A longer list is reused for longer, so that collecting it takes a small share of each node's time. */
-const reuseMillisOf = ({ size }: ClientList): number => Math.min(1_000 + 2 * size, 60_000)
+const reuseMillisOf = ({ size }: ClientList, missingNodes: ReadonlyArray<MissingNode>): number =>
+  Math.min(1_000 + 2 * size, missingNodes.some(({ reason }) => reason === "no-response") ? 5_000 : 60_000)
 
 const encodeCursor = Schema.encodeSync(connectionCursor)
 
@@ -56,13 +60,13 @@ const make = Effect.gen(function*() {
       for (let cursor: number | null = 0; cursor !== null;) {
         const page: ConnectionPage = yield* get === null
           ? viewConnections(cursor)
-          : get("/cluster/view/connections", { cursor: encodeCursor(cursor) }, ConnectionPage)
+          : get("/cluster/view/connections", { cursor: encodeCursor(cursor) }, ConnectionPage, pageTimeoutMillis)
         for (const connection of page.connections) list.add(connection)
         cursor = page.cursor
         yield* Effect.yieldNow
       }
     }))
-    fork(Effect.delay(Effect.sync(() => collection = undefined), reuseMillisOf(list)))
+    fork(Effect.delay(Effect.sync(() => collection = undefined), reuseMillisOf(list, missingNodes)))
     return { list, missingNodes }
   })
   // All requests share this fiber, which continues if one of them is canceled.
@@ -79,7 +83,7 @@ const make = Effect.gen(function*() {
       const all: Array<Loss> = []
       const missingNodes = yield* forEachMember((get) =>
         Effect.map(
-          get === null ? viewLosses(name) : get("/cluster/view/losses", { name }, NodeLosses),
+          get === null ? viewLosses(name) : get("/cluster/view/losses", { name }, NodeLosses, lossesTimeoutMillis),
           ({ losses }) => void all.push(...losses)
         )
       )
@@ -93,25 +97,28 @@ const make = Effect.gen(function*() {
 type Get = <A>(
   path: string,
   query: Readonly<Record<string, string | undefined>>,
-  schema: Schema.Codec<A, unknown>
+  schema: Schema.Codec<A, unknown>,
+  timeoutMillis: number
 ) => Effect.Effect<A, MissingNode["reason"]>
 
 /** Creates a function that queries all members concurrently, and returns those that failed. */
 const makeForEachMember = Effect.gen(function*() {
   const { status } = yield* RaftNode
   const peers = yield* PeerHttp
-  const getFrom = (http: string | null): Get => (path, urlParams, schema) =>
+  const getFrom = (http: string | null): Get => (path, urlParams, schema, timeoutMillis) =>
     Effect.gen(function*() {
       const response = yield* peers.send(yield* Effect.fromNullishOr(http), HttpClientRequest.get(path, { urlParams }))
       // Reading the body frees the connection.
       if (response.status === 404) return yield* Effect.andThen(response.text, Effect.fail("too-old" as const))
       return yield* HttpClientResponse.schemaBodyJson(schema)(response)
-    }).pipe(Effect.timeout(peerTimeoutMillis), Effect.mapError((error) => error === "too-old" ? error : "no-response"))
+    }).pipe(Effect.timeout(timeoutMillis), Effect.mapError((error) => error === "too-old" ? error : "no-response"))
   // `get` is null for this node.
   return Effect.fnUntraced(function*(query: (get: Get | null) => Effect.Effect<void, MissingNode["reason"]>) {
     const { members, nodeId: self } = yield* status
+    // A node that is joining or has been removed is not a member, but may have clients.
+    const nodes = [{ nodeId: self, http: null }, ...members.filter(({ nodeId }) => nodeId !== self)]
     const missing = yield* Effect.forEach(
-      members,
+      nodes,
       ({ http, nodeId }) =>
         Effect.match(query(nodeId === self ? null : getFrom(http)), {
           onSuccess: () => [],

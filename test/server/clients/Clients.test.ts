@@ -13,7 +13,7 @@ import { stub } from "../../support/Stub.ts"
 /** The peer `old` responds with 404, and any other peer never responds. */
 const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
   const registry = new ClientRegistry(stub({ now: () => 0, accountOf: () => null }))
-  const members = ["self", ...peers].map((nodeId) => ({ nodeId, http: nodeId }))
+  const members = peers.map((nodeId) => ({ nodeId, http: nodeId }))
   const send = (http: string, request: HttpClientRequest.HttpClientRequest) =>
     http === "old"
       ? Effect.succeed(HttpClientResponse.fromWeb(request, new Response("", { status: 404 })))
