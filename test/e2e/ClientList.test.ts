@@ -104,7 +104,7 @@ describe.skipIf(!has(Browser.program))("A real cluster", () => {
         ])
       }))
       yield* listOf(first, 1)
-      const explained = yield* holdfast(first, "explain", "invoices")
+      const explained = yield* holdfast(second, "explain", "invoices")
       assert.include(explained, String.raw`native lost token 2 (paused): <b>x</b>\u001b[2J`)
 
       yield* third.kill("SIGTERM")
