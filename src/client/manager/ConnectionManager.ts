@@ -425,7 +425,8 @@ export class ConnectionManager {
     let address = dialer.followUp
     if (address === null) {
       // When a whole fleet reconnects, each extra handshake delays another holder's first.
-      const spacingMillisMin = this.#active === null && !this.#hasCaller ? this.#scaled(never, 4) : 0
+      const isReconnecting = this.#active === null && !this.#hasCaller && dialer.pending.length === 1
+      const spacingMillisMin = isReconnecting ? this.#scaled(never, 4) : 0
       if (now - backoff.since < delayMillis || !dialer.isSpaced(now, spacingMillisMin, this.#urgentMillis)) return
       // After one round, the addresses in use get their turn: only their connections may be broken.
       const avoided = backoff.attempts < dialer.addresses.length - 1 ? [...this.#open, ...dialer.pending] : []

@@ -311,6 +311,16 @@ describe("a faulty cluster", () => {
 })
 
 describe("plain HTTP", () => {
+  it("a holder keeps its lock if its proxy begins to ignore upgrades", () =>
+    scenario("upgrades-hang-later", { isBalanced: true }, (world) => {
+      establish(world)
+      world.run(1_500)
+      world.change(world.nodes, { upgrades: "hang" })
+      world.cut()
+      world.run(10_000)
+      expect([world.isLost, world.active?.kind]).toEqual([false, "http"])
+    }))
+
   it("a new client whose only address ignores upgrades uses HTTP within 1.6 s", () =>
     scenario("upgrades-hang-balanced", { isBalanced: true }, (world) => {
       world.change(world.nodes, { upgrades: "hang" })

@@ -451,7 +451,8 @@ func (m *Manager) dialUrgently(b *backoff, delayMillis int64) {
 	a := m.dialer.followUp
 	if a == nil {
 		// When a whole fleet reconnects, each extra handshake delays another holder's first.
-		spacingMillisMin := choose(m.active == nil && !m.hasCaller(), m.scaled(Never, 4), 0)
+		isReconnecting := m.active == nil && !m.hasCaller() && len(m.dialer.pending) == 1
+		spacingMillisMin := choose(isReconnecting, m.scaled(Never, 4), 0)
 		if m.now-b.since < delayMillis || !m.dialer.isSpaced(m.now, spacingMillisMin, m.urgentMillis()) {
 			return
 		}

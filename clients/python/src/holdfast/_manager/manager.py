@@ -387,7 +387,8 @@ class ConnectionManager:
         now, dialer = self._now, self._dialer
         if (address := dialer.follow_up) is None:
             # When a whole fleet reconnects, each extra handshake delays another holder's first.
-            spacing_millis_min = self._scaled(NEVER, 4) if self._active is None and not self._has_caller else 0
+            is_reconnecting = self._active is None and not self._has_caller and len(dialer.pending) == 1
+            spacing_millis_min = self._scaled(NEVER, 4) if is_reconnecting else 0
             if now - backoff.since < delay_millis or not dialer.is_spaced(now, spacing_millis_min, self._urgent_millis):
                 return
             # After one round, the addresses in use get their turn: only their connections may be broken.

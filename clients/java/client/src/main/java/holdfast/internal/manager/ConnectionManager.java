@@ -467,7 +467,8 @@ public final class ConnectionManager {
             return;
         }
         // When a whole fleet reconnects, each extra handshake delays another holder's first.
-        long spacingMin = active == null && !hasCaller() ? scaled(NEVER, 4) : 0;
+        boolean isReconnecting = active == null && !hasCaller() && dialer.pending.size() == 1;
+        long spacingMin = isReconnecting ? scaled(NEVER, 4) : 0;
         if (dialer.followUp != null) {
             dialer.dial(now, dialer.followUp, dialer.kindAt(now, dialer.followUp));
         } else if (now - backoff.since >= delayMillis && dialer.isSpaced(now, spacingMin, urgentMillis())) {
