@@ -15,6 +15,8 @@ import java.util.stream.Stream;
 /** The pending calls of a client. It starts them within the windows of their lanes, and summarizes them for ticks. */
 final class Dispatcher {
     private static final long WATCH_TIMEOUT = 4_000;
+    /** A request counts as failing after this time without a response. */
+    private static final long NORMAL_SILENCE = 1_000;
 
     private final Cluster cluster;
     private final Set<Call> pending = new LinkedHashSet<>();
@@ -124,7 +126,7 @@ final class Dispatcher {
         long lease = NEVER;
         for (Lane lane : EnumSet.complementOf(EnumSet.of(Lane.WAIT))) {
             for (Call call : window(lane).running) {
-                cluster.outage.warnIfLong(now - call.firstSentAt, call);
+                cluster.outage.warnIfLong(now - call.firstSentAt - NORMAL_SILENCE, call);
                 if (call.isHiddenFromManager()) {
                     hidden++;
                     call.resendIfUnansweredFor(WATCH_TIMEOUT);

@@ -5,7 +5,6 @@ import static holdfast.internal.manager.Constants.NEVER;
 import holdfast.internal.Scheduler.Timer;
 import holdfast.internal.manager.Action;
 import holdfast.internal.manager.Action.Kind;
-import holdfast.internal.manager.Action.Type;
 import holdfast.internal.manager.ConnectionManager;
 import holdfast.internal.manager.Event;
 import holdfast.internal.manager.Event.Failure;
@@ -215,15 +214,15 @@ final class Driver {
         }
     }
 
-    private void perform(Type type, Connection connection) {
+    private void perform(Action.Type type, Connection connection) {
         switch (type) {
             case SWITCH, MOVE -> {
-                hasLeftFreely |= type == Type.MOVE && active == serving;
+                hasLeftFreely |= type == Action.Type.MOVE && active == serving;
                 active = connection;
                 if (connection instanceof StreamConnection) {
                     cluster.renewer.renewAll();
                 }
-                cluster.dispatcher.onActivated(type == Type.MOVE);
+                cluster.dispatcher.onActivated(type == Action.Type.MOVE);
             }
             case PING -> ((StreamConnection) connection).ping();
             case DRAIN -> {

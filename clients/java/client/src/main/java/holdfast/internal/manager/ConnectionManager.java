@@ -4,7 +4,6 @@ import static holdfast.internal.manager.Constants.NEVER;
 import static holdfast.internal.manager.Constants.clamp;
 
 import holdfast.internal.manager.Action.Kind;
-import holdfast.internal.manager.Action.Type;
 import holdfast.internal.manager.Event.Failure;
 import holdfast.internal.manager.Event.Load;
 import holdfast.internal.manager.Event.NodeState;
@@ -274,7 +273,7 @@ public final class ConnectionManager {
         }
         if (stream.awaitsPong) {
             if (silentMillisOf(stream) >= Constants.SILENT_MAX + timeoutMillis()) {
-                actions.add(new Action.Command(Type.CLOSE, stream.id));
+                actions.add(new Action.Command(Action.Type.CLOSE, stream.id));
                 closed(stream, Failure.FAILED);
             }
             return;
@@ -296,14 +295,14 @@ public final class ConnectionManager {
         if (isInDoubt || silentMillisOf(stream) >= interval) {
             stream.awaitsPong = true;
             stream.pingedAt = now;
-            actions.add(new Action.Command(Type.PING, stream.id));
+            actions.add(new Action.Command(Action.Type.PING, stream.id));
         }
     }
 
     private void selectActive() {
         if (active == null) {
             if (spare != null) {
-                activate(spare, Type.SWITCH);
+                activate(spare, Action.Type.SWITCH);
             }
             return;
         }
@@ -332,16 +331,16 @@ public final class ConnectionManager {
             if (active.reaches(leader)) {
                 following.record(now, dialer.random());
             }
-            activate(spare, Type.SWITCH);
+            activate(spare, Action.Type.SWITCH);
         } else if (spareFaults <= faults && (active.isOutdated || isUpgrade)) {
-            activate(spare, faults > 0 ? Type.SWITCH : Type.MOVE);
+            activate(spare, faults > 0 ? Action.Type.SWITCH : Action.Type.MOVE);
         } else if (spareFaults + faults == 0 && spare.reaches(leader) && (isNew ? needsLeader() : mayFollowLeader())) {
             following.record(now, dialer.random());
-            activate(spare, Type.MOVE);
+            activate(spare, Action.Type.MOVE);
         }
     }
 
-    private void activate(Connection next, Type type) {
+    private void activate(Connection next, Action.Type type) {
         spare = active;
         active = next;
         stalledMillis = 0;
@@ -400,7 +399,7 @@ public final class ConnectionManager {
 
     private void discard(Connection connection) {
         forget(connection);
-        actions.add(new Action.Command(Type.DRAIN, connection.id));
+        actions.add(new Action.Command(Action.Type.DRAIN, connection.id));
     }
 
     private void forget(Connection connection) {

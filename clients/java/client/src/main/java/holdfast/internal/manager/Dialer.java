@@ -3,7 +3,6 @@ package holdfast.internal.manager;
 import static holdfast.internal.manager.Constants.clamp;
 
 import holdfast.internal.manager.Action.Kind;
-import holdfast.internal.manager.Action.Type;
 import holdfast.internal.manager.Event.Failure;
 import java.util.Comparator;
 import java.util.List;
@@ -143,7 +142,7 @@ final class Dialer {
 
     void cancel(Connection dial) {
         pending.remove(dial);
-        actions.add(new Action.Command(Type.CLOSE, dial.id));
+        actions.add(new Action.Command(Action.Type.CLOSE, dial.id));
     }
 
     private void fallBack(long now, Address address, boolean shouldWarn) {
