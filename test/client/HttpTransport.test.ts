@@ -1,11 +1,12 @@
 /** Which failed or silent requests end a client's HTTP connection to a node, and what a reconnect leaves behind. */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer, Redacted } from "effect"
+import { Context, Deferred, Effect, Fiber, Layer, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
+import type { NetworkTransport } from "../../src/client/transport/NetworkTransport.ts"
 import { statusOfNobody } from "./HttpCluster.ts"
 
 const status = JSON.stringify({ ...statusOfNobody, state: "LEADER" })
@@ -32,6 +33,21 @@ const connectWith = Effect.fnUntraced(function*(silent: RegExp) {
 })
 
 describe("The HTTP transport", () => {
+  it.effect("a proxy's 502 fails only its own request", () =>
+    Effect.gen(function*() {
+      const headers = { "content-type": "application/json" }
+      const fetch: typeof globalThis.fetch = async (url) =>
+        String(url).endsWith("/status") ? new Response(status, { headers }) : new Response("", { status: 502 })
+      const layer = HttpTransport.layer([{ url: "http://node", headers: Effect.succeed({}) }])
+      const { connect }: NetworkTransport = Context.get(yield* Layer.build(layer), ClientTransport)
+      const lost = Deferred.makeUnsafe<number>()
+      const { ended, send } = yield* connect("http://node", () => {}, {
+        onRequestLost: (id) => Deferred.doneUnsafe(lost, Effect.succeed(id))
+      }).pipe(Effect.provideService(FetchHttpClient.Fetch, fetch))
+      yield* send([{ session, operations: [{ _tag: "RenewSession", id: 7 }] }])
+      assert.strictEqual(yield* Effect.raceFirst(ended, Deferred.await(lost)), 7)
+    }))
+
   it.effect("renewals opt out of caching, and have different bodies with the same meaning", () =>
     Effect.gen(function*() {
       const { requests, send } = yield* connectWith(/renew/)

@@ -124,7 +124,7 @@ export class ScriptedNodes {
         ended: Effect.never,
         send: (groups) => Effect.sync(() => onOutcomes(groups.flatMap((group) => this.#serveHttp(group))))
       }).pipe(Effect.filterOrFail(() => this.onHttp(), () => new NoAnswer({ address, why: "the HTTP error" })))
-    return { nodes, followsLeader: false, connect, watch: () => Stream.never }
+    return { nodes: [...nodes], nodesNow: Effect.sync(() => [...nodes]), followsLeader: false, connect, watch: () => Stream.never }
   }
 
   #serveHttp(group: Group): ReadonlyArray<Outcome> {

@@ -152,6 +152,15 @@ describe("Node selection", () => {
       assert.deepStrictEqual(nodes.connected, ["node1"])
     }))
 
+  it.effect("a client moves if a lookup shows that its address has left DNS", () =>
+    Effect.gen(function*() {
+      const addresses = ["node1"]
+      const { nodes } = yield* start(undefined, addresses)
+      addresses[0] = "node2"
+      yield* pass(6_000)
+      assert.deepStrictEqual([nodes.active, nodes.connected], ["node2", ["node2"]])
+    }))
+
   it.effect("a busy client with all addresses follows the leader", () =>
     Effect.gen(function*() {
       const { client, nodes } = yield* start(undefined, all)
