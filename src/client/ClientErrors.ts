@@ -8,6 +8,7 @@ import { InvalidRequest } from "../api/Problems.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../api/rpc/StreamProtocol.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
+import { Diagnosis } from "./LossDiagnosis.ts"
 
 /** The error for a single node that did not respond. */
 export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
@@ -101,6 +102,8 @@ export class LockLost extends Schema.TaggedError<LockLost>()("LockLost", {
   token: Schema.Natural,
   /** Why the lock was lost; see `LossReason`. */
   reason: Schema.Literals(["expired", "session-ended", "max-hold", "freed", "no-progress", "closed", "released"]),
+  /** What the client observed before the loss. Absent if the reason is `released` or `closed`. */
+  diagnosis: Schema.optionalKey(Diagnosis),
   message: Schema.String
 }) {
   /** Creates the error with the standard message for the reason. */

@@ -13,6 +13,7 @@ import { withEnvironmentKey } from "./transport/AccessKeyFromEnv.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
 import { credentialsOf, type KeySource, withCredentials } from "./transport/Credentials.ts"
 import * as HttpTransport from "./transport/HttpTransport.ts"
+import { makeIdentity } from "./transport/Identity.ts"
 import { checkHeaders, type HttpHeaders, parseNode } from "./transport/NodeUrl.ts"
 import * as RpcTransport from "./transport/RpcTransport.ts"
 import { checkCa } from "./transport/TrustRoots.ts"
@@ -73,12 +74,15 @@ export interface ClientOptions {
 export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "ca" | "streaming">
 
 /** Creates the client engine, with a transport that connects to the configured nodes. */
-export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidRequest> =>
-  Client.layer({ ...options, label: options.label ?? processLabel() }).pipe(
-    Layer.provide([Layer.unwrap(transportTo(options)), LeaseClock.layer])
-  )
+export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidRequest> => {
+  const label = options.label ?? processLabel()
+  return Layer.provide(Client.layer({ ...options, label }), [
+    Layer.unwrap(transportTo(options, label)),
+    LeaseClock.layer
+  ])
+}
 
-const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, streaming }: ClientOptions) {
+const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, streaming }: ClientOptions, label: string) {
   const isList: unknown = Array.isArray(nodes) && nodes.length > 0 && nodes.every((node) => typeof node === "string")
   if (isList !== true) return yield* invalidNodes("must be an array of at least one address")
   const given = nodes.map((node) => node.trim())
@@ -90,15 +94,16 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, strea
   yield* checkCa(ca)
   if (streaming !== undefined && typeof streaming !== "boolean") return yield* invalidStreaming
   const credentials = key === undefined ? null : yield* credentialsOf(key, ca)
+  const identity = yield* makeIdentity("holdfast-typescript", label)
   const withAuth = (transport: Layer.Layer<ClientTransport>) =>
     credentials === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, credentials)
   if (urls.length > 0) {
     if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* keyWithoutTls
-    const parsed = yield* parseAll(urls, (url) => parseNode(url, headers))
+    const parsed = yield* parseAll(urls, (url) => parseNode(url, headers, identity))
     return withAuth(HttpTransport.layer(parsed, { streaming: streaming ?? (yield* streamingFromEnv) }))
   }
   if (headers !== undefined) return yield* headersWithoutHttp
-  return withAuth(RpcTransport.layer(yield* parseAll(given, parseAddress)))
+  return withAuth(RpcTransport.layer(yield* parseAll(given, parseAddress), identity))
 })
 
 const streamingFromEnv: Effect.Effect<boolean> = Effect.gen(function*() {

@@ -38,19 +38,15 @@ describe("A call with two attempts", () => {
     }
   )
 
-  it("an older attempt's grant completes an acquire, unless closing the newer HTTP request could withdraw it", () => {
-    for (const isPooled of [false, true]) {
-      const { client } = withTwoRenewals()
-      const acquire = client.acquire("b")
-      client.take().forEach(client.perform)
-      client.reconnect(isPooled)
-      const resent = client.take()
-      client.deliver()
-      assert.strictEqual(acquire.lock === null, isPooled)
-      resent.forEach(client.perform)
-      client.settle()
-      assert.deepStrictEqual(client.holders("b"), [acquire.lock?.grant.token])
-    }
+  it("an older attempt's grant completes an acquire, and the resend grants nothing else", () => {
+    const { client } = withTwoRenewals()
+    const acquire = client.acquire("b")
+    client.take().forEach(client.perform)
+    client.reconnect()
+    const resent = client.take()
+    client.deliver()
+    resent.forEach(client.perform)
+    assert.deepStrictEqual(client.holders("b"), [acquire.lock?.grant.token])
   })
 })
 

@@ -4,6 +4,8 @@ import { Clock, Duration, Effect } from "effect"
 import type { Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import { ClientSession, type SessionOptions } from "../../src/client/engine/ClientSession.ts"
 import { type Grant, HeldLock } from "../../src/client/engine/HeldLock.ts"
+import { LossReports } from "../../src/client/engine/LossReports.ts"
+import { Observations } from "../../src/client/engine/Observations.ts"
 import type { Call, CallOptions, CallResult } from "../../src/client/engine/PendingCall.ts"
 import { WaitGroup } from "../../src/data/WaitGroup.ts"
 import { stub } from "../support/Stub.ts"
@@ -14,6 +16,8 @@ class ScriptedDispatcher {
   isClosed = false
   readonly options = { random: () => 0.5 }
   readonly nodeErrors = new Map<string, null>()
+  readonly observations = new Observations()
+  readonly reports = new LossReports()
   readonly pending = new Set<Call>()
   readonly resent: Array<Call> = []
 

@@ -15,6 +15,7 @@ import { Client } from "../../client/engine/Client.ts"
 import { LeaseClock } from "../../client/LeaseClock.ts"
 import { heldMessage } from "../../client/LockErrorMessages.ts"
 import { CurrentCredentials, withCredentials } from "../../client/transport/Credentials.ts"
+import { makeIdentity } from "../../client/transport/Identity.ts"
 import * as RpcTransport from "../../client/transport/RpcTransport.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, noCluster, notAllowed, notInTime } from "../ExitCodes.ts"
@@ -48,8 +49,9 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
     onSuccess: ([credentials]) => isIdentityToken(credentials?.key ?? ""),
     onFailure: () => true
   })
-  const transport = RpcTransport.layer(addresses)
-  const client = Layer.provide(Client.layer({ label: label === "" ? processLabel() : label }), [
+  const holder = label === "" ? processLabel() : label
+  const transport = RpcTransport.layer(addresses, yield* makeIdentity("holdfast-cli", holder))
+  const client = Layer.provide(Client.layer({ label: holder }), [
     // The command may outlast an identity token.
     mayExpire ? withCredentials(transport, lookup) : transport,
     LeaseClock.layer

@@ -36,6 +36,7 @@ export interface HoldRequest {
 interface Held extends Lock {
   /** Releases the lock, unless its minimum hold time has not passed yet. Returns whether the lock is still held. */
   readonly finish: Effect.Effect<boolean>
+  readonly explainStop: () => string | null
 }
 
 /** The lease on all locks. Run `finish` after the command exits; it returns the names of the locks still held. */
@@ -118,7 +119,7 @@ const acquireToFinish = Effect.fnUntraced(function*(name: string, options: WorkO
     yield* requestOf(name, options, { ttlMillis, waits: true, heldLocks: () => [], isForWork: true })
   )
   const finish = Effect.map(client.finish(held), () => held.isKept)
-  return Object.assign(lockOf(client, held), { finish }) satisfies Held as Held
+  return Object.assign(lockOf(client, held), { finish, explainStop: () => held.explainStop() }) satisfies Held as Held
 })
 
 /** Fails as soon as any of the locks is lost. */
@@ -130,7 +131,7 @@ const anyLost = (locks: ReadonlyArray<Lock>): Effect.Effect<never, ExitWith> =>
       toLostExit
     )
 
-const toLostExit = ({ message }: LockLost) => new ExitWith({ code: codes.lost, message })
+const toLostExit = ({ message }: LockLost) => new ExitWith({ code: codes.lost, message: escapeForTerminal(message) })
 
 const waitMessageDelayMillis = 1_000
 
@@ -164,7 +165,7 @@ const printWaitReason = Effect.fnUntraced(function*(nodes: Option.Option<string>
 
 /** Builds the combined lease, which is trusted for 90% of the TTL. Its deadline is refreshed 20 times per TTL. */
 const leaseOf = Effect.fnUntraced(function*(
-  locks: ReadonlyArray<Lock>,
+  locks: ReadonlyArray<Held>,
   kept: OuterLocks,
   { progressMillis, quiet, ttlMillis }: HoldRequest
 ) {
@@ -192,6 +193,11 @@ const leaseOf = Effect.fnUntraced(function*(
     renewals: Stream.tick(Math.max(ttlMillis / 20, 50)).pipe(Stream.mapEffect(() => deadline)),
     lost: Effect.ignore(anyLost(locks)),
     noticed: Effect.raceAllFirst(locks.map((lock) => noticed(lock, quiet))),
+    explainStop: Effect.suspend(() => {
+      const messages = locks.flatMap((lock) => lock.explainStop() ?? [])
+      // A revocation notice has been printed already.
+      return notices().length > 0 ? Effect.void : Effect.forEach(messages, (text) => warn(escapeForTerminal(text)))
+    }),
     why: Effect.gen(function*() {
       if (notices().some(({ endsInMs }) => endsInMs === 0)) return "taken"
       if (notices().length > 0) return "freed"

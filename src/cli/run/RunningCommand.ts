@@ -28,6 +28,8 @@ export interface Lease {
    * revocation notice ran out, or the lock was force-released without a grace period.
    */
   readonly why: Effect.Effect<"lost" | "silent" | "freed" | "taken">
+  /** Prints the diagnosis of each lock that is lost or about to be, and reports it to the cluster. */
+  readonly explainStop: Effect.Effect<void>
 }
 
 /** A command with its arguments. */
@@ -59,6 +61,7 @@ export const runUnderLease = Effect.fnUntraced(function*(
   yield* Effect.forkScoped(Effect.andThen(lease.lost, Effect.sync(supervisor.kill)))
   yield* Effect.forkScoped(Effect.andThen(lease.noticed, Effect.sync(() => supervisor.signal(noticeSignal))))
   const outcome = yield* supervisor.outcome
+  if ("cause" in outcome && outcome.cause !== null) yield* lease.explainStop
   return yield* exitOf(outcome, command, yield* lease.why)
 }, Effect.scoped)
 

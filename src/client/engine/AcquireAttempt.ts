@@ -149,7 +149,6 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: this.#phase === "confirming" ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
       isBlocking,
-      kind: "acquire",
       updateAt: isBlocking && first?.request.heldLocks?.().length ? first.startedAt + deadlockCheckMillis : undefined,
       canSend: () => session.isReady && this.#isCurrent,
       hasLocalDeadline: () => this.#waitsUntil > deadline || !this.#isCurrent,
@@ -228,7 +227,7 @@ export class AcquireAttempt implements Waiter {
     const needsWithdrawal = this.#session.isLingering || (this.#isInconclusive(problem) && !this.#session.isKnownOver)
     if (needsWithdrawal) this.#withdraw()
     else this.#session.seqs.done(this.seq)
-    if (problem._tag === "SessionExpired") this.#session.expired()
+    if (problem._tag === "SessionExpired") this.#session.expired(problem)
     const [first] = this.#callers
     for (const caller of this.#callers) caller.failed(problem, caller === first)
     if (!needsWithdrawal) this.#claim?.removeAttempt(this)
@@ -266,6 +265,7 @@ export class AcquireAttempt implements Waiter {
       claim: this.#claim,
       token,
       holdLostAt,
+      maxHoldMillis: this.#request.params.maxHoldMs,
       // With a claim, the limit may be the `maxHold` of the owner's earlier acquire.
       isRevoked: left !== undefined && this.#request.params.maxHoldMs === undefined && this.#claim === null
     }
@@ -287,7 +287,6 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: session.cleanupDeadline,
       isBlocking: false,
-      kind: "acquire",
       retryOn: (problem) => this.#isInconclusive(problem),
       isCleanup: true,
       onRejected: (problem) => {

@@ -18,7 +18,7 @@ interface Window {
 const makeWindow = (free: number): Window => ({ free, queued: new Set() })
 
 export class Channel {
-  /** Whether each request has its own socket, so that closing the socket withdraws an acquire. */
+  /** Whether each request has its own socket. */
   readonly isPooled: boolean
   /** Whether an operation has failed repeatedly since the driver's last tick. */
   isFailing = false
@@ -53,8 +53,12 @@ export class Channel {
     if (!call.isBlocking) this.#windowOf(call).free += 1
   }
 
-  /** Removes and yields queued calls while their windows have space. The caller admits each before the next. */
-  *dequeue(): Iterable<Call> {
+  /**
+   * Yields the resent calls, then queued calls while their windows have space, and then the new calls. The caller
+   * admits each before it takes the next.
+   */
+  *mergeWithQueued(ready: ReadonlyArray<Call>): Iterable<Call> {
+    yield* ready.filter(({ sentAt }) => sentAt >= 0)
     for (const window of [this.#renewals, this.#opens, this.#requests]) {
       for (const call of window.queued) {
         if (window.free === 0) break
@@ -62,6 +66,7 @@ export class Channel {
         yield call
       }
     }
+    yield* ready.filter(({ sentAt }) => sentAt < 0)
   }
 
   #windowOf({ kind }: Call): Window {

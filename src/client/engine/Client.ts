@@ -101,9 +101,12 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
   if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
   const transport = yield* ClientTransport
-  const { dispatcher, fork, sessions } = yield* start(transport, label)
+  const { dispatcher, driver, fork, sessions } = yield* start(transport, label)
   const shutdown = makeShutdown(dispatcher, sessions, yield* Clock.Clock)
-  yield* Effect.addFinalizer(() => Effect.andThen(shutdown.drain, close(dispatcher, sessions)))
+  yield* Effect.addFinalizer(() => {
+    driver.reportLosses()
+    return Effect.andThen(shutdown.drain, close(dispatcher, sessions))
+  })
   const warn = warnOnce(fork)
   const cancel: Client["Service"]["cancel"] = (acquisition, done) => {
     const withdrawn = Latch.makeUnsafe()
@@ -146,6 +149,7 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
 
 interface Engine {
   readonly dispatcher: Dispatcher
+  readonly driver: Driver
   readonly sessions: SessionPool
   readonly fork: Fork
 }
@@ -153,7 +157,7 @@ interface Engine {
 /** The minimum interval between two warnings about rejected background requests. */
 const warningIntervalMillis = 60_000
 
-/** Wires the engine's components together. The first call opens the first connection. */
+/** Wires the engine's components together, and starts to connect. */
 const start = Effect.fnUntraced(
   function*(
     transport: ClientTransport["Service"],
@@ -186,7 +190,8 @@ const start = Effect.fnUntraced(
       void Effect.runForkWith(context)(sendAlone(transport, request)).addObserver(done)
     const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, sendAfterClose })
     const driver: Driver = new Driver(dispatcher, sessions, transport, fork)
-    return { dispatcher, sessions, fork }
+    driver.wake()
+    return { dispatcher, driver, sessions, fork }
   }
 )
 
@@ -297,7 +302,8 @@ const cleanupMillisMax = 1_000
 
 const close = (dispatcher: Dispatcher, { cleanup }: SessionPool): Effect.Effect<void> => {
   const cleanedUp = Effect.callback<void>((resume) => {
-    if (!cleanup.wait(() => resume(Effect.void))) resume(Effect.void)
+    // Yielding lets the connection write a last report of losses.
+    if (!cleanup.wait(() => resume(Effect.void))) resume(Effect.yieldNow)
   })
   return Effect.andThen(Effect.timeoutOption(cleanedUp, cleanupMillisMax), Effect.sync(() => dispatcher.close()))
 }

@@ -14,6 +14,7 @@ import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { unsupportedField } from "../../older/client/LegacyRequestTranslation.ts"
 import { isProxyRejection, type LossReason } from "../ClientErrors.ts"
+import type { SessionFacts } from "../LossDiagnosis.ts"
 import {
   type CleanupRequest,
   endSession,
@@ -115,6 +116,8 @@ export class ClientSession implements CallSession {
   #isOver = false
   /** Whether the client has stopped using the session while the session may still exist in the cluster. */
   #isAbandoned = false
+  /** The node's error that has ended the session. */
+  #endProblem: Problem | null = null
   #openCall: Call | null = null
   #renewal: Call | null = null
   /** The send time of the last successful renewal. */
@@ -218,6 +221,17 @@ export class ClientSession implements CallSession {
   /** The deadline for a background cleanup call. */
   get cleanupDeadline(): number {
     return this.isKnownOver ? this.dispatcher.now + this.ttlMillis + outageMillisMax : Infinity
+  }
+
+  /** The reason for which the session's locks are lost if the lease ends now. */
+  get expiryReason(): "no-progress" | "expired" {
+    return this.#isStalled ? "no-progress" : "expired"
+  }
+
+  get facts(): SessionFacts {
+    const { dispatcher: { now, observations }, progressMillis, ttlMillis } = this.options
+    const observed = observations.between(this.#renewedAt, now)
+    return { ...observed, ttlMillis, progressMillis, isRenewing: this.#renewal !== null, problem: this.#endProblem }
   }
 
   /** Returns a new owner ID. The random prefix keeps it distinct from owners that callers specify. */
@@ -346,8 +360,8 @@ export class ClientSession implements CallSession {
   }
 
   /** Called when the cluster no longer has this session. */
-  expired(): void {
-    this.#end("session-ended", new SessionExpired({}))
+  expired(problem = new SessionExpired({})): void {
+    this.#end("session-ended", problem)
   }
 
   /**
@@ -376,7 +390,7 @@ export class ClientSession implements CallSession {
 
   #isOverAt(now: number): boolean {
     if (!this.#isOver && now >= this.lostAt) {
-      this.#end(this.#isStalled ? "no-progress" : "expired", new SessionExpired({}))
+      this.#end(this.expiryReason, new SessionExpired({}))
     }
     return this.#isOver
   }
@@ -478,8 +492,10 @@ export class ClientSession implements CallSession {
   }
 
   #renewed(call: Call, result: CallResult): void {
+    // If the response is too late, the diagnosis must see the renewal as pending.
+    const { isOver } = this
     this.#renewal = null
-    if (this.isOver) return
+    if (isOver) return
     if (result._tag === "SessionRenewed") {
       this.#renewedAt = Math.max(this.#renewedAt, call.sentAt)
       this.notices.receive(result.notices ?? [], call.sentAt, this.#held.keys())
@@ -523,6 +539,7 @@ export class ClientSession implements CallSession {
   #end(reason: LossReason, problem: Problem): void {
     if (this.#isOver) return
     this.#isOver = true
+    if (reason === "session-ended") this.#endProblem = problem
     const releases = this.#deferredReleases ??= []
     for (const handle of this.#held.keys()) handle.lose(reason)
     this.#deferredReleases = null

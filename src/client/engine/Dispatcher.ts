@@ -15,6 +15,8 @@ import type { Load } from "../manager/Events.ts"
 import type { SessionNotice } from "../transport/ClientTransport.ts"
 import { type Batch, packBatches } from "./Batches.ts"
 import type { Channel } from "./Channel.ts"
+import { LossReports } from "./LossReports.ts"
+import { Observations } from "./Observations.ts"
 import type { Outbox } from "./Outbox.ts"
 import type { Call, CallOptions, CallSession } from "./PendingCall.ts"
 
@@ -103,6 +105,8 @@ export class Dispatcher {
   readonly options: DispatcherOptions
   /** Maps each node address that was tried to the reason why the node did not respond. */
   readonly nodeErrors = new Map<string, string>()
+  readonly observations = new Observations()
+  readonly reports = new LossReports()
   /** All pending calls, keyed by the ID of their latest attempt. */
   readonly #pending = new ShortLivedMap<number, Call>()
   readonly #older = new Map<number, OlderAttempt>()
@@ -199,6 +203,10 @@ export class Dispatcher {
     return call
   }
 
+  isRenewal(id: number): boolean {
+    return this.#pending.get(id)?.kind === "renewal"
+  }
+
   nextId(): number {
     return ++this.#lastId
   }
@@ -221,9 +229,10 @@ export class Dispatcher {
   }
 
   resendOverdue(ageMillis: number): void {
-    const sentBy = this.now - ageMillis
+    const { now } = this
     for (const call of this.#calls()) {
-      const isOverdue = !call.isBlocking && call.channel !== null && call.sentAt <= sentBy
+      const isOverdue = !call.isBlocking && call.channel !== null && now - call.sentAt >= ageMillis &&
+        !isRecentFree(call, now)
       if (isOverdue && call.olderAttempts < olderAttemptsMax) this.#repeat(call)
     }
   }
@@ -256,7 +265,7 @@ export class Dispatcher {
       call.failedOn = null
       const mayStay = type === "move"
         ? !call.isBlocking && call.kind !== "renewal"
-        : call.kind === "free" && now - call.sentAt < unresponsiveMillisMax
+        : isRecentFree(call, now)
       if ((mayStay && call.channel !== null) || isThrottled(call)) continue
       const isPaced = channel.isPooled && call.isBlocking && call.sentAt >= 0 && ++waits > httpWaitBurst
       const pacedAt = now + (waits - httpWaitBurst) * constants.httpWaitMillis
@@ -299,10 +308,9 @@ export class Dispatcher {
     const { active, now } = this
     if (active === null) return []
     const calls: Array<Call> = []
-    if (active.hasQueued) {
-      for (const call of active.dequeue()) if (this.#beginAttempt(call, active, now)) calls.push(call)
-    }
-    for (const call of this.options.outbox.takeAll()) if (this.#beginAttempt(call, active, now)) calls.push(call)
+    const ready = this.options.outbox.takeAll()
+    const candidates = active.hasQueued ? active.mergeWithQueued(ready) : ready
+    for (const call of candidates) if (this.#beginAttempt(call, active, now)) calls.push(call)
     return packBatches(calls, now)
   }
 
@@ -431,8 +439,6 @@ export class Dispatcher {
     call.sentAt = now
     call.startedAt = Math.min(call.startedAt, now)
     if (call.isBlocking) this.#hasNewWait = true
-    // If an older attempt delivered the grant, closing this attempt's socket could withdraw it.
-    if (channel.isPooled && call.kind === "acquire") call.validFromId = call.id
     return true
   }
 
@@ -515,7 +521,7 @@ export class Dispatcher {
   #throttle(call: Call, retryAfterMillis: number | undefined): void {
     if (retryAfterMillis === undefined) return this.#backOff(call, null)
     const isRenewal = call.kind === "renewal"
-    if (!isRenewal) call.startedAt += retryAfterMillis
+    if (!isRenewal) call.startedAt = Infinity
     const millis = isRenewal ? withinLease(call, retryAfterMillis) : retryAfterMillis
     this.#retryIn(call, millis * (1 + this.options.random() / 2))
   }
@@ -560,8 +566,13 @@ const isTransient = (problem: Problem): problem is TransientProblem =>
 const isReady = ({ canSend, session }: Call): boolean =>
   (session === null || session.id !== null) && canSend?.() !== false
 
-/** A lease must not depend on how long the node takes to resume thousands of waits. */
-const priorityOf = ({ isBlocking, kind }: Call): number => kind === "renewal" ? 0 : isBlocking ? 2 : 1
+/** A lease must not depend on the time to resume thousands of waits, and resends precede new calls. */
+const priorityOf = ({ isBlocking, kind, sentAt }: Call): number =>
+  kind === "renewal" ? 0 : isBlocking ? 3 : sentAt >= 0 ? 1 : 2
+
+/** If a force-release has succeeded, its duplicate may fail. It is resent only if its node seems unresponsive. */
+const isRecentFree = ({ kind, sentAt }: Call, now: number): boolean =>
+  kind === "free" && now - sentAt < unresponsiveMillisMax
 
 /** Limits a delay, so that several attempts fit in a lease. */
 const withinLease = ({ session }: Call, millis: number): number =>

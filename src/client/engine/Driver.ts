@@ -41,6 +41,8 @@ export class Driver {
   /** The leader's address, if the transport can dial it. */
   #leader = ""
   #isResolving = false
+  /** The first connection counts as a request, so that the first acquire need not wait for a handshake. */
+  #isStarting = true
   #timer: { readonly at: number; readonly millis: number; cancel?: () => void } | null = null
   /** Whether the last tick reported any work. */
   #hasWork = false
@@ -59,9 +61,13 @@ export class Driver {
     this.#manager = new ConnectionManager({ ...transport.capabilities ?? customCapabilities, seed })
   }
 
-  /** Called for each new or retried call. */
+  /** Called at the start, and for each new or retried call. */
   wake(): void {
     this.#tickWithin(this.#active === null && !this.#hasWork ? 0 : resolutionMillis)
+  }
+
+  reportLosses(): void {
+    this.#active?.reportLosses()
   }
 
   /** Replaces the connections if the application has a newer key. Otherwise fails the calls whose key was rejected. */
@@ -100,9 +106,11 @@ export class Driver {
 
   #tickWithin(millis: number): void {
     if (millis >= (this.#timer?.millis ?? Infinity)) return
-    const at = this.#dispatcher.now + millis
+    const { now, observations } = this.#dispatcher
+    const at = now + millis
     if (millis > 0 && at >= (this.#timer?.at ?? Infinity)) return
     this.#timer?.cancel?.()
+    observations.expectTick(at, now)
     this.#timer = { at, millis }
     const due = millis === 0 ? Effect.yieldNow : Effect.sleep(millis)
     this.#timer.cancel = this.#fork(Effect.map(due, () => this.#tick()))
@@ -111,11 +119,12 @@ export class Driver {
   #tick(): void {
     const dispatcher = this.#dispatcher
     this.#timer = null
+    dispatcher.observations.expectTick(Infinity, dispatcher.exactNow)
     const { busy, dueAt, isUsed, load, undrained } = dispatcher.tick()
     const { now } = dispatcher
     const { inUse } = this.#sessions
     const hadWork = this.#hasWork
-    this.#hasWork = inUse.length > 0 || !dispatcher.isIdle
+    this.#hasWork = inUse.length > 0 || !dispatcher.isIdle || this.#isStarting
     if (isUsed || inUse.length > 0) this.#usedAt = now
     for (const connection of this.#others) this.#inspect(connection, busy.has(connection.channel), now)
     this.#warnIfUnreachable(now)
@@ -123,6 +132,7 @@ export class Driver {
     this.#report({
       type: "tick",
       ...load,
+      requests: load.requests + Number(this.#isStarting),
       sessions: inUse.length,
       ttlMillis: Math.floor(inUse.reduce((least, { ttlMillis }) => Math.min(least, ttlMillis), load.ttlMillis)),
       undrained: this.#others.filter(({ channel }) => undrained.has(channel)).map(({ dial }) => dial.id)
@@ -249,6 +259,7 @@ export class Driver {
   #activate(connection: NodeConnection, type: "switch" | "move"): void {
     const dispatcher = this.#dispatcher
     this.#active = connection
+    this.#isStarting = false
     // The streaming API sends a session's notices only on the connections that have used the session.
     if (connection.state.node !== "") { for (const session of this.#sessions.inUse) session.renewEarly() }
     dispatcher.connected(connection.channel, type)

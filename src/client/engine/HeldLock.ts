@@ -7,6 +7,7 @@
 import { Effect, Predicate } from "effect"
 import type { Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
+import { diagnose, type Diagnosis, type LossFacts, lostMessage } from "../LossDiagnosis.ts"
 import type { Notice } from "../RevocationNotice.ts"
 import { failedAfterLossMessage, notKeptMessage } from "./CallErrors.ts"
 import { releaseMillisMax } from "./Cleanup.ts"
@@ -32,6 +33,7 @@ export interface Grant extends GrantId {
   readonly session: ClientSession
   /** The time on the lease clock at which `maxHold` or an earlier force-release ends the lock, or `Infinity`. */
   readonly holdLostAt: number
+  readonly maxHoldMillis?: number | undefined
   /** Whether a force-release is known to have set `holdLostAt`. */
   readonly isRevoked?: boolean
   /** Set if the caller specified the owner, in which case other handles may share the grant. */
@@ -46,6 +48,7 @@ export class HeldLock implements Handle {
   readonly #session: ClientSession
   #lossReason: LossReason | null = null
   #loss: LockLost | null = null
+  #diagnosis: Diagnosis | null = null
   readonly #lossListeners = new Set<(lost: LockLost) => void>()
   #signal: AbortSignal | null = null
   #releaseState: "none" | "pending" | "done" = "none"
@@ -54,7 +57,7 @@ export class HeldLock implements Handle {
   #isReleasedByHolder = false
   /** The time at which `maxHold` or a force-release ends the lock, regardless of session renewals. */
   #expiresAt: number
-  #expiryReason: LossReason
+  #expiryReason: "freed" | "max-hold"
   #cancelTimer: () => void = () => {}
   /** The end of the minimum hold. */
   readonly #keepUntil: number
@@ -96,7 +99,7 @@ export class HeldLock implements Handle {
     const session = this.#session
     if (this.#lossReason === null && !session.isOver && this.#hasExpired) this.lose(this.#expiryReason)
     if (this.#lossReason === null) return null
-    this.#loss ??= LockLost.of(this.grant.name, this.grant.token, this.#lossReason)
+    this.#loss ??= this.#errorFor(this.#lossReason)
     return this.#loss
   }
 
@@ -214,6 +217,9 @@ export class HeldLock implements Handle {
   lose(reason: LossReason): void {
     if (this.#lossReason !== null) return
     this.#lossReason = reason
+    if (reason !== "released" && reason !== "closed" && !this.#isReleasedByHolder) {
+      this.#diagnosis = this.#diagnose(reason)
+    }
     const session = this.#session
     if (reason === "freed") session.notices.revoked(this.grant.token, () => session.releaseInBackground(this.grant))
     session.handleLost(this)
@@ -265,6 +271,32 @@ export class HeldLock implements Handle {
     this.lose("released")
     this.#unregister()
     return done()
+  }
+
+  /**
+   * Explains and reports a loss that is imminent, for a holder that has stopped its work ahead of the deadline. Returns
+   * null if the lock is no longer at risk.
+   */
+  explainStop(): string | null {
+    const { name, session, token } = this.grant
+    if (this.loss !== null) return this.loss.message
+    const hasOwnDeadline = this.#expiresAt < session.lostAt
+    if (!hasOwnDeadline && !session.isInJeopardy) return null
+    return lostMessage(name, token, this.#diagnose(hasOwnDeadline ? this.#expiryReason : session.expiryReason))
+  }
+
+  #diagnose(reason: LossFacts["reason"]): Diagnosis {
+    const { maxHoldMillis, session: { dispatcher, facts } } = this.grant
+    const diagnosis = diagnose({ ...facts, reason, maxHoldMillis, notice: this.#notice })
+    dispatcher.reports.add(this.grant, diagnosis, dispatcher.now)
+    return diagnosis
+  }
+
+  #errorFor(reason: LossReason): LockLost {
+    const { name: lock, token } = this.grant
+    const diagnosis = this.#diagnosis
+    if (diagnosis === null) return LockLost.of(lock, token, reason)
+    return new LockLost({ lock, token, reason, diagnosis, message: lostMessage(lock, token, diagnosis) })
   }
 
   #startTimer(): void {

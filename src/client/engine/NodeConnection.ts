@@ -3,15 +3,18 @@
  * delivers their outcomes, and reports everything else as events for the connection manager.
  */
 import { Effect, Latch, type Scope } from "effect"
+import type { LossReport } from "../../api/LossReport.ts"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
+import type { NodeFailure } from "../LossDiagnosis.ts"
 import { never } from "../manager/Constants.ts"
 import type { Action, Event, NodeState } from "../manager/Events.ts"
 import type { Link } from "../transport/ClientTransport.ts"
-import type { DialOptions, NetworkTransport } from "../transport/NetworkTransport.ts"
+import { type DialOptions, failureOf, type NetworkTransport, NoCredentials } from "../transport/NetworkTransport.ts"
 import type { Batch } from "./Batches.ts"
 import { Channel } from "./Channel.ts"
 import type { Dispatcher } from "./Dispatcher.ts"
+import { failureFrom } from "./Observations.ts"
 
 export type Dial = Extract<Action, { readonly type: "dial" }>
 
@@ -29,6 +32,7 @@ export class NodeConnection {
   link: Link | null = null
   channel = new Channel(false)
   state: NodeState = { node: "", leader: "", isReady: true, idleMillis: never }
+  isLeaderless = false
   credentials: "current" | "checking" | "outdated" = "current"
   /** When a draining connection closes at the latest. */
   drainsUntil = Infinity
@@ -37,6 +41,9 @@ export class NodeConnection {
   readonly #closed = Latch.makeUnsafe(false)
   #pingId = -1
   #isPingDue = false
+  #isReportDue = false
+  /** The report of losses that is in flight. */
+  #report: { readonly id: number; readonly losses: ReadonlyArray<LossReport> } | null = null
 
   constructor(dial: Dial, owner: Owner) {
     this.dial = dial
@@ -44,9 +51,18 @@ export class NodeConnection {
     this.#owner = owner
   }
 
+  /** The node's ID if it is known, and otherwise its host and port. */
+  get name(): string {
+    return this.state.node || this.dial.address.replace(/^https?:\/\/([^/ ]+)\S*/, "$1")
+  }
+
   /** Dials and serves the connection. Its sockets outlive a failure until `close`, because they may have to drain. */
   get run(): Effect.Effect<void> {
-    const untilFailure = Effect.map(Effect.flip(this.#serve()), this.#owner.onFailure)
+    const untilFailure = Effect.map(Effect.flip(this.#serve()), (error) => {
+      const isCredentials = error instanceof NoCredentials || failureOf(error) === "unauthenticated"
+      this.#observe({ kind: isCredentials ? "credentials" : "unreachable", text: error.why })
+      this.#owner.onFailure(error)
+    })
     return Effect.scoped(this.whileOpen(Effect.andThen(untilFailure, Effect.never)))
   }
 
@@ -55,11 +71,20 @@ export class NodeConnection {
   }
 
   close(): void {
+    this.#owner.dispatcher.observations.streams.delete(this)
     this.#closed.openUnsafe()
   }
 
   ping(): void {
     this.#isPingDue = true
+    this.wake()
+  }
+
+  /** Sends the oldest queued losses, unless a report is in flight. A custom transport gets no reports. */
+  reportLosses(): void {
+    const { dispatcher: { active, reports }, transport } = this.#owner
+    if (reports.isEmpty || this.#report !== null || active !== this.channel || !transport.capabilities) return
+    this.#isReportDue = true
     this.wake()
   }
 
@@ -82,6 +107,7 @@ export class NodeConnection {
       onNode: (state) => this.#setState(state),
       onRequestLost: (attempt, why) => {
         dispatcher.nodeErrors.set(address, why)
+        this.#observe({ kind: "unreachable", text: why })
         dispatcher.attemptLost(attempt)
       }
     }
@@ -90,6 +116,7 @@ export class NodeConnection {
       this.link = link
       this.channel = new Channel(link.isPooled ?? link.drained !== undefined)
       if (link.nodeId !== undefined) this.state = { ...this.state, node: link.nodeId }
+      if (kind === "stream") dispatcher.observations.streams.add(this)
       onEvent({ type: "opened", id, ...this.state })
       if (link.tokenReplaced) yield* Effect.forkChild(Effect.map(link.tokenReplaced, () => this.outdate()))
       return yield* Effect.raceFirst(link.ended, this.#sendForever(link))
@@ -109,7 +136,12 @@ export class NodeConnection {
   #takeBatches(): ReadonlyArray<Batch> {
     const { dispatcher } = this.#owner
     this.#woken.closeUnsafe()
-    const batches = dispatcher.active === this.channel ? dispatcher.takeBatches() : []
+    let batches = dispatcher.active === this.channel ? dispatcher.takeBatches() : []
+    if (this.#isReportDue) {
+      this.#isReportDue = false
+      this.#report = { id: dispatcher.nextId(), losses: dispatcher.reports.oldest(dispatcher.now) }
+      batches = [...batches, [{ operations: [{ _tag: "Ping", ...this.#report }] }]]
+    }
     if (!this.#isPingDue) return batches
     this.#isPingDue = false
     this.#pingId = dispatcher.nextId()
@@ -118,19 +150,41 @@ export class NodeConnection {
 
   #receive(outcomes: ReadonlyArray<Outcome>): void {
     const { dispatcher, onEvent, transport } = this.#owner
+    // A failure may end a session, whose diagnosis must include it.
+    for (const outcome of outcomes) {
+      if (outcome._tag === "Failed") this.#observe(failureFrom(outcome.problem, dispatcher.isRenewal(outcome.id)))
+    }
     dispatcher.receive(outcomes)
     for (const outcome of outcomes) {
+      if (outcome._tag === "RenewNow") continue
       if (outcome._tag === "Leader") {
         if (transport.followsLeader) this.#setState({ ...this.state, leader: outcome.address ?? "" })
-      } else if (outcome._tag !== "RenewNow" && outcome.id === this.#pingId) onEvent({ type: "pong", id: this.dial.id })
+      } else if (outcome.id === this.#pingId) onEvent({ type: "pong", id: this.dial.id })
+      else if (outcome.id === this.#report?.id) {
+        dispatcher.reports.remove(this.#report.losses)
+        this.#report = null
+      }
     }
+    if (!dispatcher.reports.isEmpty && outcomes.some(isServed)) this.reportLosses()
+  }
+
+  #observe(failure: Omit<NodeFailure, "node"> | null): void {
+    if (failure === null) return
+    const { now, observations } = this.#owner.dispatcher
+    observations.recordFailure(this.dial.address, { node: this.name, ...failure }, now)
   }
 
   #setState(state: NodeState): void {
     const { dispatcher, onEvent } = this.#owner
     const hasNewLeader = state.leader !== "" && state.leader !== this.state.leader
+    // RPC also names no leader to a caller that may not read the cluster's status.
+    this.isLeaderless = state.leader === "" && (state.node !== "" || this.state.leader !== "")
     this.state = state
     if (hasNewLeader && dispatcher.active === this.channel) dispatcher.endBackoffs()
     if (this.link !== null) onEvent({ type: "node", id: this.dial.id, ...state })
   }
 }
+
+/** Whether an outcome shows that the node serves this client's requests. */
+const isServed = (outcome: Outcome): boolean =>
+  outcome._tag === "Failed" ? failureFrom(outcome.problem, true) === null : "id" in outcome

@@ -38,8 +38,9 @@ export class Outbox {
     return calls
   }
 
-  /** Waits until the outbox has a call and the current iteration has ended. Only one fiber may wait at a time. */
+  /** Waits until the outbox has a call and the current iteration has ended. A second waiter wakes the first. */
   readonly ready: Effect.Effect<void> = Effect.callback((resume) => {
+    if (this.#resume !== null) this.#resumeSender()
     this.#resume = resume
     if (this.#isWoken) this.wake()
   })
@@ -47,6 +48,10 @@ export class Outbox {
   /** Makes the outbox ready even if it is empty, because the sender has other work. */
   wake(): void {
     this.#isWoken = true
+    this.#resumeSender()
+  }
+
+  #resumeSender(): void {
     const resume = this.#resume
     this.#resume = null
     if (resume !== null) this.#scheduler.scheduleTask(() => resume(Effect.void), 0)

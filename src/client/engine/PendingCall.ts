@@ -45,7 +45,7 @@ export interface CallOptions {
   /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
   readonly isBlocking: boolean
   /** Marks the operations with their own resend rules. A duplicate of `free` may fail, so it is resent late. */
-  readonly kind?: "open" | "renewal" | "acquire" | "free" | undefined
+  readonly kind?: "open" | "renewal" | "free" | undefined
   /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
   readonly canSend?: (() => boolean) | undefined
   /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */
@@ -71,7 +71,7 @@ export interface Call extends CallOptions {
   validFromId: number
   /** How many older attempts are unanswered. */
   olderAttempts: number
-  /** When the first attempt was sent, plus the delays that nodes have requested. `Infinity` before that. */
+  /** When the first attempt was sent, or the first since a node requested a delay. `Infinity` before that. */
   startedAt: number
   /** The transient errors in a row, and the connection of the latest. */
   failures: number

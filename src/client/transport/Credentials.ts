@@ -6,8 +6,9 @@ import { Clock, Context, Effect, Layer, Result, Stream } from "effect"
 import * as AccessKeyFormat from "../../access/AccessKeyFormat.ts"
 import { claimedExpiryOf, isIdentityToken, tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
-import { CredentialsError, NoAnswer } from "../ClientErrors.ts"
+import { CredentialsError } from "../ClientErrors.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
+import { NoCredentials } from "./NetworkTransport.ts"
 import { withTrustRoots } from "./TrustRoots.ts"
 
 export interface Credentials {
@@ -82,7 +83,7 @@ export const authenticated = (
     ...inner,
     connect: (address, onOutcomes, preference) =>
       Effect.gen(function*() {
-        const used = yield* Effect.mapError(lookup, ({ message: why }) => new NoAnswer({ address, why }))
+        const used = yield* Effect.mapError(lookup, ({ message: why }) => new NoCredentials({ address, why }))
         const link = yield* Effect.provideService(
           inner.connect(address, onOutcomes, preference),
           CurrentCredentials,

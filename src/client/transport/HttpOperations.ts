@@ -164,8 +164,14 @@ export const outcomeOf = (
   const { client, version } = node
   const { id } = operation
   switch (operation._tag) {
-    case "Ping":
-      return Effect.as(client.health.alive(), { _tag: "Pong", id })
+    case "Ping": {
+      const { losses } = operation
+      const pong: Outcome = { _tag: "Pong", id }
+      if (losses === undefined) return Effect.as(client.health.alive(), pong)
+      // A failed report is not retried, and says nothing about the connection.
+      const reported = version.either(client.clients.reportLosses({ payload: { losses } }), Effect.void, 6)
+      return Effect.as(Effect.ignore(reported), pong)
+    }
     case "OpenSession": {
       const { label, notices = false, ttlMs } = operation
       return Effect.map(

@@ -53,10 +53,11 @@ export const layer = (nodes: ReadonlyArray<HttpNode>, { streaming = false } = {}
           // The client reconnects after a fault, which may have affected the idle connections too.
           if (tried.has(address)) yield* IdleConnections.close(target, scope)
           if (target.ip === undefined) tried.add(address)
+          const closeIdle = yield* Effect.cachedWithTTL(IdleConnections.close(target, scope), "1 second")
           return yield* connect(target, onOutcomes, (id, why) =>
             Effect.suspend(() => {
               options?.onRequestLost?.(id, why)
-              return IdleConnections.close(target, scope)
+              return closeIdle
             }))
         }),
         watch: (prefix) => watch(nodes, prefix)

@@ -32,6 +32,9 @@ export const layerFetch = (url: string): Layer.Layer<HttpClient.HttpClient> =>
     })
   ).pipe(Layer.provide(CacheBypass.layerFetch))
 
+/** After a burst of waits, closing all their connections would cause another burst. */
+const closedMax = 128
+
 /** How long a dead connection stays occupied before it is closed. */
 const timeoutMillis = 3_000
 
@@ -50,10 +53,10 @@ export const close = Effect.fnUntraced(
     const { origin } = new URL(node.url)
     const idle = yield* currentEstimates
     // A connection becomes idle shortly after its response, so each request that follows at once opens another one.
-    const count = 2 * (idle.get(origin) ?? 0)
+    const count = Math.min(closedMax, 2 * (idle.get(origin) ?? 0))
     if (count === 0) return
-    const headers = { ...yield* Effect.timeout(node.headers, timeoutMillis), connection: "close" }
     idle.delete(origin)
+    const headers = { ...yield* Effect.timeout(node.headers, timeoutMillis), connection: "close" }
     const lastRequest = HttpClient.get(`${node.url}/healthz`, { headers }).pipe(
       Effect.flatMap((response) => response.arrayBuffer),
       Effect.timeout(timeoutMillis),

@@ -33,4 +33,7 @@ export class NoStream extends NoAnswer {
   }
 }
 
+/** A dial has failed because the credentials could not be read. */
+export class NoCredentials extends NoAnswer {}
+
 export const failureOf = (error: NoAnswer): Failure => error instanceof NoStream ? error.failure : "failed"

@@ -35,14 +35,15 @@ export class HeadersError {
   }
 }
 
-export const parseNode = (text: string, headers: HttpHeaders = {}): Option.Option<HttpNode> => {
+export const parseNode = (text: string, headers: HttpHeaders = {}, identity?: string): Option.Option<HttpNode> => {
   const url = URL.parse(text)
   if (url === null || !/^https?:$/.test(url.protocol) || url.search !== "" || url.hash !== "") return Option.none()
   const { host, password, pathname, protocol, username } = url
   const authorization = username === "" && password === "" ? {} : { authorization: basic(username, password) }
+  const client = identity === undefined ? {} : { "holdfast-client": identity }
   return Option.some({
     url: `${protocol}//${host}${pathname.replace(/\/+$/, "")}`,
-    headers: Effect.map(valuesOf(headers), (values) => ({ ...authorization, ...lowerCased(values) }))
+    headers: Effect.map(valuesOf(headers), (values) => ({ ...authorization, ...client, ...lowerCased(values) }))
   })
 }
 

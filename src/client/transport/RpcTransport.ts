@@ -15,7 +15,7 @@ import { expandNodes } from "./DnsDiscovery.ts"
 import type { NetworkTransport } from "./NetworkTransport.ts"
 import * as StreamProtocolClient from "./StreamProtocolClient.ts"
 
-export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTransport> =>
+export const layer = (nodes: ReadonlyArray<HostAndPort>, identity?: string): Layer.Layer<ClientTransport> =>
   Layer.sync(ClientTransport, (): NetworkTransport => {
     /** The resolved addresses, each with the host name that it came from. */
     let found: ReadonlyMap<string, HostAndPort> = new Map()
@@ -32,7 +32,9 @@ export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTran
         const to = found.get(address) ?? Option.getOrUndefined(parseAddress(address))
         // The leader's address comes from a node and may be malformed.
         if (to === undefined) return Effect.fail(new NoAnswer({ address, why: "invalid address" }))
-        return connect(to, address, onOutcomes)
+        const introduce = ({ send }: Link) =>
+          identity === undefined ? Effect.void : send([{ operations: [{ _tag: "Ping", id: 0, client: identity }] }])
+        return Effect.tap(connect(to, address, onOutcomes), introduce)
       },
       watch: (prefix) => watch(nodes, prefix)
     }

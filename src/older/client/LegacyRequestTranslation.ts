@@ -47,6 +47,7 @@ const unknownTo = (operation: Operation): string | null => {
 }
 
 const withoutHints = (operation: Operation): Operation => {
+  if (operation._tag === "Ping") return { _tag: "Ping", id: operation.id }
   if (operation._tag === "OpenSession" && operation.notices === true) {
     const { _tag, id, label, ttlMs } = operation
     return { _tag, id, label, ttlMs }

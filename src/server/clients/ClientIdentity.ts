@@ -13,7 +13,7 @@ export interface ClientSource {
 }
 
 /** An unknown field is empty. */
-interface ClientIdentity {
+export interface ClientIdentity {
   readonly id: string
   readonly label: string
   readonly library: string

@@ -318,7 +318,7 @@ describe.runIf(hasProcFs)("holdfast run without a cluster", () => {
         yield* untilMarked(mark, 0)
         assert.isBelow(performance.now() - from, 13_000)
         assert.strictEqual((yield* runs.ended).code, 74)
-        assert.match(runs.stderr(), /the lock was lost/)
+        assert.match(runs.stderr(), /Lost ".+" \(token \d+\): .+\.\n.*the lock was lost/)
         assert.match(runs.stderr(), /^(holdfast: .+\n)+$/)
       }),
     slow

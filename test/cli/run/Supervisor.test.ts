@@ -218,6 +218,7 @@ describe.runIf(hasProcFs)("A command", () => {
         renewals: Stream.never,
         lost: Effect.never,
         noticed: Effect.never,
+        explainStop: Effect.void,
         why: Effect.succeed("lost" as const)
       }
       let hasPassedOn = false

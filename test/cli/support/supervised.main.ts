@@ -18,6 +18,7 @@ const lease = {
   renewals: Stream.tick(100).pipe(Stream.map(() => deadlineAt(now(), Number(millis), Number(millis)))),
   lost: Effect.never,
   noticed: Effect.never,
+  explainStop: Effect.void,
   why: Effect.succeed("lost" as const)
 }
 

@@ -2,7 +2,7 @@
  * Three scripted nodes for the streaming transport, in memory and on the test clock. Each has its own address, and
  * `balancer` reaches them in turn. They respond at once, except to `free` and to a wait for the lock `busy`.
  */
-import { type Cause, Context, Effect, Layer, Logger, Option, Queue, Stream } from "effect"
+import { type Cause, Context, Effect, Layer, Logger, Option, Queue, Random, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import type { Group, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { NoAnswer } from "../../../src/client/ClientErrors.ts"
@@ -19,6 +19,7 @@ export interface Request {
   readonly name?: string
   readonly session?: string
   readonly seq?: number
+  readonly losses?: ReadonlyArray<{ readonly cause: string }>
 }
 
 export interface Peer {
@@ -73,6 +74,7 @@ export class ScriptedNodes {
       Layer.provide([Layer.succeed(ClientTransport, withStreaming(this.#http(nodes), this.#dial)), LeaseClock.layer]),
       Layer.provide([Layer.succeed(MachineUptime, () => 0), Logger.layer([logger])]),
       Layer.build,
+      Random.withSeed(1),
       Effect.map(Context.get(LockClient))
     )
   }
@@ -124,7 +126,13 @@ export class ScriptedNodes {
         ended: Effect.never,
         send: (groups) => Effect.sync(() => onOutcomes(groups.flatMap((group) => this.#serveHttp(group))))
       }).pipe(Effect.filterOrFail(() => this.onHttp(), () => new NoAnswer({ address, why: "the HTTP error" })))
-    return { nodes: [...nodes], nodesNow: Effect.sync(() => [...nodes]), followsLeader: false, connect, watch: () => Stream.never }
+    return {
+      nodes: [...nodes],
+      nodesNow: Effect.sync(() => [...nodes]),
+      followsLeader: false,
+      connect,
+      watch: () => Stream.never
+    }
   }
 
   #serveHttp(group: Group): ReadonlyArray<Outcome> {

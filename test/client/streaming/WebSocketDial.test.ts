@@ -165,11 +165,10 @@ describe("The `streaming` setting", () => {
       Effect.gen(function*() {
         const { at, requests } = yield* startServer(null)
         const logs: Array<unknown> = []
-        const context = yield* Layer.build(Layer.provide(LockClient.layerHttp({ nodes: [`http://${at}`], streaming }), [
+        yield* Layer.build(Layer.provide(LockClient.layerHttp({ nodes: [`http://${at}`], streaming }), [
           ConfigProvider.layer(ConfigProvider.fromUnknown({ HOLDFAST_STREAMING: variable })),
           Logger.layer([Logger.make(({ message }) => logs.push(message))])
         ]))
-        yield* Effect.forkChild(Context.get(context, LockClient).get("a"))
         assert.deepStrictEqual([(yield* Queue.take(requests)).url, logs.length], [path, warnings])
       })
   )

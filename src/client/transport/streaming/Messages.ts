@@ -28,7 +28,12 @@ const kinds = {
   Free: kind("free", "Freed", 200)
 } satisfies Record<Operation["_tag"], unknown>
 
-export const encodeRequest = ({ seqDone, session }: Group, operation: Operation): string => {
+export const encodeRequest = ({ seqDone, session }: Group, operation: Operation, limits?: Limits): string => {
+  if (operation._tag === "Ping" && operation.losses !== undefined) {
+    const { id, losses } = operation
+    // A node before 0.5.0 would reject a report.
+    return JSON.stringify(limits?.losses === undefined ? { op: "ping", id } : { op: "report", id, losses })
+  }
   const request: Record<string, unknown> = { op: kinds[operation._tag].op }
   for (const field in operation) {
     if (field !== "_tag") request[field === "lock" ? "name" : field] = operation[field as keyof Operation]
@@ -44,7 +49,12 @@ const NodeEvent = Schema.Struct({
   nodeId: Schema.String,
   leaderId: Schema.NullOr(Schema.String),
   ready: Schema.Boolean,
-  limits: Schema.Struct({ messageBytes: Positive, messageRequests: Positive, idleMs: Positive })
+  limits: Schema.Struct({
+    messageBytes: Positive,
+    messageRequests: Positive,
+    idleMs: Positive,
+    losses: Schema.optionalKey(Positive)
+  })
 })
 
 export type Limits = typeof NodeEvent.Type["limits"]

@@ -60,7 +60,7 @@ export class StreamingConnection {
     const others: Array<string> = []
     for (const group of groups) {
       for (const operation of group.operations) {
-        const request = Messages.encodeRequest(group, operation)
+        const request = Messages.encodeRequest(group, operation, limits)
         if (Messages.fitsInMessage(request, limits)) {
           this.#pending.set(operation.id, operation._tag)
           if (operation._tag === "RenewSession") renewals.push(request)

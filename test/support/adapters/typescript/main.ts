@@ -56,7 +56,9 @@ const hold = async (command: CommandOf<"run">, run: Run): Promise<void> => {
       emit(id, { event: "granted", token: lock.token })
       onAbort(lock.notice, () => emit(id, { event: "notice", by: lock.notice.reason.by }))
       onAbort(signal, () => {
-        emit(id, { event: "lost", reason: signal.reason.reason })
+        const { diagnosis, message, reason } = signal.reason
+        const lost = { event: "lost", reason, cause: diagnosis?.cause ?? null, message } as const
+        emit(id, lost)
         if (lead) resolve()
       })
       void run.finish.promise.then(resolve)

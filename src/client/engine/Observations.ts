@@ -1,0 +1,68 @@
+/**
+ * The pauses and failures from which a loss is diagnosed. Recording them takes no I/O or timer, and nothing is recorded
+ * for a successful request.
+ */
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import { isProxyRejection } from "../ClientErrors.ts"
+import type { ConnectionFacts, NodeFailure } from "../LossDiagnosis.ts"
+
+/** A tick that is this late shows a pause of the process. */
+const pauseMillisMin = 250
+const pausesMax = 8
+const addressesMax = 64
+
+type Failure = Omit<NodeFailure, "node">
+
+const noLeader: Failure = { kind: "no-leader", text: "no-leader" }
+
+export class Observations {
+  /** The open streams and RPC connections. */
+  readonly streams = new Set<{ readonly name: string; readonly isLeaderless: boolean }>()
+  readonly #failures = new Map<string, NodeFailure & { readonly at: number }>()
+  #pauses: ReadonlyArray<readonly [from: number, to: number]> = []
+  #tickAt = Infinity
+
+  /** Records when the driver's next tick is due, and whether the previous one was late. */
+  expectTick(at: number, now: number): void {
+    this.#pauses = this.#pausesAt(now)
+    this.#tickAt = at
+  }
+
+  recordFailure(address: string, failure: NodeFailure, at: number): void {
+    this.#failures.delete(address)
+    this.#failures.set(address, { ...failure, at })
+    if (this.#failures.size > addressesMax) this.#failures.delete(this.#failures.keys().next().value!)
+  }
+
+  between(renewedAt: number, now: number): ConnectionFacts {
+    const overlaps = this.#pausesAt(now).map(([from, to]) => Math.max(0, to - Math.max(from, renewedAt)))
+    const failures = new Map<string, NodeFailure>()
+    for (const failure of this.#failures.values()) if (failure.at >= renewedAt) failures.set(failure.node, failure)
+    for (const { isLeaderless, name: node } of this.streams) {
+      if (isLeaderless && failures.get(node)?.kind !== "credentials") failures.set(node, { node, ...noLeader })
+    }
+    return {
+      sinceRenewalMs: Math.max(0, Math.round(now - renewedAt)),
+      pauseMs: Math.round(overlaps.reduce((sum, millis) => sum + millis, 0)),
+      failures: [...failures.values()],
+      hasStream: this.streams.size > 0
+    }
+  }
+
+  /** Includes a tick that is overdue now, because a resumed process may notice the loss first. */
+  #pausesAt(now: number): ReadonlyArray<readonly [number, number]> {
+    if (now - this.#tickAt < pauseMillisMin) return this.#pauses
+    return [...this.#pauses.slice(1 - pausesMax), [this.#tickAt, now]]
+  }
+}
+
+/** Classifies an error response. Returns null if it cannot explain a loss. */
+export const failureFrom = (problem: Problem, isRenewal: boolean): Failure | null => {
+  const { _tag } = problem
+  if (_tag === "NoLeader") return noLeader
+  if (_tag === "Overloaded") return { kind: "slow", text: "overloaded" }
+  if (_tag === "OutcomeUnknown") return { kind: "slow", text: "outcome-unknown" }
+  if (!isRenewal) return null
+  if (_tag === "Unauthenticated" || _tag === "Forbidden") return { kind: "credentials", text: _tag.toLowerCase() }
+  return isProxyRejection(problem) ? { kind: "unreachable", text: "rejected by a proxy" } : null
+}

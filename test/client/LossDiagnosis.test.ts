@@ -1,0 +1,76 @@
+/** How a client explains a lost lock, and reports it to a node. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { SessionExpired } from "../../src/api/Problems.ts"
+import { Observations } from "../../src/client/engine/Observations.ts"
+import { diagnose, type LossFacts, type NodeFailure } from "../../src/client/LossDiagnosis.ts"
+import { pass, ScriptedNodes } from "./streaming/ScriptedNodes.ts"
+
+const facts: LossFacts = {
+  reason: "expired",
+  ttlMillis: 15_000,
+  maxHoldMillis: 4_000,
+  progressMillis: 500,
+  sinceRenewalMs: 13_520,
+  pauseMs: 7_499,
+  failures: [],
+  hasStream: false,
+  isRenewing: false,
+  problem: null,
+  notice: null
+}
+
+const failure = (node: string, kind: NodeFailure["kind"]): NodeFailure => ({ node, kind, text: kind })
+const down = [failure("c", "unreachable"), failure("b", "unreachable")]
+
+it.each<readonly [string, string, Partial<LossFacts>]>([
+  ["force-released", `force-released by "ops": "a\\n"`, { reason: "freed", notice: { by: "ops", reason: "a\n" } }],
+  ["force-released", "force-released", { reason: "freed" }],
+  ["force-released", `by "ops"`, { problem: new SessionExpired({ forceRelease: { by: "ops" } }) }],
+  ["max-hold", "its maximum hold of 4 s", { reason: "max-hold", pauseMs: 9_000 }],
+  ["paused", "did not run for 7.5 s, and the TTL is 15 s", { reason: "no-progress", pauseMs: 7_500 }],
+  ["no-progress", "no progress within 0.5 s", { reason: "no-progress", failures: down }],
+  ["credentials", "were rejected (a: credentials)", { failures: [failure("a", "credentials")] }],
+  ["unknown", "ended its session, and the cause is unknown", { problem: new SessionExpired({}), failures: down }],
+  ["no-leader", "no leader (a: no-leader; b, c: unreachable)", { failures: [...down, failure("a", "no-leader")] }],
+  ["unreachable", "no node was reachable (b, c: unreachable)", { failures: down }],
+  ["slow", "late or missing (b, c: unreachable)", { failures: down, hasStream: true }],
+  ["slow", "(a: slow; b, c: unreachable)", { failures: [...down, failure("a", "slow")] }],
+  ["slow", "late or missing", { isRenewing: true }],
+  ["unknown", "no renewal succeeded for 13.5 s, and the cause is unknown", {}]
+])("a diagnosis with the cause %s ends with: %s", (expected, ending, observed) => {
+  const { cause, detail } = diagnose({ ...facts, ...observed })
+  assert.deepStrictEqual([cause, detail.slice(-ending.length)], [expected, ending])
+})
+
+it("only the pauses and failures during the lease count, including a tick that is overdue now", () => {
+  const observations = new Observations()
+  observations.recordFailure("a", failure("a", "slow"), 999)
+  observations.recordFailure("b", failure("b", "slow"), 1_000)
+  observations.expectTick(500, 0)
+  observations.expectTick(2_500, 2_000)
+  observations.expectTick(3_000, 2_749)
+  const { failures, pauseMs } = observations.between(1_000, 7_000)
+  assert.deepStrictEqual([pauseMs, failures.map(({ node }) => node)], [5_000, ["b"]])
+})
+
+it.effect.each([{ limits: { losses: 100 }, batches: [16, 4] }, { limits: {}, batches: [] }])(
+  "after an outage, a node with the limits $limits receives 20 losses in batches of $batches",
+  ({ batches, limits }) =>
+    Effect.gen(function*() {
+      const nodes = new ScriptedNodes()
+      Object.assign(nodes.limits, limits)
+      const client = yield* nodes.client()
+      const locks = yield* Effect.replicateEffect(client.acquire("a"), 20)
+      nodes.handshake = "unreachable"
+      nodes.onHttp = () => false
+      nodes.peer.close()
+      yield* pass(5_000)
+      nodes.handshake = "succeeds"
+      yield* Effect.forEach(locks, ({ release }) => release)
+      yield* pass(5_000)
+      const { message } = yield* Effect.flip(locks[0]!.lost)
+      assert.match(message, /^Lost "a" \(token \d+\): no renewal succeeded for 4.5 s, and no node was reachable \(/)
+      assert.deepStrictEqual(nodes.peer.messages.flat().flatMap(({ losses }) => losses?.length ?? []), batches)
+    })
+)
