@@ -8,6 +8,7 @@ import { join } from "node:path"
 import * as Adapter from "../support/adapters/Adapter.ts"
 import type { Prerequisite } from "../support/Prerequisite.ts"
 import type { Cluster } from "./Cluster.ts"
+import { diagnosis } from "./DiagnosisScenarios.ts"
 import * as Errors from "./ErrorScenarios.ts"
 import * as Failover from "./FailoverScenarios.ts"
 import * as Faults from "./FaultScenarios.ts"
@@ -79,6 +80,7 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
   // All proxies share this process, so the handshakes of one of these scenarios would delay the renewals of another.
   [Ownership.blockedBatch],
   [Failover.staleConnections],
+  [diagnosis],
   [Faults.pausedClient],
   [Faults.revokedKey],
   [Transports.expectedTransport],

@@ -93,7 +93,8 @@ export type Event =
   | { readonly event: "granted"; readonly token: number }
   | { readonly event: "checked"; readonly held: boolean }
   | { readonly event: "notice"; readonly by: string }
-  | { readonly event: "lost"; readonly reason: string }
+  /** `cause` is that of the diagnosis, if any, and `message` is that of the error. */
+  | { readonly event: "lost"; readonly reason: string; readonly cause: string | null; readonly message: string }
   | { readonly event: "nested"; readonly error: string | null }
   /** `error` is a problem type such as `lock-held`, or `lock-lost`, `cancelled`, `closed` or `unavailable`. */
   | { readonly event: "done"; readonly error: string | null }
