@@ -49,7 +49,7 @@ const ttlSeconds = 15
 const established: Fleet.Arrival = { clients: 100, clientsPerLock: 1, perSecond: 30, concurrency: 100 }
 
 /** Long enough for clients to open their spare connections. */
-const settle = Effect.sleep("8 seconds")
+const settle = Effect.sleep("12 seconds")
 
 /** Starts the nodes, the load balancer if any, and the established holders. */
 const prepare = Effect.fnUntraced(function*(options: Options, hasBalancer = false) {
