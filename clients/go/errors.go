@@ -99,7 +99,7 @@ type LostError struct {
 	WorkErr error
 
 	// Diagnosis explains the loss. It is nil for [ReasonReleased] and [ReasonClosed].
-	Diagnosis *Diagnosis
+	Diagnosis *Diagnosis `json:",omitempty"`
 }
 
 func (e *LostError) Error() string {
