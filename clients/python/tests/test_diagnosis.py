@@ -9,10 +9,13 @@ from urllib.parse import parse_qsl
 import pytest
 
 from holdfast import Diagnosis, LossReason
-from holdfast._diagnosis import Failure, Loss, Window, diagnose
+from holdfast._diagnosis import Failure, Loss, Observations, Window, diagnose
+from holdfast._http import Address
 from holdfast._http_transport import HttpTransport, _identity
+from holdfast._manager.events import NodeState
 from holdfast._session import Session
 from holdfast._stream_transport import StreamTransport
+from holdfast._transport import Node, Response
 
 from network import Network, problem
 from simulation import Simulation, simulated
@@ -139,3 +142,14 @@ def test_identity_has_the_version_of_the_package_and_omits_a_long_label(label: s
     project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text())["project"]
     fields = dict(parse_qsl(_identity(label)))
     assert (fields["version"], fields.get("label")) == (project["version"], expected)
+
+
+@simulated
+async def test_rejection_is_hidden_neither_by_another_address_of_its_name_nor_by_a_missing_leader() -> None:
+    observations = Observations()
+    for host in "10.0.0.1", "::1":
+        node = Node("https://locks:80", Address(0, (host, 80)))
+        observations.record(node, Response(401, problem(401, "unauthenticated")))
+    assert list(observations.window(0, 1).failures) == ["10.0.0.1:80", "[::1]:80"]
+    observations.node_ids[node], observations.streams[1] = "a", NodeState("a", leader="")
+    assert observations.window(0, 1).failures["a"].kind == "credentials"

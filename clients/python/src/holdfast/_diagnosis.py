@@ -4,7 +4,6 @@ import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
-from urllib.parse import urlsplit
 
 from ._manager.events import NodeState
 from ._runtime import now
@@ -57,11 +56,13 @@ class Observations:
         pause = sum(max(0, to - max(since, start)) for since, to in (overdue | dict(self._pauses)).items())
         failures = {self._name(node): failure for node, (at, failure) in self._failures.copy().items() if at >= start}
         streams = self.streams.copy().values()
-        leaderless = {state.node: Failure("no-leader", "no-leader") for state in streams if not state.leader}
-        return Window(end - start, pause, failures | leaderless, has_stream=bool(streams))
+        for node in [state.node for state in streams if not state.leader]:
+            if node not in failures or failures[node].kind != "credentials":
+                failures[node] = Failure("no-leader", "no-leader")
+        return Window(end - start, pause, failures, has_stream=bool(streams))
 
     def _name(self, node: Node) -> str:
-        return self.node_ids.get(node) or urlsplit(node.url).netloc or node.url
+        return self.node_ids.get(node) or str(node.address)
 
 
 def _classify(error: Response | NoResponse) -> Failure:

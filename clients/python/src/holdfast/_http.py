@@ -25,6 +25,9 @@ class Address(NamedTuple):
     family: int
     sockaddr: tuple[Any, ...]
 
+    def __str__(self) -> str:
+        return ":".join(f"[{part}]" if ":" in part else part for part in map(str, self.sockaddr[:2]))
+
 
 class Connection:
     """After an error or a cancellation, the only valid call is `close`."""
