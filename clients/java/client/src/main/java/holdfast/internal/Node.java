@@ -15,6 +15,15 @@ record Node(URI url, @Nullable InetAddress address) {
         return url.getScheme().equals("https");
     }
 
+    /** Returns the host, or the IP address if there is one, with the URL's port. */
+    String authority() {
+        if (address == null) {
+            return url.getAuthority();
+        }
+        String ip = address.getHostAddress();
+        return (ip.contains(":") ? "[" + ip + "]" : ip) + (url.getPort() < 0 ? "" : ":" + url.getPort());
+    }
+
     @Override
     public String toString() {
         return address == null ? url.toString() : url + " at " + address.getHostAddress();

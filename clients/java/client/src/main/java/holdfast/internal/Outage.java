@@ -69,12 +69,15 @@ final class Outage {
         var faults = new TreeMap<String, Fault>();
         failures.forEach((node, entry) -> {
             if (entry.at >= start) {
-                faults.put(nodeIds.getOrDefault(node, node.url().getAuthority()), entry.fault);
+                faults.put(nodeIds.getOrDefault(node, node.authority()), entry.fault);
             }
         });
         openStreams.values().stream()
                 .filter(state -> state.leader().isEmpty())
-                .forEach(state -> faults.put(state.node(), Fault.NO_LEADER));
+                .forEach(state -> faults.merge(
+                        state.node(),
+                        Fault.NO_LEADER,
+                        (old, next) -> old.kind() == Fault.Kind.CREDENTIALS ? old : next));
         return faults;
     }
 

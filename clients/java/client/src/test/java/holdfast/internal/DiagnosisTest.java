@@ -8,7 +8,11 @@ import holdfast.Diagnosis;
 import holdfast.LockLostException;
 import holdfast.LockLostException.Reason;
 import holdfast.LockOptions;
+import java.io.IOException;
 import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.URI;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -149,5 +153,22 @@ class DiagnosisTest {
         sim.result(client.stop());
         assertThat(nodes.received("report")).extracting(each -> each.nodeId()).containsExactly("a", "b");
         assertThat(nodes.connectedNodes()).isEmpty();
+    }
+
+    @Test
+    void rejectedCredentialsOutrankAMissingLeaderAtTheSameNode() {
+        nodes.leader = "";
+        nodes.forwardingTo(sim.network);
+        String detail = "the client's credentials were rejected (a: forbidden)";
+        assertLoss(nodes.client("a"), () -> sim.reject(Op.RENEW, 403, "forbidden"), "credentials", detail);
+    }
+
+    @Test
+    void eachAddressOfANameHasItsOwnFailure() throws UnknownHostException {
+        var outage = new Outage(sim);
+        for (String ip : List.of("127.0.0.1", "::1")) {
+            outage.record(new Node(URI.create("http://a:81"), InetAddress.getAllByName(ip)[0]), new IOException());
+        }
+        assertThat(outage.faultsSince(0)).containsOnlyKeys("127.0.0.1:81", "[0:0:0:0:0:0:0:1]:81");
     }
 }
