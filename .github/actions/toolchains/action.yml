@@ -27,6 +27,7 @@ runs:
         mkdir -p /usr/lib/jvm
         ln -s "${{ steps.newest-java.outputs.path }}" /usr/lib/jvm/temurin-25-jdk
         git config --system --add safe.directory "$GITHUB_WORKSPACE"
+        git config --system --add safe.directory "$GITHUB_WORKSPACE/.git"
     # The kubelet needs controllers, which a cgroup v2 group can pass to its children only while it has no processes.
     - shell: bash
       run: |
