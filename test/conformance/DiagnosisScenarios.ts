@@ -23,12 +23,14 @@ type Stage = (context: Context) => Step<{
   readonly heal?: Step
 }>
 
-const problem = (slug: Slug): Effect.Effect<Response> =>
+const problem = (slug: Slug, fields = {}, headers = {}): Effect.Effect<Response> =>
   Effect.succeed({
     status: kind(slug).status,
-    headers: { "content-type": "application/problem+json", "holdfast-api": String(currentRelease.httpApi) },
-    body: JSON.stringify({ ...kind(slug), detail: "Staged by the gateway." })
+    headers: { "content-type": "application/problem+json", "holdfast-api": String(currentRelease.httpApi), ...headers },
+    body: JSON.stringify({ ...kind(slug), ...fields, detail: "Staged by the gateway." })
   })
+
+const noLeader = problem("no-leader", { retryAfterMs: 1_000 }, { "retry-after": "1" })
 
 const renewalsGet = (response: Effect.Effect<Response>): Stage =>
   Effect.fnUntraced(function*(context) {
@@ -71,7 +73,7 @@ const byOperator = /force-released by "operator": "stuck deploy"/
 const variants: Readonly<Record<string, readonly [LossCause, Stage, RegExp]>> = {
   pause: ["paused", pause, /this process did not run for [\d.]+ s, and the TTL is 9 s/],
   disconnect: ["unreachable", disconnect, /no renewal succeeded for [\d.]+ s, and no node was reachable \(.+\)/],
-  noLeader: ["no-leader", renewalsGet(problem("no-leader")), /that it had no leader \(.+: no-leader\)/],
+  noLeader: ["no-leader", renewalsGet(noLeader), /that it had no leader \(.+: no-leader\)/],
   silence: ["slow", renewalsGet(Effect.never), /because responses were late or missing/],
   rejection: ["credentials", renewalsGet(problem("unauthenticated")), /the client's credentials were rejected/],
   endedSession: ["unknown", renewalsGet(problem("session-expired")), /its session, and the cause is unknown/],

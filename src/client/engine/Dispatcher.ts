@@ -6,6 +6,7 @@
  * A call costs no fiber and no timer. Retries are safe: acquires, releases and renewals that change the TTL carry a
  * sequence number, other renewals are idempotent, and the client ends a surplus session.
  */
+import type { Types } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
@@ -42,7 +43,8 @@ export interface DispatcherOptions {
 
 /** The state of the pending calls after a tick. */
 interface Summary {
-  readonly load: { -readonly [Key in Exclude<keyof Load, "sessions" | "undrained">]: Load[Key] }
+  /** The driver adds the sessions and the IDs of the undrained connections. */
+  readonly load: Types.Mutable<Load> & { readonly type: "tick" }
   /** Whether a call other than a renewal was submitted since the previous tick. */
   readonly isUsed: boolean
   /** The connections with an unanswered attempt. */
@@ -365,7 +367,9 @@ export class Dispatcher {
   }
 
   #summarize(now: number): Summary {
-    const load = {
+    const load: Summary["load"] = {
+      type: "tick",
+      sessions: 0,
       waits: 0,
       requests: 0,
       renewals: 0,
@@ -373,7 +377,8 @@ export class Dispatcher {
       hasNewWait: this.#hasNewWait,
       oldestMillis: 0,
       ttlMillis: never,
-      leaseMillis: never
+      leaseMillis: never,
+      undrained: []
     }
     const summary: Summary = { load, isUsed: this.#isUsed, busy: new Set(), undrained: new Set(), dueAt: Infinity }
     const addAttempt = ({ isBlocking }: Call, channel: Channel) => {

@@ -43,7 +43,9 @@ export class Driver {
   #isResolving = false
   /** The first connection counts as a request, so that the first acquire need not wait for a handshake. */
   #isStarting = true
-  #timer: { readonly at: number; readonly millis: number; cancel?: () => void } | null = null
+  #timer: { readonly at: number; readonly millis: number } | null = null
+  /** Null during a tick, whose fiber then runs the next timer. */
+  #cancelTimer: (() => void) | null = () => {}
   /** Whether the last tick reported any work. */
   #hasWork = false
   #usedAt = -Infinity
@@ -109,11 +111,21 @@ export class Driver {
     const { now, observations } = this.#dispatcher
     const at = now + millis
     if (millis > 0 && at >= (this.#timer?.at ?? Infinity)) return
-    this.#timer?.cancel?.()
     observations.expectTick(at, now)
     this.#timer = { at, millis }
-    const due = millis === 0 ? Effect.yieldNow : Effect.sleep(millis)
-    this.#timer.cancel = this.#fork(Effect.map(due, () => this.#tick()))
+    if (this.#cancelTimer === null) return
+    this.#cancelTimer()
+    this.#cancelTimer = this.#fork(this.#tickAfter(millis))
+  }
+
+  #tickAfter(millis: number): Effect.Effect<void> {
+    return Effect.flatMap(millis === 0 ? Effect.yieldNow : Effect.sleep(millis), () => {
+      const cancel = this.#cancelTimer
+      this.#cancelTimer = null
+      this.#tick()
+      this.#cancelTimer = cancel
+      return this.#timer === null ? Effect.void : this.#tickAfter(this.#timer.millis)
+    })
   }
 
   #tick(): void {
@@ -126,17 +138,16 @@ export class Driver {
     const hadWork = this.#hasWork
     this.#hasWork = inUse.length > 0 || !dispatcher.isIdle || this.#isStarting
     if (isUsed || inUse.length > 0) this.#usedAt = now
-    for (const connection of this.#others) this.#inspect(connection, busy.has(connection.channel), now)
+    const others = this.#others
+    for (const connection of others) this.#inspect(connection, busy.has(connection.channel), now)
     this.#warnIfUnreachable(now)
     if (this.#active === null && this.#hasWork && (!hadWork || this.#nodes.length === 0)) this.#resolve()
-    this.#report({
-      type: "tick",
-      ...load,
-      requests: load.requests + Number(this.#isStarting),
-      sessions: inUse.length,
-      ttlMillis: Math.floor(inUse.reduce((least, { ttlMillis }) => Math.min(least, ttlMillis), load.ttlMillis)),
-      undrained: this.#others.filter(({ channel }) => undrained.has(channel)).map(({ dial }) => dial.id)
-    })
+    // Completing the dispatcher's event avoids a copy, which would be the largest cost of a tick.
+    load.requests += Number(this.#isStarting)
+    load.sessions = inUse.length
+    load.ttlMillis = Math.floor(inUse.reduce((least, { ttlMillis }) => Math.min(least, ttlMillis), load.ttlMillis))
+    load.undrained = others.filter(({ channel }) => undrained.has(channel)).map(({ dial }) => dial.id)
+    this.#report(load)
     for (const { channel, dial } of this.#connections.values()) {
       if (channel.isFailing) this.#report({ type: "failing", id: dial.id })
       channel.isFailing = false

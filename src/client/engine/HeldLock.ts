@@ -63,6 +63,7 @@ export class HeldLock implements Handle {
   readonly #keepUntil: number
   #isKept = false
   #notice: Notice | null = null
+  #latestNotice: Notice | null = null
   #noticeController: AbortController | null = null
 
   constructor(grant: Grant) {
@@ -208,7 +209,8 @@ export class HeldLock implements Handle {
       this.#expiryReason = "freed"
       this.#startTimer()
     }
-    this.#notice ??= { by, reason: reason ?? null, endsInMs }
+    this.#latestNotice = { by, reason: reason ?? null, endsInMs }
+    this.#notice ??= this.#latestNotice
     this.#noticeController?.abort(this.#notice)
     // After an immediate force-release, the lock is already lost.
     this.checkExpiry()
@@ -287,7 +289,7 @@ export class HeldLock implements Handle {
 
   #diagnose(reason: LossFacts["reason"]): Diagnosis {
     const { maxHoldMillis, session: { dispatcher, facts } } = this.grant
-    const diagnosis = diagnose({ ...facts, reason, maxHoldMillis, notice: this.#notice })
+    const diagnosis = diagnose({ ...facts, reason, maxHoldMillis, notice: this.#latestNotice })
     dispatcher.reports.add(this.grant, diagnosis, dispatcher.now)
     return diagnosis
   }

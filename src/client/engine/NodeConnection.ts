@@ -106,6 +106,10 @@ export class NodeConnection {
       kind,
       onNode: (state) => this.#setState(state),
       onRequestLost: (attempt, why) => {
+        if (attempt === this.#report?.id) {
+          this.#report = null
+          return
+        }
         dispatcher.nodeErrors.set(address, why)
         this.#observe({ kind: "unreachable", text: why })
         dispatcher.attemptLost(attempt)

@@ -42,7 +42,11 @@ export class SessionPool {
   }
 
   get inUse(): ReadonlyArray<ClientSession> {
-    return this.#all.filter(({ isInUse }) => isInUse)
+    const inUse: Array<ClientSession> = []
+    for (const sessions of this.#byTtl.values()) {
+      for (const session of sessions) if (session.isInUse) inUse.push(session)
+    }
+    return inUse
   }
 
   /** Finds or opens a session for an acquire. An owner that already holds or awaits the lock reuses that session. */

@@ -168,9 +168,8 @@ export const outcomeOf = (
       const { losses } = operation
       const pong: Outcome = { _tag: "Pong", id }
       if (losses === undefined) return Effect.as(client.health.alive(), pong)
-      // A failed report is not retried, and says nothing about the connection.
       const reported = version.either(client.clients.reportLosses({ payload: { losses } }), Effect.void, 6)
-      return Effect.as(Effect.ignore(reported), pong)
+      return Effect.as(reported, pong)
     }
     case "OpenSession": {
       const { label, notices = false, ttlMs } = operation
