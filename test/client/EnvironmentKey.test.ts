@@ -10,7 +10,7 @@ import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
 import { Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Operation, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
 import { type AskError, NoAnswer, NoNodeAnswers } from "../../src/client/ClientErrors.ts"
-import { LeaseClock } from "../../src/client/LeaseClock.ts"
+import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { withEnvironmentKey } from "../../src/client/transport/AccessKeyFromEnv.ts"
 import { ClientTransport, type Link } from "../../src/client/transport/ClientTransport.ts"
@@ -69,7 +69,10 @@ const cluster = (address: string, isOpen: boolean) => {
   return {
     accepted,
     presented,
-    client: LockClient.layer({}).pipe(Layer.provide([withEnvironmentKey(transport), LeaseClock.layer]))
+    client: LockClient.layer({}).pipe(
+      Layer.provide([withEnvironmentKey(transport), LeaseClock.layer]),
+      Layer.provide(Layer.succeed(MachineUptime, () => 0))
+    )
   }
 }
 

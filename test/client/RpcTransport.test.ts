@@ -48,8 +48,8 @@ it.effect("a node whose first frame times out is not retried with the first rele
     const { failure, preambles } = yield* connectWithoutFrame(() => {})
     // Lets the client read the server's preamble.
     yield* TestClock.withLive(Effect.sleep(20))
-    yield* TestClock.adjust(3_000)
-    assert.strictEqual((yield* Fiber.join(failure)).why, "no response within 3 s")
+    yield* TestClock.adjust(15_000)
+    assert.strictEqual((yield* Fiber.join(failure)).why, "stopped responding")
     assert.deepStrictEqual(preambles, [text(streamPreamble(2))])
   }))
 
