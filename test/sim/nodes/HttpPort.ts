@@ -49,7 +49,7 @@ const router = await HttpApiBuilder.layer(api).pipe(
     Layer.mock(ClusterStatus, { status: onNode(({ clusterStatus }) => clusterStatus.status) }),
     Layer.mock(Events, { isStale: () => false }),
     Layer.mock(AccessAdmin, {}),
-    Layer.mock(Clients, {}),
+    Layer.mock(Clients, { reportLosses: () => Effect.void }),
     Layer.mock(ClusterAdmin, {}),
     Layer.mock(DashboardOverview, {}),
     Layer.mock(Logins, {}),
