@@ -30,7 +30,7 @@ describe("A simulated cluster of complete nodes", () => {
       ...["rpcMessages", "streamMessages", "httpRequests", "closedClients", "lateRequests"] as const,
       ...["sessionless", "redisLocks", "etcdLocks", "grantsByKey", "changes"] as const,
       ...["commits", "grants", "elections", "matchingHashes", "reads", "visits", "cancellations"] as const,
-      ...["pauses", "clientPartitions", "linksEnded", "accessChanges", "foreignUses"] as const,
+      ...["pauses", "clientPartitions", "linksEnded", "accessChanges"] as const,
       ...["fault crash", "fault restart", "fault pause", "fault clock-back"] as const,
       ...["kills", "brokenDisks", "snapshotFetches"] as const
     ]), timeoutMillis)
@@ -42,6 +42,7 @@ describe("A simulated cluster of complete nodes", () => {
         "fault full-disk",
         "stale: behind",
         "revokedKeyUses",
+        "foreignUses",
         "redisLocksByKey",
         "etcdLocksByKey"
       ]),
