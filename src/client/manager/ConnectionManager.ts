@@ -272,8 +272,9 @@ export class ConnectionManager {
       )
     }
     // Before a switch is due, pings show which connections work at all.
+    const isConfirmed = connection !== this.#active && this.#now <= Math.max(openedAt, respondedAt)
     const isInDoubt = 2 * this.#stalledMillis > this.#timeoutMillis && this.#active !== null &&
-      this.#now - pingedAt >= constants.pingMillis && (connection === this.#active || this.#now > openedAt)
+      this.#now - pingedAt >= constants.pingMillis && !isConfirmed
     if (!isInDoubt && silentMillis < intervalMillis) return
     connection.awaitsPong = true
     connection.pingedAt = this.#now

@@ -115,6 +115,15 @@ describe("a healthy cluster", () => {
 })
 
 describe("a faulty node", () => {
+  it("a holder switches from a dead connection to a spare whose pongs are slow", () =>
+    scenario("slow-pongs", {}, (world) => {
+      establish(world)
+      world.change(world.nodes, { pongMillis: 1_100, handshakeMillis: never })
+      world.active!.isDead = true
+      world.run(12_000)
+      expect([world.isLost, world.count("switch")]).toEqual([false, 1])
+    }))
+
   it("a closed connection is replaced by the spare without a timer or a dial", () =>
     scenario("killed", {}, (world) => {
       world.change([establish(world)], { isUp: false })

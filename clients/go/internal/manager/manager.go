@@ -266,7 +266,7 @@ func (m *Manager) monitor(c *connection) {
 	}
 	// Before a switch is due, pings show which connections work at all.
 	isInDoubt := 2*m.stalledMillis > m.timeoutMillis() && m.active != nil &&
-		m.now-c.pingedAt >= pingMillis && (c == m.active || m.now > c.openedAt)
+		m.now-c.pingedAt >= pingMillis && (c == m.active || m.now > max(c.openedAt, c.respondedAt))
 	if isInDoubt || silentMillis >= intervalMillis {
 		c.awaitsPong, c.pingedAt = true, m.now
 		m.emit(Action{Type: Ping, ID: c.id})

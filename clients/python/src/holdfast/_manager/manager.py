@@ -239,7 +239,8 @@ class ConnectionManager:
             interval = min(interval, clamp((now - self._new_wait_at) // 4, c.PING_MILLIS, c.WAIT_PING_MILLIS_MAX))
         # Before a switch is due, pings show which connections work at all.
         is_in_doubt = self._active is not None and 2 * self._stalled_millis > self._timeout_millis
-        may_ping = now - connection.pinged_at >= c.PING_MILLIS and (connection is self._active or now > opened_at)
+        is_confirmed = connection is not self._active and now <= max(opened_at, connection.responded_at)
+        may_ping = now - connection.pinged_at >= c.PING_MILLIS and not is_confirmed
         if (is_in_doubt and may_ping) or silent_millis >= interval:
             connection.awaits_pong, connection.pinged_at = True, now
             self._actions.append(Action("ping", connection.id))

@@ -291,7 +291,7 @@ public final class ConnectionManager {
         boolean isInDoubt = 2 * stalledMillis > timeoutMillis()
                 && active != null
                 && now - stream.pingedAt >= Constants.PING
-                && (stream == active || now > stream.openedAt);
+                && (stream == active || now > Math.max(stream.openedAt, stream.respondedAt));
         if (isInDoubt || silentMillisOf(stream) >= interval) {
             stream.awaitsPong = true;
             stream.pingedAt = now;
