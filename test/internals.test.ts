@@ -6,6 +6,7 @@ import { executionAsyncResource } from "node:async_hooks"
 import { once } from "node:events"
 import { globSync, readFileSync } from "node:fs"
 import { createServer, get } from "node:http"
+import * as Net from "node:net"
 import { join } from "node:path"
 import { getSystemErrorName } from "node:util"
 import { isRuntimeService } from "../src/ports/http/RequestContext.ts"
@@ -47,6 +48,14 @@ it.live("a socket of node:http refers to its response, which records whether its
     assert.isTrue(socket._httpMessage._headerSent)
     yield* Effect.promise(() => once(response.end(), "close"))
     assert.isNull(socket._httpMessage)
+  }))
+
+it.live("a socket reports the end of its input through its `push` method", () =>
+  Effect.gen(function*() {
+    const { port, server } = yield* listen(Net.createServer())
+    Net.connect(port, "127.0.0.1").on("error", () => {}).end()
+    const [socket] = yield* Effect.promise(() => once(server, "connection"))
+    assert.isNull(yield* Effect.promise(() => new Promise((resolve) => socket.push = resolve)))
   }))
 
 it.live("ws responds to a ping through the `pong` method", () =>

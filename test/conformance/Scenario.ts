@@ -165,7 +165,10 @@ export const lossReason = (run: Run) => Effect.map(run.events.next("lost"), ({ r
 
 /** Waits for the next renewal of a lock, and fails if the holder loses the lock instead. */
 export const isRenewed = Effect.fnUntraced(function*(cluster: Cluster, name: string, holder: Run) {
-  const lost = Effect.map(lossReason(holder), (reason) => assert.fail(`the holder lost its lock: ${reason}`))
+  const lost = Effect.map(
+    holder.events.next("lost"),
+    ({ message, reason }) => assert.fail(`the holder lost its lock: ${reason}. ${message}`)
+  )
   yield* Effect.raceFirst(cluster.waitForRenewal(name), lost)
   assert.ok(yield* holder.isHeld, "the holder has lost the lock")
 })
