@@ -20,12 +20,13 @@ import { a, authority, b, type Pair } from "../transport/keys/Pki.ts"
 /** A server that accepts connections and never responds. */
 const silent = listenPaused()
 
-const transports: Readonly<Record<string, (port: number) => Effect.Effect<string, unknown>>> = {
+const transports: Readonly<Record<string, (port: number) => Effect.Effect<string>>> = {
   "the connection of an operator": (port) =>
-    Effect.map(Effect.flip(statusOf({ host: "localhost", port })), ({ why }) => why),
+    Effect.map(Effect.orDie(Effect.flip(statusOf({ host: "localhost", port }))), ({ why }) => why),
   "an HTTP watch": (port) =>
     Effect.flatMap(ClientTransport, ({ watch }) => Effect.flip(Stream.runDrain(watch("")))).pipe(
       Effect.map(({ message }) => message),
+      Effect.orDie,
       Effect.provide(HttpTransport.layer([Option.getOrThrow(parseNode(`http://localhost:${port}`))]))
     )
 }

@@ -25,11 +25,10 @@ export interface DialOptions extends Preference {
 
 /** A failed dial of a stream, with its evidence for or against plain HTTP. */
 export class NoStream extends NoAnswer {
-  readonly failure: Failure
+  declare readonly failure: Failure
 
-  constructor(address: string, why: string, failure: Failure) {
-    super({ address, why })
-    this.failure = failure
+  static of(address: string, why: string, failure: Failure): NoStream {
+    return Object.assign(new NoStream({ address, why }), { failure })
   }
 }
 

@@ -25,7 +25,7 @@ export const withStreaming = (http: NetworkTransport, dial: DialSocket): Network
     }).pipe(
       // A wrapper around `fetch` may reach an address that a direct connection cannot, which a probe then shows.
       Effect.mapError(({ kind, why }) =>
-        new NoStream(address, why, kind === "unreachable" && !hasStreamed ? "failed" : kind)
+        NoStream.of(address, why, kind === "unreachable" && !hasStreamed ? "failed" : kind)
       )
     )
   return {
