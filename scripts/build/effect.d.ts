@@ -16,6 +16,7 @@ declare namespace Schema {
   type Literal<Value> = Of<Value>
   type Literals<Values extends ReadonlyArray<unknown>> = Of<Values[number]>
   type $Array<Item extends Of<unknown>> = Of<ReadonlyArray<Item["Type"]>>
+  type $Record<Key extends String, Value extends Of<unknown>> = Of<Readonly<Record<Key["Type"], Value["Type"]>>>
   type NullOr<Value extends Of<unknown>> = Of<Value["Type"] | null>
   type optionalKey<Value extends Of<unknown>> = Optional<Value["Type"]>
   type withConstructorDefault<Value extends Of<unknown>> = Defaulted<Value["Type"]>
