@@ -59,7 +59,7 @@ const millisLeft = () => {
 
 const checkDeadline = () => {
   clearTimeout(nextCheck)
-  if (group === 0 || isKilling) return
+  if (group === 0 || isKilling || isOver) return
   const left = millisLeft()
   const grace = deadline === null ? 0 : deadline.graceMs
   if (left <= 0) return kill("deadline")

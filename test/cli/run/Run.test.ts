@@ -294,6 +294,21 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         assert.deepStrictEqual(codes, [null, 74])
       })
   )
+
+  it.effect.runIf(hasProcFs)(
+    "if run is frozen and its command exits at the warning, run names the pause as the cause",
+    () =>
+      Effect.gen(function*() {
+        const mark = newMark()
+        const runs = yield* started(["paused", "--ttl=4s"], ["sleep", mark])
+        yield* untilMarked(mark, 2)
+        yield* runs.kill("SIGSTOP")
+        yield* hold(yield* RealNode.RealNode, "paused")
+        yield* runs.kill("SIGCONT")
+        assert.strictEqual(yield* codeOf(runs), 74)
+        assert.include(runs.stderr(), "this process did not run for")
+      })
+  )
 })
 
 describe.runIf(hasProcFs)("holdfast run without a cluster", () => {
