@@ -202,6 +202,12 @@ export class ConnectionManager {
     return Math.max(this.#renewalMillis, this.#scaled(this.#hasCaller ? this.#baseTimeoutMillis : never, 6))
   }
 
+  /** Over HTTP, each resent request opens a socket, which can sustain the slowness that caused the resend. */
+  get #httpDelayMillis(): number {
+    const isRepeated = this.#active?.kind === "http" && this.#replacing.attempts >= constants.quickDialsMax
+    return isRepeated ? constants.httpReplaceMillis : 0
+  }
+
   #raiseTimeout(millis: number): void {
     this.#raisedTimeoutMillis = clamp(millis, this.#decayedTimeoutMillis, constants.timeoutMillisMax)
     this.#raisedAt = this.#now
@@ -327,7 +333,7 @@ export class ConnectionManager {
 
   #retry(): void {
     if (this.#active === null) return
-    const resendMillis = Math.max(this.#renewalMillis, this.#scaled(never, 4))
+    const resendMillis = Math.max(this.#renewalMillis, this.#httpDelayMillis, this.#scaled(never, 4))
     if (Math.min(this.#stalledMillis, this.#now - this.#resentAt) > resendMillis) {
       this.#resentAt = this.#now
       this.#actions.push({ type: "resend", ageMillis: divide(resendMillis, 2) })
@@ -409,7 +415,7 @@ export class ConnectionManager {
     if (spareFaults >= silent || (spareFaults >= notReady && faults < notReady)) {
       if (faults === 0 && !active.isOutdated) return null
       const millisMax = faults === notReady ? constants.backoffMillisMax : this.#urgentMillis
-      return this.#replacing.delay(1, constants.replaceMillis, millisMax)
+      return this.#replacing.delay(1, constants.replaceMillis, Math.max(millisMax, this.#httpDelayMillis))
     }
     // A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
     const millis = this.#scaled(never, 4)

@@ -33,6 +33,7 @@ export const constants = {
   sessionConnectMillisMax: 1_000,
   connectMillisMax: 2_000,
   replaceMillis: 500,
+  httpReplaceMillis: 3_000,
   leaderMillis: 100,
   searchMillis: 1_000,
   searchSpreadMillisMax: 10_000,

@@ -320,6 +320,15 @@ describe("a faulty cluster", () => {
 })
 
 describe("plain HTTP", () => {
+  it("while all nodes are slow, a short lease does not keep replacing the sockets", () =>
+    scenario("http-all-slow", { canStream: false }, (world) => {
+      establish(world, 1_000)
+      world.change(world.nodes, { responseMillis: 5_000 })
+      world.run(3_000)
+      world.run(10_000)
+      expect(world.count("switch") + world.count("resend")).toBeLessThanOrEqual(5)
+    }))
+
   it("a holder keeps its lock if its proxy begins to ignore upgrades", () =>
     scenario("upgrades-hang-later", { isBalanced: true }, (world) => {
       establish(world)

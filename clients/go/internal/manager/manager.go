@@ -193,6 +193,14 @@ func (m *Manager) timeoutMillis() int64 {
 	return max(m.renewalMillis(), m.scaled(choose(m.hasCaller(), m.baseTimeoutMillis(), Never), 6))
 }
 
+// Over HTTP, each resent request opens a socket, which can sustain the slowness that caused the resend.
+func (m *Manager) httpDelayMillis() int64 {
+	if m.active != nil && m.active.kind == HTTP && m.replacing.attempts >= quickDialsMax {
+		return httpReplaceMillis
+	}
+	return 0
+}
+
 func (m *Manager) raiseTimeout(millis int64) {
 	m.raisedTimeoutMillis, m.raisedAt = clamp(millis, m.decayedTimeoutMillis(), timeoutMillisMax), m.now
 }
@@ -337,7 +345,7 @@ func (m *Manager) retry() {
 	if m.active == nil {
 		return
 	}
-	resendMillis := max(m.renewalMillis(), m.scaled(Never, 4))
+	resendMillis := max(max(m.renewalMillis(), m.httpDelayMillis()), m.scaled(Never, 4))
 	if min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
 		m.resentAt = m.now
 		m.emit(Action{Type: Resend, AgeMillis: resendMillis / 2})
@@ -438,7 +446,7 @@ func (m *Manager) replaceDelay() (delayMillis int64, wouldHelp bool) {
 	}
 	if spareFaults >= silent || (spareFaults >= notReady && faults < notReady) {
 		millisMax := choose(faults == notReady, backoffMillisMax, m.urgentMillis())
-		return m.replacing.delay(1, replaceMillis, millisMax), faults > 0 || m.active.isOutdated
+		return m.replacing.delay(1, replaceMillis, max(millisMax, m.httpDelayMillis())), faults > 0 || m.active.isOutdated
 	}
 	// A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
 	millis := m.scaled(Never, 4)

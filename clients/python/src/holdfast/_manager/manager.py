@@ -173,6 +173,12 @@ class ConnectionManager:
     def _timeout_millis(self) -> int:
         return max(self._renewal_millis, self._scaled(self._base_timeout_millis if self._has_caller else NEVER, 6))
 
+    @property
+    def _http_delay_millis(self) -> int:
+        """Over HTTP, each resent request opens a socket, which can sustain the slowness that caused the resend."""
+        is_http = self._active is not None and self._active.kind == "http"
+        return c.HTTP_REPLACE_MILLIS if is_http and self._replacing.attempts >= c.QUICK_DIALS_MAX else 0
+
     def _raise_timeout(self, millis: int) -> None:
         self._raised_timeout_millis = clamp(millis, self._decayed_timeout_millis, c.TIMEOUT_MILLIS_MAX)
         self._raised_at = self._now
@@ -291,7 +297,7 @@ class ConnectionManager:
     def _retry(self) -> None:
         if self._active is None:
             return
-        resend_millis = max(self._renewal_millis, self._scaled(NEVER, 4))
+        resend_millis = max(self._renewal_millis, self._http_delay_millis, self._scaled(NEVER, 4))
         if min(self._stalled_millis, self._now - self._resent_at) > resend_millis:
             self._resent_at = self._now
             self._actions.append(Action("resend", age_millis=resend_millis // 2))
@@ -375,7 +381,7 @@ class ConnectionManager:
             if faults == 0 and not active.is_outdated:
                 return None
             millis_max = c.BACKOFF_MILLIS_MAX if faults == _NOT_READY else self._urgent_millis
-            return self._replacing.delay(1, c.REPLACE_MILLIS, millis_max)
+            return self._replacing.delay(1, c.REPLACE_MILLIS, max(millis_max, self._http_delay_millis))
         # A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
         millis = self._scaled(NEVER, 4)
         first_millis = min(millis + millis * self._searching.jitter // 2_000, self._load.lease_millis)

@@ -225,6 +225,12 @@ public final class ConnectionManager {
         return Math.max(renewalMillis(), scaled(hasCaller() ? baseTimeoutMillis() : NEVER, 6));
     }
 
+    /** Over HTTP, each resent request opens a socket, which can sustain the slowness that caused the resend. */
+    private long httpDelayMillis() {
+        boolean isHttp = active != null && active.kind == Kind.HTTP;
+        return isHttp && replacing.attempts >= Constants.QUICK_DIALS_MAX ? Constants.HTTP_REPLACE : 0;
+    }
+
     private void raiseTimeout(long millis) {
         raisedTimeoutMillis = clamp(millis, decayedTimeoutMillis(), Constants.TIMEOUT_MAX);
         raisedAt = now;
@@ -365,7 +371,7 @@ public final class ConnectionManager {
         if (active == null) {
             return;
         }
-        long resendMillis = Math.max(renewalMillis(), scaled(NEVER, 4));
+        long resendMillis = Math.max(Math.max(renewalMillis(), httpDelayMillis()), scaled(NEVER, 4));
         if (Math.min(stalledMillis, now - resentAt) > resendMillis) {
             resentAt = now;
             actions.add(new Action.Resend(resendMillis / 2));
@@ -450,7 +456,7 @@ public final class ConnectionManager {
         int faults = faultsOf(current);
         int spareFaults = spare == null ? SILENT : faultsOf(spare);
         if (spareFaults >= SILENT || (spareFaults >= NOT_READY && faults < NOT_READY)) {
-            long millisMax = faults == NOT_READY ? Constants.BACKOFF_MAX : urgentMillis();
+            long millisMax = faults == NOT_READY ? Constants.BACKOFF_MAX : Math.max(urgentMillis(), httpDelayMillis());
             return faults == 0 && !current.isOutdated ? NEVER : replacing.delay(1, Constants.REPLACE, millisMax);
         }
         // A fault of two nodes is probably a fault of the cluster, which more connections would make worse.

@@ -36,6 +36,7 @@ public final class Constants {
     static final long SESSION_CONNECT_MAX = 1_000;
     static final long CONNECT_MAX = 2_000;
     static final long REPLACE = 500;
+    static final long HTTP_REPLACE = 3_000;
     static final long LEADER = 100;
     static final long SEARCH = 1_000;
     static final long SEARCH_SPREAD_MAX = 10_000;
