@@ -25,7 +25,7 @@ export type Diagnosis = typeof Diagnosis.Type
 
 export interface NodeFailure {
   readonly node: string
-  readonly kind: Extract<LossCause, "credentials" | "no-leader" | "unreachable" | "slow">
+  readonly kind: Extract<LossCause, "credentials" | "no-leader" | "unreachable" | "slow"> | "no-credentials"
   readonly text: string
 }
 
@@ -92,6 +92,7 @@ const explain = (facts: LossFacts): Explanation => {
   if (reason === "no-progress") return [reason, `its work reported no progress${limit("within", progressMillis)}`]
   const list = listOf(failures)
   if (has("credentials")) return ["credentials", `the client's credentials were rejected${list}`]
+  if (has("no-credentials")) return ["credentials", `the client's credentials could not be read${list}`]
   if (problem?._tag === "SessionExpired") return ["unknown", "the cluster ended its session, and the cause is unknown"]
   const expired = `no renewal succeeded for ${seconds(facts.sinceRenewalMs)}`
   if (has("no-leader")) return ["no-leader", `${expired}, and a node reported that it had no leader${list}`]

@@ -30,6 +30,7 @@ it.each<readonly [string, string, Partial<LossFacts>]>([
   ["max-hold", "its maximum hold of 4 s", { reason: "max-hold", pauseMs: 9_000 }],
   ["paused", "did not run for 7.5 s, and the TTL is 15 s", { reason: "no-progress", pauseMs: 7_500 }],
   ["no-progress", "no progress within 0.5 s", { reason: "no-progress", failures: down }],
+  ["credentials", "could not be read (a: no-credentials)", { failures: [failure("a", "no-credentials")] }],
   ["credentials", "were rejected (a: credentials)", { failures: [failure("a", "credentials")] }],
   ["unknown", "ended its session, and the cause is unknown", { problem: new SessionExpired({}), failures: down }],
   ["no-leader", "no leader (a: no-leader; b, c: unreachable)", { failures: [...down, failure("a", "no-leader")] }],
