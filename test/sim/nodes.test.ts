@@ -26,7 +26,7 @@ const onLeader = (kind: NodeFaultKind, other = 0, isIdle = false): NodeScenario 
 
 describe("A simulated cluster of complete nodes", () => {
   it.live("is safe while all nodes have faults, and recovers", () =>
-    assertReaches([6, 37, 47].map(drawNodeScenario), [
+    assertReaches([...[6, 37, 47].map(drawNodeScenario), onLeader("pause")], [
       ...["rpcMessages", "streamMessages", "httpRequests", "closedClients", "lateRequests"] as const,
       ...["sessionless", "redisLocks", "etcdLocks", "grantsByKey", "changes"] as const,
       ...["commits", "grants", "elections", "matchingHashes", "reads", "visits", "cancellations"] as const,
