@@ -67,18 +67,14 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
     Faults.impostor,
     Identity.rotation
   ],
-  [
-    Failover.deadConnection,
-    Failover.deadConnections,
-    Failover.deadPlaintextConnections,
-    Failover.deadWait,
-    Failover.staleStream
-  ],
+  [Failover.deadConnection, Failover.deadWait, Failover.staleStream],
   [Ownership.rejectedRetry, Ownership.rejectedCleanup, Ownership.boundedRetries, Ownership.forbiddenCandidate],
   [Ownership.rejectedGroup, Ownership.surplusSessions, Ownership.closedConnections, Ownership.falseRenewal],
   [Ownership.rejectedRenewal, Ownership.releaseAfterOutage],
   // All proxies share this process, so the handshakes of one of these scenarios would delay the renewals of another.
   [Ownership.blockedBatch],
+  [Failover.deadConnections],
+  [Failover.deadPlaintextConnections],
   [Failover.staleConnections],
   [diagnosis],
   [Faults.pausedClient],
