@@ -55,7 +55,7 @@ export class Address {
     return this.servedHttpBefore(id) && now - this.#failingSince >= confirmMillis
   }
 
-  /** Selects HTTP for twice as long as streams have been failing, so that a brief refusal has a brief effect. */
+  /** Selects HTTP for twice as long as streams have been failing, so that a brief rejection has a brief effect. */
   useHttp(now: number): void {
     this.httpUntil = now + clamp(2 * (now - this.#failingSince), constants.stableMillis, constants.httpMillisMax)
   }

@@ -389,7 +389,7 @@ describe("plain HTTP", () => {
       }))
   }
 
-  it("an address that has streamed falls back only if refusals last", () =>
+  it("an address that has streamed falls back only if rejections last", () =>
     scenario("brief-refusal", { nodes: 1 }, (world) => {
       establish(world)
       for (const [millis, kind] of [[1_000, undefined], [3_500, "http"]] as const) {
