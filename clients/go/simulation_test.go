@@ -189,6 +189,15 @@ func (s *simulation) sent(op string) (operations []*operation) {
 	return operations
 }
 
+// endedSessions counts each session once, because a switch resends a pending request.
+func (s *simulation) endedSessions() int {
+	sessions := map[string]bool{}
+	for _, o := range s.sent("end") {
+		sessions[o.Session] = true
+	}
+	return len(sessions)
+}
+
 // wantSent checks when the operations of one kind were sent, such as "4s 8s".
 func (s *simulation) wantSent(op, want string) {
 	s.Helper()

@@ -34,7 +34,11 @@ export const start = Effect.fnUntraced(
       Effect.provideService(MemoryLimit, memoryLimit)
     )
     const { status } = Context.get(node, RaftNode)
-    yield* untilResult(status, ({ role }) => role === "Leader")
+    // A watch that started before the first entry was applied would also receive the election.
+    yield* untilResult(
+      status,
+      ({ lastApplied, lastLogIndex, role }) => role === "Leader" && lastApplied === lastLogIndex
+    )
     const at = (port: number) => `127.0.0.1:${port}`
     return RealNode.of({ http: at(http), raft: at(raft), rpc: at(rpc), redis: at(redis), etcd: at(etcd) })
   },
