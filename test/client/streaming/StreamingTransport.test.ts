@@ -57,7 +57,21 @@ describe("Messages of the streaming API", () => {
       assert.strictEqual(nodes.dials, 1)
     }))
 
-  it.effect.each([{ status: 200 }, { status: 500 }, {}])(
+  it.effect.each([429, 500, 502])(
+    "after the status %d, an acquire is retried on the same connection",
+    (status) =>
+      Effect.gen(function*() {
+        const { nodes, sent, wait } = yield* start()
+        const waiting = yield* wait
+        const { id, seq } = sent("acquire").at(-1)!
+        nodes.peer.push({ id, status })
+        yield* pass(500)
+        assert.isUndefined(waiting.pollUnsafe())
+        assert.deepStrictEqual([nodes.dials, sent("acquire").filter((request) => request.seq === seq).length], [1, 2])
+      })
+  )
+
+  it.effect.each([{ status: 200 }, {}])(
     "the response %j to an acquire grants nothing, and the acquire is resent on a new connection",
     (response) =>
       Effect.gen(function*() {

@@ -6,36 +6,37 @@ import { Deferred, Effect, Option, type Scope, Stream } from "effect"
 import { InvalidRequest } from "../../../api/Problems.ts"
 import type { Group, Operation, Outcome } from "../../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../../data/ShortLivedMap.ts"
-import type { NodeState } from "../../manager/Events.ts"
 import type { OnOutcomes, SessionNotice } from "../ClientTransport.ts"
+import { isRetryableStatus } from "../HttpOperations.ts"
+import type { DialOptions } from "../NetworkTransport.ts"
 import * as Messages from "./Messages.ts"
 import { DialFailed, type MessageSocket } from "./MessageSocket.ts"
 
-type OnNode = (state: NodeState) => void
+type Listener = Pick<DialOptions, "onNode" | "onRequestLost">
 
 export class StreamingConnection {
   readonly #socket: MessageSocket
   readonly #onOutcomes: OnOutcomes
-  readonly #onNode: OnNode
+  readonly #listener: Listener
   /** The kind of each request that has no response yet. */
   readonly #pending = new ShortLivedMap<number, Operation["_tag"]>()
   readonly #identified = Deferred.makeUnsafe<void, DialFailed>()
   readonly #ended = Deferred.makeUnsafe<string>()
   #limits!: Messages.Limits
 
-  private constructor(socket: MessageSocket, onOutcomes: OnOutcomes, onNode: OnNode) {
+  private constructor(socket: MessageSocket, onOutcomes: OnOutcomes, listener: Listener) {
     this.#socket = socket
     this.#onOutcomes = onOutcomes
-    this.#onNode = onNode
+    this.#listener = listener
   }
 
   /** Reads from the socket until the scope closes. Succeeds when the node has identified itself. */
   static readonly open = Effect.fnUntraced(function*(
     socket: MessageSocket,
     onOutcomes: OnOutcomes,
-    onNode: OnNode
+    listener: Listener
   ): Effect.fn.Return<StreamingConnection, DialFailed, Scope.Scope> {
-    const connection = new StreamingConnection(socket, onOutcomes, onNode)
+    const connection = new StreamingConnection(socket, onOutcomes, listener)
     yield* socket.messages.pipe(
       Stream.runForEachArray((messages) => Effect.sync(() => messages.forEach((text) => connection.#receive(text)))),
       Effect.ensuring(Effect.sync(() => connection.#end("ended the connection"))),
@@ -89,9 +90,14 @@ export class StreamingConnection {
     const operation = this.#pending.get(id)
     if (operation === undefined) return true
     this.#pending.delete(id)
+    const { status } = item
     const outcome = Messages.decodeResponse(operation, id, item)
     if (Option.isSome(outcome)) outcomes.push(outcome.value)
-    return Option.isSome(outcome)
+    // A new connection would not cure an overloaded gateway or an internal error, so only this request is retried.
+    else if (typeof status === "number" && isRetryableStatus(status)) {
+      this.#listener.onRequestLost?.(id, `responded with status ${status}`)
+    } else return false
+    return true
   }
 
   /** Handles an event. Returns false if the event is invalid. */
@@ -101,7 +107,7 @@ export class StreamingConnection {
       if (Option.isNone(node)) return false
       const { leaderId, limits, nodeId, ready } = node.value
       this.#limits = limits
-      this.#onNode({ node: nodeId, leader: leaderId ?? "", isReady: ready, idleMillis: limits.idleMs })
+      this.#listener.onNode?.({ node: nodeId, leader: leaderId ?? "", isReady: ready, idleMillis: limits.idleMs })
       Deferred.doneUnsafe(this.#identified, Effect.void)
     } else if (item["event"] === "notice") {
       const notice = Messages.decodeNoticeEvent(item)

@@ -14,7 +14,7 @@ export const withStreaming = (http: NetworkTransport, dial: DialSocket): Network
   const connectStream: NetworkTransport["connect"] = (address, onOutcomes, options) =>
     Effect.gen(function*() {
       const socket = yield* dial(address)
-      const connection = yield* StreamingConnection.open(socket, onOutcomes, (state) => options?.onNode?.(state))
+      const connection = yield* StreamingConnection.open(socket, onOutcomes, options ?? {})
       hasStreamed = true
       return {
         ...socket.rotation,
