@@ -194,8 +194,13 @@ export class ConnectionManager {
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
   get #renewalMillis(): number {
     const { leaseMillis, renewals, requests, waits } = this.#load
-    const isOnlyRenewing = renewals > 0 && requests === renewals && (waits === 0 || this.#isRenewingInBulk)
-    return isOnlyRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
+    const millisMax = waits === 0 || this.#isRenewingInBulk ? constants.renewalMillisMax : this.#waitDelayMillis
+    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
+  }
+
+  /** The delay that the waits tolerate, which grows with the age of the newest. */
+  get #waitDelayMillis(): number {
+    return Math.min(divide(this.#now - this.#newWaitAt, 4), constants.waitPingMillisMax)
   }
 
   get #timeoutMillis(): number {
@@ -271,11 +276,7 @@ export class ConnectionManager {
     }
     let intervalMillis = divide(2 * connection.state.idleMillis, 3)
     if (connection === this.#active && this.#load.waits > 0) {
-      const waitPingMillis = divide(this.#now - this.#newWaitAt, 4)
-      intervalMillis = Math.min(
-        intervalMillis,
-        clamp(waitPingMillis, constants.pingMillis, constants.waitPingMillisMax)
-      )
+      intervalMillis = Math.min(intervalMillis, Math.max(this.#waitDelayMillis, constants.pingMillis))
     }
     // Before a switch is due, pings show which connections work at all.
     const isConfirmed = connection !== this.#active && this.#now <= Math.max(openedAt, respondedAt)

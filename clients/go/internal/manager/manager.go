@@ -184,10 +184,12 @@ func (m *Manager) baseTimeoutMillis() int64 {
 
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
 func (m *Manager) renewalMillis() int64 {
-	isOnlyRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals &&
-		(m.load.Waits == 0 || m.isRenewingInBulk)
-	return choose(isOnlyRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
+	millisMax := choose(m.load.Waits == 0 || m.isRenewingInBulk, renewalMillisMax, m.waitDelayMillis())
+	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millisMax), 0)
 }
+
+// waitDelayMillis returns the delay that the waits tolerate, which grows with the age of the newest.
+func (m *Manager) waitDelayMillis() int64 { return min((m.now-m.newWaitAt)/4, waitPingMillisMax) }
 
 func (m *Manager) timeoutMillis() int64 {
 	return max(m.renewalMillis(), m.scaled(choose(m.hasCaller(), m.baseTimeoutMillis(), Never), 6))
@@ -270,7 +272,7 @@ func (m *Manager) monitor(c *connection) {
 	}
 	intervalMillis := 2 * c.state.IdleMillis / 3
 	if c == m.active && m.load.Waits > 0 {
-		intervalMillis = min(intervalMillis, clamp((m.now-m.newWaitAt)/4, pingMillis, waitPingMillisMax))
+		intervalMillis = min(intervalMillis, max(m.waitDelayMillis(), pingMillis))
 	}
 	// Before a switch is due, pings show which connections work at all.
 	isInDoubt := 2*m.stalledMillis > m.timeoutMillis() && m.active != nil &&

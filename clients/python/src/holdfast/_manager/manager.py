@@ -166,8 +166,13 @@ class ConnectionManager:
     def _renewal_millis(self) -> int:
         """Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease."""
         load = self._load
-        is_only_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or self._is_renewing_in_bulk)
-        return min(load.lease_millis // 2, c.RENEWAL_MILLIS_MAX) if is_only_renewing else 0
+        millis_max = c.RENEWAL_MILLIS_MAX if load.waits == 0 or self._is_renewing_in_bulk else self._wait_delay_millis
+        return min(load.lease_millis // 2, millis_max) if load.requests == load.renewals > 0 else 0
+
+    @property
+    def _wait_delay_millis(self) -> int:
+        """The delay that the waits tolerate, which grows with the age of the newest."""
+        return min((self._now - self._new_wait_at) // 4, c.WAIT_PING_MILLIS_MAX)
 
     @property
     def _timeout_millis(self) -> int:
@@ -242,7 +247,7 @@ class ConnectionManager:
                 address.probe_id = 0
         interval = 2 * connection.state.idle_millis // 3
         if connection is self._active and self._load.waits > 0:
-            interval = min(interval, clamp((now - self._new_wait_at) // 4, c.PING_MILLIS, c.WAIT_PING_MILLIS_MAX))
+            interval = min(interval, max(self._wait_delay_millis, c.PING_MILLIS))
         # Before a switch is due, pings show which connections work at all.
         is_in_doubt = self._active is not None and 2 * self._stalled_millis > self._timeout_millis
         is_confirmed = connection is not self._active and now <= max(opened_at, connection.responded_at)

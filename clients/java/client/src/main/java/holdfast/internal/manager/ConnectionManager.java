@@ -216,9 +216,13 @@ public final class ConnectionManager {
 
     /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
     private long renewalMillis() {
-        boolean isOnlyRenewing =
-                load.renewals() > 0 && load.requests() == load.renewals() && (load.waits() == 0 || isRenewingInBulk);
-        return isOnlyRenewing ? Math.min(load.leaseMillis() / 2, Constants.RENEWAL_MAX) : 0;
+        long max = load.waits() == 0 || isRenewingInBulk ? Constants.RENEWAL_MAX : waitDelayMillis();
+        return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, max) : 0;
+    }
+
+    /** The delay that the waits tolerate, which grows with the age of the newest. */
+    private long waitDelayMillis() {
+        return Math.min((now - newWaitAt) / 4, Constants.WAIT_PING_MAX);
     }
 
     private long timeoutMillis() {
@@ -291,7 +295,7 @@ public final class ConnectionManager {
         }
         long interval = 2 * stream.state.idleMillis() / 3;
         if (stream == active && load.waits() > 0) {
-            interval = Math.min(interval, clamp((now - newWaitAt) / 4, Constants.PING, Constants.WAIT_PING_MAX));
+            interval = Math.min(interval, Math.max(waitDelayMillis(), Constants.PING));
         }
         // Before a switch is due, pings show which connections work at all.
         boolean isInDoubt = 2 * stalledMillis > timeoutMillis()
