@@ -39,7 +39,11 @@ jobs:
         with: { go-version: "1.26", cache: false }
       - uses: docker/setup-qemu-action@v3
       - run: npm ci
-      - run: npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
+      - run: >-
+          npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
+          ${{ secrets.NPM_TOKEN == '' && vars.NPM_TRUSTED_PUBLISHER != 'true' && '--skip npm' || '' }}
+          ${{ secrets.PYPI_TOKEN == '' && '--skip python' || '' }}
+          ${{ secrets.CENTRAL_TOKEN == '' && '--skip java' || '' }}
       - id: result
         run: echo "coordinates=$(jq --compact-output . release/coordinates.json)" >>"$GITHUB_OUTPUT"
       - uses: actions/upload-artifact@v4
@@ -115,5 +119,10 @@ jobs:
       - run: scripts/release/upload.sh go origin
       - run: |
           shopt -s globstar
+          case $(<release/channel) in
+            latest) flag=--latest ;;
+            next) flag=--prerelease ;;
+            backport) flag=--latest=false ;;
+          esac
           gh release create "$GITHUB_REF_NAME" release/{npm,python}/* release/java/**/*.{jar,pom} \
-            --verify-tag --title "$GITHUB_REF_NAME" --notes-file release/notes.md
+            "$flag" --verify-tag --title "$GITHUB_REF_NAME" --notes-file release/notes.md

@@ -11,19 +11,23 @@ import { optionsOf, usageError } from "../CommandLine.ts"
 import { missingJava, outdatedJavaFiles } from "../packages/maven.ts"
 import { missingPython, root } from "../packages/tools.ts"
 import { buildArtifacts } from "./artifacts.ts"
+import { channelOf } from "./channel.ts"
 import { coordinatesOf } from "./Coordinates.ts"
 import { chartPath } from "./edits.ts"
-import { installationOf, notesOf } from "./notes.ts"
+import { installationOf, notesOf, optionalRegistries } from "./notes.ts"
 
-const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE]"
-const { positionals, values: { "base-image": baseImage, checked, platform: platforms } } = optionsOf(usage, {
+const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE] " +
+  `[--skip ${optionalRegistries.join("|")}]…`
+const { positionals, values: { "base-image": baseImage, checked, platform: platforms, skip } } = optionsOf(usage, {
   allowPositionals: true,
   options: {
     checked: { type: "boolean" },
     platform: { type: "string", default: `linux/${process.arch === "x64" ? "amd64" : process.arch}` },
-    "base-image": { type: "string" }
+    "base-image": { type: "string" },
+    skip: { type: "string", multiple: true, default: [] }
   }
 })
+for (const name of skip) if (!optionalRegistries.includes(name)) usageError(usage, `Unknown registry: ${name}.`)
 
 const read = (file: string): string => readFileSync(join(root, file), "utf8")
 const run = (command: string, ...args: ReadonlyArray<string>): void =>
@@ -77,6 +81,7 @@ if (!checked) {
 const output = join(root, "release")
 rmSync(output, { recursive: true, force: true })
 await Effect.runPromise(buildArtifacts({ coordinates, output, platforms, baseImage }))
-writeFileSync(join(output, "notes.md"), `${notes}${installationOf(coordinates)}`)
+writeFileSync(join(output, "notes.md"), `${notes}${installationOf(coordinates, skip)}`)
+writeFileSync(join(output, "channel"), `${channelOf(version, git("tag", "--list").split("\n"))}\n`)
 writeFileSync(join(output, "coordinates.json"), `${JSON.stringify(coordinates, null, 2)}\n`)
 if (!checked) console.log(`To publish the release: git tag ${tag} && git push origin ${tag}`)

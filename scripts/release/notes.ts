@@ -12,17 +12,26 @@ export const notesOf = (changelog: string, version: string, files: string): stri
   return `${withAbsoluteLinks(section.slice(section.indexOf("\n")).trim(), files)}\n`
 }
 
-export const installationOf = ({ charts, goModule, image, mavenGroup, version }: Coordinates): string => `
+/** The registries that need the owner's credentials. */
+export const optionalRegistries = ["npm", "python", "java"]
+
+/** The name of a skipped registry's package may belong to someone else, so the notes must not recommend it. */
+export const installationOf = (coordinates: Coordinates, skipped: ReadonlyArray<string>): string => {
+  const { charts, goModule, image, mavenGroup, version } = coordinates
+  const row = (registry: string, name: string, command: string) =>
+    `| ${name} | ${skipped.includes(registry) ? "Attached to this release" : `\`${command}\``} |`
+  return `
 ### Installation
 
 | package | command or coordinates |
 | --- | --- |
-| Server, CLI and TypeScript client | \`npm install holdfast@${version}\` |
-| Python | \`pip install holdfast-client==${version}\` |
-| Go | \`go get ${goModule}@v${version}\` |
-| Go, for Kubernetes controllers | \`go get ${goModule}/kubernetes@v${version}\` |
-| Java | \`${mavenGroup}:holdfast-client:${version}\` |
-| Spring Boot | \`${mavenGroup}:holdfast-spring-boot-starter:${version}\` |
-| Image | \`docker pull ${image}:${version}\` |
-| Helm chart | \`helm install holdfast ${charts}/holdfast --version ${version}\` |
+${row("npm", "Server, CLI and TypeScript client", `npm install holdfast@${version}`)}
+${row("python", "Python", `pip install holdfast-client==${version}`)}
+${row("go", "Go", `go get ${goModule}@v${version}`)}
+${row("go", "Go, for Kubernetes controllers", `go get ${goModule}/kubernetes@v${version}`)}
+${row("java", "Java", `${mavenGroup}:holdfast-client:${version}`)}
+${row("java", "Spring Boot", `${mavenGroup}:holdfast-spring-boot-starter:${version}`)}
+${row("image", "Image", `docker pull ${image}:${version}`)}
+${row("chart", "Helm chart", `helm install holdfast ${charts}/holdfast --version ${version}`)}
 `
+}

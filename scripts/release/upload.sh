@@ -13,11 +13,12 @@ usage() {
 artifact=$1 destination=$2
 shift 2
 version=$(node -p 'require("./coordinates.json").version')
+channel=$(<channel)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 case $artifact in
-  npm) npm publish ./npm/*.tgz --access public --registry "$destination" "$@" ;;
+  npm) npm publish ./npm/*.tgz --access public --tag "$channel" --registry "$destination" "$@" ;;
   python)
     "${PYTHON:-python3}" -m venv "$work"
     "$work/bin/pip" install --quiet --no-compile twine==7.0.0
@@ -43,11 +44,10 @@ case $artifact in
       <<<"Authorization: Bearer $CENTRAL_TOKEN"
     ;;
   image)
-    skopeo copy --all "$@" dir:image "docker://$destination:$version"
-    # A prerelease does not move the shared tags.
-    [[ $version == *-* ]] || for tag in "${version%.*}" latest; do
-      skopeo copy --all "$@" dir:image "docker://$destination:$tag"
-    done
+    tags=("$version")
+    [ "$channel" = next ] || tags+=("${version%.*}")
+    [ "$channel" != latest ] || tags+=(latest)
+    for tag in "${tags[@]}"; do skopeo copy --all "$@" dir:image "docker://$destination:$tag"; done
     ;;
   chart) helm push "$@" chart/*.tgz "$destination" ;;
   *) usage ;;

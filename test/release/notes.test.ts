@@ -1,6 +1,7 @@
 /** Tests the extraction of release notes from the changelog. */
 import { assert, describe, it } from "@effect/vitest"
-import { notesOf } from "../../scripts/release/notes.ts"
+import { coordinatesOf } from "../../scripts/release/Coordinates.ts"
+import { installationOf, notesOf } from "../../scripts/release/notes.ts"
 
 const changelog = `# Changelog
 
@@ -30,4 +31,10 @@ describe("notesOf", () => {
   it("notesOf returns null if the changelog has no section for the release", () => {
     assert.isNull(notesOf(changelog, "0.2.1", "."))
   })
+})
+
+it("the installation table has no command for a skipped registry", () => {
+  const table = installationOf(coordinatesOf("https://example.com/owner/name", "0.2.0")!, ["python"])
+  assert.include(table, "`npm install holdfast@0.2.0`")
+  assert.include(table, "| Python | Attached to this release |")
 })
