@@ -5,8 +5,8 @@ x-node: &node
   # The node1 service builds the image for all three.
   pull_policy: never
   restart: unless-stopped
-  # A leader transfers leadership before it exits. A shutdown times out after ten seconds.
-  stop_grace_period: 15s
+  # A node drains its clients for up to five seconds, and then stops within ten.
+  stop_grace_period: 20s
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]

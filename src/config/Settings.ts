@@ -187,6 +187,12 @@ const http = {
     "keepAliveMillis",
     620_000,
     "The idle timeout for HTTP connections; a load balancer with a longer timeout occasionally returns 502"
+  ),
+  drainMillis: millis(
+    "drainMillis",
+    5_000,
+    "How long a stopping node with more than 200 connected clients waits for them to move to other nodes",
+    0
   )
 }
 

@@ -2,7 +2,7 @@
  * Assembles a production node: the SQLite log, the TCP peer transport, the access-controlled services and the client
  * ports. The only dependencies are `NodeConfig` and `MemoryLimit`.
  */
-import { Effect, Layer } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Limits } from "../api/Limits.ts"
 import { NodeConfig } from "../config/NodeConfig.ts"
@@ -32,6 +32,7 @@ import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
 import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
 import { Metrics } from "../server/metrics/Metrics.ts"
 import { layerTraffic } from "../server/metrics/TrafficCounters.ts"
+import { ClientDrain, layerClientDrain } from "../server/streams/ClientDrain.ts"
 import * as LogStoreSqlite from "../storage/log/LogStoreSqlite.ts"
 import * as PeerVersionStoreFile from "../storage/PeerVersionStoreFile.ts"
 import * as SnapshotStoreFile from "../storage/snapshots/SnapshotStoreFile.ts"
@@ -133,6 +134,7 @@ const layer = leadershipTransfer.pipe(
   ),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provide(verifier),
+  Layer.provideMerge(fromConfig(({ drainMillis }) => layerClientDrain(drainMillis))),
   Layer.provideMerge(node),
   Layer.provide([layerTraffic, Layer.effect(CurrentClientMemory, Effect.map(MemoryLimit, clientMemoryFor))]),
   Layer.provide(
@@ -149,4 +151,7 @@ const layer = leadershipTransfer.pipe(
   Layer.provide(SecureRandom.layerWebCrypto)
 )
 
-export const ProductionNode = { layer }
+/** Moves the clients of a built node to other nodes. Run it before closing the node's scope. */
+const drainOf = (built: Context.Context<RaftNode>): Effect.Effect<void> => Context.get(built, ClientDrain).run
+
+export const ProductionNode = { layer, drainOf }

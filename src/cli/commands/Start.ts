@@ -2,7 +2,7 @@
  * `holdfast start`: runs one node until it is stopped or fails. Every node setting in `config/Settings.ts` is also
  * a flag.
  */
-import { Console, Context, Effect, Layer, Option, Stdio, Stream } from "effect"
+import { Console, Context, Effect, Layer, Option, Ref, Stdio, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
 import { environment, file, flags as flagSource } from "../../config/ConfigSource.ts"
 import * as JoinVariable from "../../config/JoinVariable.ts"
@@ -123,11 +123,12 @@ const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
   Effect.gen(function*() {
     const { clusterKeyFile, tls } = yield* NodeConfig
     const reload = ReloadSignal.make(clusterKeyFile !== null || tls.certificate !== null)
-    const stopSignal = yield* StopSignal.watch(stopMillisMax, reload.handles)
+    const drain = yield* Ref.make(Effect.void)
+    const stopSignal = yield* StopSignal.watch(stopMillisMax, reload.handles, Effect.flatten(Ref.get(drain)))
     const stdinEnd = untilStdinEnds ? awaitStdinEnd : Effect.never
     const stopped = Effect.flatMap(stopSignal, (signal) =>
       signal === "SIGHUP" ? Effect.fail(stoppedBySighup) : Effect.void)
-    const node = Effect.provide(run(warnings), reload.layer)
+    const node = Effect.provide(run(warnings, drain), reload.layer)
     yield* node.pipe(Effect.raceFirst(stopped), Effect.raceFirst(stdinEnd))
   }).pipe(Effect.scoped)
 
@@ -137,7 +138,8 @@ const stoppedBySighup = new ExitWith({
   message: "stopped by SIGHUP. To keep a node running after its terminal closes, start it with nohup or as a service"
 })
 
-const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
+/** Runs the node, and stores in `drain` the effect that moves its clients to other nodes. */
+const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>, drain: Ref.Ref<Effect.Effect<void>>) {
   const config = yield* NodeConfig
   yield* BackgroundOutput.install
   for (const warning of warnings) yield* Effect.logWarning(warning)
@@ -148,7 +150,8 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   yield* YoungGeneration.limit()
   yield* YoungGeneration.disablePretenuring
   const layer = Layer.provide(nodeLayer(controlIn(process.env)), RuntimeMetrics.layer)
-  const node = yield* AutomaticRejoin.start(Effect.map(Layer.build(layer), Context.get(RaftNode)))
+  const build = Effect.tap(Layer.build(layer), (services) => Ref.set(drain, ProductionNode.drainOf(services)))
+  const node = yield* AutomaticRejoin.start(Effect.map(build, Context.get(RaftNode)))
   yield* Console.log(readyLine(config))
   yield* HealthCheckSocket.serve
   yield* Effect.forkScoped(HeapGrowthLimit.watch())

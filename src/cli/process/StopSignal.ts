@@ -2,15 +2,19 @@
  * Handles the signals that stop a server: SIGINT, SIGTERM and SIGHUP. They are caught until the scope closes, so that a
  * second signal cannot interrupt the shutdown. A shutdown that exceeds its timeout is cut short.
  */
-import { Deferred, Effect } from "effect"
+import { Deferred, Effect, Fiber } from "effect"
 import { ignored } from "./SignalsIgnoredAtStart.ts"
 
 const signals = (["SIGINT", "SIGTERM", "SIGHUP"] as const).filter((signal) => !ignored.has(signal))
 
-/** Returns an effect that succeeds with the first stop signal, skipping those for which `isHandled` returns true. */
+/**
+ * Returns an effect that succeeds with the first stop signal, skipping those for which `isHandled` returns true.
+ * `prepare` runs between the signal and the start of the timeout, and must limit its own duration.
+ */
 export const watch = Effect.fnUntraced(function*(
   stopMillisMax: number,
-  isHandled: (signal: NodeJS.Signals) => boolean = () => false
+  isHandled: (signal: NodeJS.Signals) => boolean = () => false,
+  prepare: Effect.Effect<void> = Effect.void
 ) {
   const arrived = yield* Deferred.make<NodeJS.Signals>()
   let isTimeoutStarted = false
@@ -19,9 +23,7 @@ export const watch = Effect.fnUntraced(function*(
     isTimeoutStarted = true
   }
   const onSignal = (signal: NodeJS.Signals) => {
-    if (isHandled(signal)) return
-    Deferred.doneUnsafe(arrived, Effect.succeed(signal))
-    startTimeout()
+    if (!isHandled(signal)) Deferred.doneUnsafe(arrived, Effect.succeed(signal))
   }
   yield* Effect.acquireRelease(
     Effect.sync(() => signals.forEach((signal) => process.on(signal, onSignal))),
@@ -32,7 +34,8 @@ export const watch = Effect.fnUntraced(function*(
         startTimeout()
       })
   )
-  return Deferred.await(arrived)
+  const prepared = Effect.tap(Deferred.await(arrived), Effect.map(prepare, startTimeout))
+  return Fiber.join(yield* Effect.forkScoped(prepared))
 })
 
 /** Forces an exit after this time. The kernel delays that exit while a thread is in uninterruptible sleep. */

@@ -162,7 +162,8 @@ export class NodeConnection {
     for (const outcome of outcomes) {
       if (outcome._tag === "RenewNow") continue
       if (outcome._tag === "Leader") {
-        if (transport.followsLeader) this.#setState({ ...this.state, leader: outcome.address ?? "" })
+        const { address, isDraining = false } = outcome
+        if (transport.followsLeader) this.#setState({ ...this.state, leader: address ?? "", isReady: !isDraining })
       } else if (outcome.id === this.#pingId) onEvent({ type: "pong", id: this.dial.id })
       else if (outcome.id === this.#report?.id) {
         dispatcher.reports.remove(this.#report.losses)

@@ -9,9 +9,9 @@ import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { StreamVersion } from "../../api/rpc/Wire.ts"
 import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../../server/access/Caller.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
-import type { ClientStream } from "../../server/streams/ClientStream.ts"
+import { ClientDrain } from "../../server/streams/ClientDrain.ts"
+import * as StatePublisher from "../../server/streams/StatePublisher.ts"
 import * as StreamSet from "../../server/streams/StreamSet.ts"
-import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import { batchDecoder, type CheckedGroup, type DecodeBatch } from "./BatchSchema.ts"
 import { encodings } from "./Outcomes.ts"
 
@@ -49,8 +49,14 @@ const make = Effect.gen(function*() {
     Effect.runSync(Effect.mapErrorEager(decode(bytes), (issue) => new Schema.SchemaError(issue)))
   const { add, end, flush } = yield* StreamSet.make<Outcome>("rpc", limits.waitMillisMax)
   const { status } = yield* ClusterStatus
-  const leaderSubscribers = new Set<ClientStream<Outcome>>()
-  const leaderAddress = yield* watchLeader(status, leaderSubscribers)
+  const drain = yield* ClientDrain
+  const onState = yield* StatePublisher.make(
+    Effect.map(Effect.provideService(status, CurrentCaller, internalCaller), ({ leaderId, members }): Outcome => ({
+      _tag: "Leader",
+      address: members.find(({ nodeId }) => nodeId === leaderId)?.rpc ?? null,
+      ...drain.isActive() && { isDraining: true }
+    }))
+  )
 
   const open = Effect.fnUntraced(function*(connection: StreamConnection, version: StreamVersion = 2) {
     const { caller = noCredentials, ended } = connection
@@ -58,15 +64,11 @@ const make = Effect.gen(function*() {
       for (const batch of splitOutcomes(outcomes)) connection.send(BatchCodec.outcomes.encode(batch))
     }
     const stream = yield* add({ caller, encoding: encodings[version], send, ended })
-    yield* Effect.addFinalizer(() =>
-      Effect.sync(() => {
-        leaderSubscribers.delete(stream)
-        stream.cancel("detached")
-      })
-    )
+    yield* Effect.addFinalizer(() => Effect.sync(() => stream.cancel("detached")))
     // A caller that may not read the cluster status does not get the leader's address either.
-    if (yield* Effect.isSuccess(Effect.provideService(status, CurrentCaller, caller))) leaderSubscribers.add(stream)
-    stream.send({ _tag: "Leader", address: leaderSubscribers.has(stream) ? leaderAddress() : null })
+    const mayReadStatus = yield* Effect.isSuccess(Effect.provideService(status, CurrentCaller, caller))
+    if (mayReadStatus) yield* onState((state) => stream.send(state))
+    else stream.send({ _tag: "Leader", address: null })
     flush()
     const start: StartBatch = (batch) => {
       for (const { operations, seqDone, session } of batch instanceof Uint8Array ? decodeSync(batch) : batch) {
@@ -113,24 +115,3 @@ const weightOf = (outcome: Outcome): number => {
   const isLockHeld = outcome._tag === "Failed" && outcome.problem._tag === "LockHeld"
   return isLockHeld ? 1 + outcome.problem.holders.length * holderWeight : 1
 }
-
-const pollMillis = 250
-
-/** Starts one fiber that polls the leader's address for all streams. Returns a getter for the latest address. */
-const watchLeader = Effect.fnUntraced(function*(
-  status: ClusterStatus["Service"]["status"],
-  subscribers: ReadonlySet<ClientStream<Outcome>>
-) {
-  const readAddress = Effect.map(
-    Effect.provideService(status, CurrentCaller, internalCaller),
-    ({ leaderId, members }) => members.find(({ nodeId }) => nodeId === leaderId)?.rpc ?? null
-  )
-  let address = yield* readAddress
-  const poll = Effect.map(readAddress, (current) => {
-    if (current === address) return
-    address = current
-    for (const stream of subscribers) stream.send({ _tag: "Leader", address })
-  })
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(CoalescedTimers.pause(pollMillis), poll)))
-  return () => address
-})

@@ -7,6 +7,7 @@ import { oldestReleaseFor, type Status } from "../../api/ClusterEndpoints.ts"
 import { version } from "../../config/ReleaseVersion.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
+import { ClientDrain } from "../streams/ClientDrain.ts"
 
 export class ClusterStatus extends Context.Service<ClusterStatus, {
   readonly status: Effect.Effect<Status>
@@ -21,19 +22,19 @@ export class ClusterStatus extends Context.Service<ClusterStatus, {
 }
 
 const make = Effect.gen(function*() {
-  const node = yield* RaftNode
+  const [node, drain] = [yield* RaftNode, yield* ClientDrain]
   return ClusterStatus.of({
     status: Effect.map(node.status, statusOf),
-    unready: Effect.map(
-      node.status,
-      ({ isCaughtUp, leaderId, stalled, tooSlow, waitsFor }) =>
-        leaderId !== null && isCaughtUp && stalled === null ? tooSlow : waitsFor ?? tooSlow ?? notReady
-    ),
+    unready: Effect.map(node.status, ({ isCaughtUp, leaderId, stalled, tooSlow, waitsFor }) => {
+      if (drain.isActive()) return draining
+      return leaderId !== null && isCaughtUp && stalled === null ? tooSlow : waitsFor ?? tooSlow ?? notReady
+    }),
     age: Effect.map(node.status, ({ ageMillis }) => ageMillis),
     goesBackTo: Effect.map(node.status, ({ stateFormat }) => oldestReleaseFor(stateFormat))
   })
 })
 
+const draining = "This node is stopping; use another node."
 const notReady = "This node has no leader, or has not caught up with it."
 
 const states = {

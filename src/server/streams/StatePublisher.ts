@@ -1,0 +1,65 @@
+/**
+ * Publishes the changes of a node's state to its connected clients. One fiber polls for all of them, and notifies them
+ * in batches: thousands of writes just after an election would delay the heartbeats, and cause another election.
+ */
+import { Effect, Equal, Iterable, Latch, type Scope } from "effect"
+import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
+import { ClientDrain } from "./ClientDrain.ts"
+
+/** Calls `send` with the current state, and then after each change. Intermediate states may be skipped. */
+export type Subscribe<State> = (send: (state: State) => void) => Effect.Effect<void, never, Scope.Scope>
+
+interface Subscriber<State> {
+  readonly send: (state: State) => void
+  sent: State
+}
+
+const pollMillis = 250
+const batchMillis = 10
+export const batchSize = 32
+
+export const make = Effect.fnUntraced(function*<State>(read: Effect.Effect<State>) {
+  const drain = yield* ClientDrain
+  const subscribers = new Set<Subscriber<State>>()
+  /** In the order of notification, so that frequent changes starve no subscriber. */
+  const outdated = new Set<Subscriber<State>>()
+  const hasSubscribers = yield* Latch.make()
+  let latest: State | undefined
+
+  const observe = Effect.map(read, (state) => {
+    if (latest !== undefined && Equal.equals(state, latest)) return latest
+    for (const subscriber of subscribers) outdated.add(subscriber)
+    return latest = state
+  })
+  const publishBatch = Effect.map(observe, (state) => {
+    for (const subscriber of Iterable.take(outdated, batchSize)) {
+      outdated.delete(subscriber)
+      if (!Equal.equals(subscriber.sent, state)) subscriber.send(subscriber.sent = state)
+    }
+    if (subscribers.size === 0) hasSubscribers.closeUnsafe()
+  })
+  const pause = Effect.suspend(() => {
+    if (outdated.size === 0) return CoalescedTimers.pause(pollMillis)
+    if (!drain.isActive()) return Effect.sleep(batchMillis)
+    // Each notified client dials another node, so the notifications are spread over half of the drain.
+    return Effect.sleep(Math.min(pollMillis, Math.ceil(drain.millisMax / 2 * batchSize / subscribers.size)))
+  })
+  yield* Effect.forkScoped(Effect.forever(hasSubscribers.whenOpen(Effect.andThen(pause, publishBatch))))
+
+  const add = (subscriber: Subscriber<State>) => {
+    subscriber.send(subscriber.sent)
+    subscribers.add(subscriber)
+    return subscriber
+  }
+  const remove = (subscriber: Subscriber<State>) =>
+    Effect.sync(() => {
+      subscribers.delete(subscriber)
+      outdated.delete(subscriber)
+    })
+  const subscribe: Subscribe<State> = (send) =>
+    Effect.acquireRelease(Effect.map(observe, (sent) => add({ send, sent })), remove).pipe(
+      Effect.andThen(hasSubscribers.open),
+      Effect.asVoid
+    )
+  return subscribe
+})

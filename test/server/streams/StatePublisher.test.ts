@@ -1,0 +1,45 @@
+/** The pace at which a node's clients are notified of its state. */
+import { expect, it } from "@effect/vitest"
+import { Array, Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { ClientDrain } from "../../../src/server/streams/ClientDrain.ts"
+import { batchSize, make } from "../../../src/server/streams/StatePublisher.ts"
+
+const setUp = Effect.fnUntraced(function*(batches: number) {
+  const node = { leader: "a" }
+  const subscribe = yield* make(Effect.sync(() => ({ ...node })))
+  const received = Array.replicate("", batches * batchSize)
+  yield* Effect.forEach(received, (_, at) => subscribe(({ leader }) => received[at] += leader))
+  /** The states that the last client of each batch has received. */
+  const after = (millis: number) =>
+    Effect.map(TestClock.adjust(millis), () => Array.chunksOf(received, batchSize).map(Array.lastNonEmpty))
+  return { node, after }
+})
+
+it.effect("a change reaches one batch of clients at a time", () =>
+  Effect.gen(function*() {
+    const { after, node } = yield* setUp(3)
+    node.leader = "b"
+    expect(yield* after(250)).toEqual(["ab", "a", "a"])
+    expect(yield* after(10)).toEqual(["ab", "ab", "a"])
+    expect(yield* after(1_000)).toEqual(["ab", "ab", "ab"])
+  }))
+
+it.effect("after further changes, the most outdated clients are first, and all end with the latest state", () =>
+  Effect.gen(function*() {
+    const { after, node } = yield* setUp(3)
+    node.leader = "b"
+    yield* after(250)
+    node.leader = "c"
+    expect(yield* after(10)).toEqual(["ab", "ac", "a"])
+    node.leader = "a"
+    expect(yield* after(1_000)).toEqual(["aba", "aca", "a"])
+  }))
+
+it.effect("during a drain, the notifications are spread over half of its duration", () =>
+  Effect.gen(function*() {
+    const { after, node } = yield* setUp(4)
+    node.leader = "b"
+    expect(yield* after(250 + 299)).toEqual(["ab", "ab", "ab", "a"])
+    expect(yield* after(1)).toEqual(["ab", "ab", "ab", "ab"])
+  }).pipe(Effect.provideService(ClientDrain, { isActive: () => true, millisMax: 800, run: Effect.void })))
