@@ -72,7 +72,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   /** How long an HTTP connection may be idle. */
   readonly keepAliveMillis: number
   /** How long a stopping node waits for its clients to move to other nodes. */
-  readonly drainMillis: number
+  readonly shutdownDrainMillis: number
   /** The connection limit of each client port, if it is configured. */
   readonly connectionsMax?: number | undefined
   readonly dataDir: string
@@ -156,7 +156,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   streamingApi: values.streamingApi,
   connectionsMax: values.connectionsMax ?? undefined,
   keepAliveMillis: values.keepAliveMillis,
-  drainMillis: values.drainMillis,
+  shutdownDrainMillis: values.shutdownDrainMillis,
   dataDir: values.dataDir ?? `.holdfast/${nodeId}`,
   clusterKeyFile: values.clusterKeyFile,
   tls: tlsOf(values),

@@ -188,10 +188,10 @@ const http = {
     620_000,
     "The idle timeout for HTTP connections; a load balancer with a longer timeout occasionally returns 502"
   ),
-  drainMillis: millis(
-    "drainMillis",
+  shutdownDrainMillis: millis(
+    "shutdownDrainMillis",
     5_000,
-    "How long a stopping node with more than 200 connected clients waits for them to move to other nodes",
+    "How long a stopping node with more than 200 stream and RPC connections waits for its clients to move to other nodes",
     0
   )
 }

@@ -134,7 +134,7 @@ const layer = leadershipTransfer.pipe(
   ),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provide(verifier),
-  Layer.provideMerge(fromConfig(({ drainMillis }) => layerClientDrain(drainMillis))),
+  Layer.provideMerge(fromConfig(({ shutdownDrainMillis }) => layerClientDrain(shutdownDrainMillis))),
   Layer.provideMerge(node),
   Layer.provide([layerTraffic, Layer.effect(CurrentClientMemory, Effect.map(MemoryLimit, clientMemoryFor))]),
   Layer.provide(

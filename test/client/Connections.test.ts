@@ -17,12 +17,14 @@ interface Behavior {
   /** The response time of the first connection, and of all later ones. */
   readonly millis: readonly [number, number]
   readonly rotatesToken?: boolean
+  /** Whether the first node reports, with each response, that it is stopping. */
+  readonly isDraining?: boolean
 }
 
 const unheld = { mode: null, permits: 1, holders: [], lockDelayLeftMs: 0, lastToken: null, queueLength: 0 }
 
 /** Nodes that grant every lock, and count the open connections and sessions. */
-const makeNodes = ({ millis, rotatesToken = false }: Behavior) => {
+const makeNodes = ({ isDraining = false, millis, rotatesToken = false }: Behavior) => {
   const state = { dialed: 0, connections: 0, sessions: new Set<SessionId>(), requests: [] as Array<string> }
   const perform = ({ session }: Group, operation: Operation): Outcome => {
     const { _tag, id } = operation
@@ -54,6 +56,7 @@ const makeNodes = ({ millis, rotatesToken = false }: Behavior) => {
       yield* Effect.andThen(dial, Effect.sleep(1))
       const send = Effect.fnUntraced(function*(groups: ReadonlyArray<Group>) {
         const outcomes = groups.flatMap((group) => group.operations.map((operation) => perform(group, operation)))
+        if (isDraining && isFirst) outcomes.push({ _tag: "Leader", address: null, isDraining })
         yield* Effect.forkIn(Effect.delay(Effect.sync(() => onOutcomes(outcomes)), millis[isFirst ? 0 : 1]), scope)
       })
       const tokenReplaced = rotatesToken && isFirst ? Effect.sleep(1) : Effect.never
@@ -123,3 +126,17 @@ describe("An open client", () => {
       assert.deepStrictEqual([(yield* Fiber.join(freeing))._tag, state.requests], ["NotHolder", ["Look", "Free"]])
     }))
 })
+
+it.effect.each([false, true])(
+  "a holder replaces its connection only if the node is draining: %s",
+  (isDraining) =>
+    Effect.gen(function*() {
+      const { layer, state } = makeNodes({ millis: [1, 1], isDraining })
+      const hold = Effect.flatMap(LockClient, (locks) => locks.withLock("a")(Effect.never))
+      const fiber = yield* Effect.forkChild(Effect.provide(hold, layer))
+      yield* TestClock.adjust(1_000)
+      const { connections, dialed } = state
+      yield* Effect.all([Fiber.interrupt(fiber), TestClock.adjust(5_000)], { concurrency: 2 })
+      assert.deepStrictEqual([dialed, connections], [isDraining ? 2 : 1, 1])
+    })
+)

@@ -208,7 +208,7 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], setting
     tls: noTls,
     identity: null,
     keepAliveMillis: 1,
-    drainMillis: 0,
+    shutdownDrainMillis: 0,
     dataDir: "",
     peers,
     joins: settings.joins ?? false,

@@ -9,7 +9,7 @@ import type { TestNode } from "../support/TestNode.ts"
 import { untilTrue } from "../support/Until.ts"
 
 // No test can pass through the drain's timeout, and a busy machine causes no election.
-const flags = ["--drain-millis=3600000", "--election-millis-min=2000", "--election-millis-max=2500"]
+const flags = ["--shutdown-drain-millis=3600000", "--election-millis-min=2000", "--election-millis-max=2500"]
 
 const connectMany = Effect.fnUntraced(function*({ httpPort }: TestNode) {
   const clients = Array.makeBy(remainingConnectionsMax + 1, () => {
@@ -47,7 +47,9 @@ it.live("a stopping leader notifies its clients, serves them until they have lef
 it.live("nodes that stop together do not wait for clients that cannot move", () =>
   Effect.gen(function*() {
     const { nodes } = yield* Cluster.start({ flags })
+    yield* Cluster.caughtUp(nodes)
     yield* Effect.forEach(nodes, connectMany)
     for (const node of nodes) yield* node.process().kill("SIGTERM")
     for (const node of nodes) assert.strictEqual((yield* node.process().ended).code, 0)
+    for (const node of nodes) assert.include(node.said(), "draining clients")
   }))

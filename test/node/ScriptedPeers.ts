@@ -216,7 +216,7 @@ const config = (timings: Timings) =>
     tls: noTls,
     identity: null,
     keepAliveMillis: 1,
-    drainMillis: 0,
+    shutdownDrainMillis: 0,
     dataDir: "",
     peers: new Map([self, ...peers].map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }])),
     joins: false,

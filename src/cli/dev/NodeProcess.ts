@@ -42,8 +42,8 @@ export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOpt
     process.execPath,
     [process.argv[1] ?? "", ...node.args, "--until-stdin-ends"],
     {
-      // If all nodes waited to join, none would bootstrap the cluster.
-      env: { ...env, [JoinVariable.name]: "false" },
+      // If all nodes waited to join, none would bootstrap the cluster. A drain could outlast `killMillis`.
+      env: { ...env, [JoinVariable.name]: "false", HOLDFAST_SHUTDOWN_DRAIN_MILLIS: "0" },
       extendEnv: true,
       forceKillAfter: killMillis
     }

@@ -34,7 +34,7 @@ export const watch = Effect.fnUntraced(function*(
         startTimeout()
       })
   )
-  const prepared = Effect.tap(Deferred.await(arrived), Effect.map(prepare, startTimeout))
+  const prepared = Effect.tap(Deferred.await(arrived), Effect.ensuring(prepare, Effect.sync(startTimeout)))
   return Fiber.join(yield* Effect.forkScoped(prepared))
 })
 

@@ -106,6 +106,8 @@ export class NodeConnection {
       kind,
       onNode: (state) => this.#setState(state),
       onRequestLost: (attempt, why) => {
+        // Any response to a ping shows that the stream works.
+        if (attempt === this.#pingId) return onEvent({ type: "pong", id })
         if (attempt === this.#report?.id) {
           this.#report = null
           return

@@ -198,7 +198,7 @@ export class ConnectionManager {
     return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
   }
 
-  /** The delay that the waits tolerate, which grows with the age of the newest. */
+  /** The acceptable delay for waiters, which grows with the age of the newest wait. */
   get #waitDelayMillis(): number {
     return Math.min(divide(this.#now - this.#newWaitAt, 4), constants.waitPingMillisMax)
   }

@@ -3,7 +3,7 @@
  * connections at once would need longer to reconnect than their leases last. The node therefore reports that it is not
  * ready, and keeps serving each client until that client has replaced its connection.
  */
-import { Context, Effect, Layer, Schedule } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { Traffic } from "../metrics/TrafficCounters.ts"
 
@@ -21,25 +21,30 @@ export const ClientDrain = Context.Reference<ClientDrain>("server/ClientDrain", 
 /** The other nodes can accept this many connections in about a second. */
 export const remainingConnectionsMax = 200
 
+/** If leadership keeps returning, the other nodes are down or stopping too, and the clients cannot move. */
+const transfersMax = 3
+
+const pollMillis = 100
+
 export const layerClientDrain = (millisMax: number) =>
   Layer.effect(
     ClientDrain,
     Effect.gen(function*() {
       const [node, traffic] = [yield* RaftNode, yield* Traffic]
       const connections = () => traffic.streamConnections + traffic.rpcConnections
-      // If all nodes stop together, leadership returns to a stopping node, so that none waits for the others.
-      const isUseful = Effect.map(
-        node.status,
-        ({ role, stalled }) =>
-          connections() > remainingConnectionsMax && role !== "Leader" && (stalled ?? node.freshness.staleness) === null
-      )
       let isActive = false
       const run = Effect.gen(function*() {
         if (millisMax === 0 || connections() <= remainingConnectionsMax) return
-        yield* node.handOver
         isActive = true
         yield* Effect.annotateLogs(Effect.logInfo("draining clients before shutdown"), { connections: connections() })
-        yield* Effect.repeat(isUseful, { while: (useful) => useful, schedule: Schedule.spaced("100 millis") })
+        let transfers = 0
+        while (connections() > remainingConnectionsMax && node.freshness.staleness !== "leaderless") {
+          if ((yield* node.status).role === "Leader") {
+            if (transfers++ === transfersMax) return
+            yield* node.handOver
+          }
+          yield* Effect.sleep(pollMillis)
+        }
       })
       return { isActive: () => isActive, millisMax, run: Effect.asVoid(Effect.timeoutOption(run, millisMax)) }
     })

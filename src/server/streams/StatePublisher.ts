@@ -25,10 +25,13 @@ export const make = Effect.fnUntraced(function*<State>(read: Effect.Effect<State
   const outdated = new Set<Subscriber<State>>()
   const hasSubscribers = yield* Latch.make()
   let latest: State | undefined
+  /** The batches that the latest change takes, however many clients disconnect meanwhile. */
+  let batches = 0
 
   const observe = Effect.map(read, (state) => {
     if (latest !== undefined && Equal.equals(state, latest)) return latest
     for (const subscriber of subscribers) outdated.add(subscriber)
+    batches = outdated.size / batchSize
     return latest = state
   })
   const publishBatch = Effect.map(observe, (state) => {
@@ -42,7 +45,7 @@ export const make = Effect.fnUntraced(function*<State>(read: Effect.Effect<State
     if (outdated.size === 0) return CoalescedTimers.pause(pollMillis)
     if (!drain.isActive()) return Effect.sleep(batchMillis)
     // Each notified client dials another node, so the notifications are spread over half of the drain.
-    return Effect.sleep(Math.min(pollMillis, Math.ceil(drain.millisMax / 2 * batchSize / subscribers.size)))
+    return Effect.sleep(Math.min(pollMillis, Math.ceil(drain.millisMax / 2 / batches)))
   })
   yield* Effect.forkScoped(Effect.forever(hasSubscribers.whenOpen(Effect.andThen(pause, publishBatch))))
 

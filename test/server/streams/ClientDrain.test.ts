@@ -10,8 +10,8 @@ import { stub } from "../../support/Stub.ts"
 /** Starts the drain of a leader that has one connection too many. */
 const start = Effect.fnUntraced(function*(millisMax: number, change: object = {}) {
   const connections = { streamConnections: remainingConnectionsMax, rpcConnections: 1 }
-  const node = { ...makeTraffic(), ...connections, role: "Leader", stalled: null, staleness: null, ...change }
-  const handOver = Effect.sync(() => node.role = "Follower")
+  const node = { ...makeTraffic(), ...connections, role: "Leader", canTransfer: true, staleness: null, ...change }
+  const handOver = Effect.sync(() => node.role = node.canTransfer ? "Follower" : "Leader")
   const layer = Layer.provide(layerClientDrain(millisMax), [
     Layer.succeed(RaftNode, stub({ status: Effect.succeed(node), freshness: node, handOver })),
     Layer.succeed(Traffic, node)
@@ -28,16 +28,25 @@ it.effect("a drain whose clients stay ends at its timeout", () =>
     expect([yield* hasEndedAfter(4_999), isActive(), yield* hasEndedAfter(1)]).toEqual([false, true, true])
   }))
 
-it.effect.each([{ rpcConnections: 0 }, { role: "Leader" }, { staleness: "leaderless" }, { stalled: "ENOSPC" }])(
+it.effect.each([{ rpcConnections: 0 }, { role: "Leader", canTransfer: false }, { staleness: "leaderless" }])(
   "a drain ends early after the change %j",
   (change) =>
     Effect.gen(function*() {
       const { hasEndedAfter, node } = yield* start(5_000)
       expect(yield* hasEndedAfter(1_000)).toBe(false)
       Object.assign(node, change)
-      expect(yield* hasEndedAfter(100)).toBe(true)
+      expect(yield* hasEndedAfter(300)).toBe(true)
     })
 )
+
+it.effect("a drain continues after a failed transfer, an election and a lag", () =>
+  Effect.gen(function*() {
+    const { hasEndedAfter, node } = yield* start(5_000, { canTransfer: false })
+    for (const change of [{ canTransfer: true }, { role: "Leader" }, { staleness: "behind" }]) {
+      Object.assign(node, change)
+      expect([yield* hasEndedAfter(1_000), node.role]).toEqual([false, "Follower"])
+    }
+  }))
 
 it.effect("a node with few clients, or with a timeout of 0, does not drain", () =>
   Effect.gen(function*() {

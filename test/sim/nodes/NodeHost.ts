@@ -320,7 +320,7 @@ export class NodeHost implements ObservedNode {
       tls: noTls,
       identity: null,
       keepAliveMillis: 1,
-      drainMillis: 0,
+      shutdownDrainMillis: 0,
       dataDir: this.#dataDir,
       // A joining node lists all potential leaders. A spare that does not join lists more than the initial voters.
       peers: new Map(

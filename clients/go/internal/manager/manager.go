@@ -188,7 +188,7 @@ func (m *Manager) renewalMillis() int64 {
 	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millisMax), 0)
 }
 
-// waitDelayMillis returns the delay that the waits tolerate, which grows with the age of the newest.
+// waitDelayMillis returns the acceptable delay for waiters, which grows with the age of the newest wait.
 func (m *Manager) waitDelayMillis() int64 { return min((m.now-m.newWaitAt)/4, waitPingMillisMax) }
 
 func (m *Manager) timeoutMillis() int64 {

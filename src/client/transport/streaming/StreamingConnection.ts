@@ -93,7 +93,7 @@ export class StreamingConnection {
     const { status } = item
     const outcome = Messages.decodeResponse(operation, id, item)
     if (Option.isSome(outcome)) outcomes.push(outcome.value)
-    // A new connection would not cure an overloaded gateway or an internal error, so only this request is retried.
+    // A new connection would not help with an overloaded gateway or an internal error, so only the request is retried.
     else if (typeof status === "number" && isRetryableStatus(status)) {
       this.#listener.onRequestLost?.(id, `responded with status ${status}`)
     } else return false

@@ -171,7 +171,7 @@ class ConnectionManager:
 
     @property
     def _wait_delay_millis(self) -> int:
-        """The delay that the waits tolerate, which grows with the age of the newest."""
+        """The acceptable delay for waiters, which grows with the age of the newest wait."""
         return min((self._now - self._new_wait_at) // 4, c.WAIT_PING_MILLIS_MAX)
 
     @property

@@ -220,7 +220,7 @@ public final class ConnectionManager {
         return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, max) : 0;
     }
 
-    /** The delay that the waits tolerate, which grows with the age of the newest. */
+    /** The acceptable delay for waiters, which grows with the age of the newest wait. */
     private long waitDelayMillis() {
         return Math.min((now - newWaitAt) / 4, Constants.WAIT_PING_MAX);
     }
