@@ -191,7 +191,7 @@ const http = {
   shutdownDrainMillis: millis(
     "shutdownDrainMillis",
     5_000,
-    "How long a stopping node with more than 200 stream and RPC connections waits for its clients to move to other nodes",
+    "How long a stopping node with more than 200 stream and RPC connections waits for its clients to leave",
     0
   )
 }
