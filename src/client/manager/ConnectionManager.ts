@@ -112,6 +112,9 @@ export class ConnectionManager {
     this.#tickedAt = now
     this.#load = load
     this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
+    // A busy client whose responses are usually slow must not treat each outlier as a fault.
+    const adaptedMillis = Math.min(4 * this.#stalledMillis, constants.timeoutMillis)
+    if (load.hasProgress && adaptedMillis > this.#decayedTimeoutMillis) this.#raiseTimeout(adaptedMillis)
     // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
     const isAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
     const counted = isAtRisk ? elapsed : Math.min(elapsed, this.requestTickMillis + constants.busyTickMillis)

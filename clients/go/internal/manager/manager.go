@@ -104,6 +104,10 @@ func (m *Manager) tick(load Load) {
 	elapsed := m.now - m.tickedAt
 	m.tickedAt, m.load = m.now, load
 	m.isRenewingInBulk = load.Renewals >= choose(m.isRenewingInBulk, 1, bulkRenewals)
+	// A busy client whose responses are usually slow must not treat each outlier as a fault.
+	if adapted := min(4*m.stalledMillis, timeoutMillis); load.HasProgress && adapted > m.decayedTimeoutMillis() {
+		m.raiseTimeout(adapted)
+	}
 	// A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
 	isAtRisk := load.LeaseMillis < load.TTLMillis/3
 	counted := choose(isAtRisk, elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))

@@ -88,6 +88,10 @@ class ConnectionManager:
         now, elapsed = self._now, self._now - self._ticked_at
         self._ticked_at, self._load = now, load
         self._is_renewing_in_bulk = load.renewals >= (1 if self._is_renewing_in_bulk else c.BULK_RENEWALS)
+        # A busy client whose responses are usually slow must not treat each outlier as a fault.
+        adapted_millis = min(4 * self._stalled_millis, c.TIMEOUT_MILLIS)
+        if load.has_progress and adapted_millis > self._decayed_timeout_millis:
+            self._raise_timeout(adapted_millis)
         # A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         is_at_risk = load.lease_millis < load.ttl_millis // 3
         counted = elapsed if is_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)

@@ -129,6 +129,11 @@ public final class ConnectionManager {
         long elapsed = now - tickedAt;
         tickedAt = now;
         isRenewingInBulk = load.renewals() >= (isRenewingInBulk ? 1 : Constants.BULK_RENEWALS);
+        // A busy client whose responses are usually slow must not treat each outlier as a fault.
+        long adapted = Math.min(4 * stalledMillis, Constants.TIMEOUT);
+        if (load.hasProgress() && adapted > decayedTimeoutMillis()) {
+            raiseTimeout(adapted);
+        }
         // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         boolean isAtRisk = load.leaseMillis() < load.ttlMillis() / 3;
         long counted = isAtRisk ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
