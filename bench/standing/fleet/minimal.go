@@ -98,13 +98,15 @@ func (c *minimalClient) maintainConnections(now time.Time) {
 		c.active, c.spare, c.overdueAt = c.spare, c.active, time.Time{}
 	}
 	// Without a connection, a second attempt may start, because the first may have reached a frozen node.
-	if c.spare == nil && (c.dials == 0 || c.dials == 1 && c.active == nil) && now.After(c.dialAt) {
+	if !c.hasReadySpare() && (c.dials == 0 || c.dials == 1 && c.active == nil) && now.After(c.dialAt) {
 		c.nextURL++
 		c.dials++
 		c.dialAt = afterAbout(c.responseTimeout() << min(c.fails, 3))
 		go c.connect(c.URLs[c.nextURL%len(c.URLs)])
 	}
 }
+
+func (c *minimalClient) hasReadySpare() bool { return c.spare != nil && c.spare.ready }
 
 // connect opens a connection and reads from it until it closes.
 func (c *minimalClient) connect(url string) {
@@ -138,15 +140,20 @@ func (c *minimalClient) receive(conn *connection, received item) {
 		conn.nodeID, conn.ready = received.NodeID, received.Ready
 		if isNew {
 			c.add(conn)
+		} else if !conn.ready {
+			c.dialAt = afterAbout(c.ttl() / 3)
 		}
 	}
 }
 
 func (c *minimalClient) add(conn *connection) {
-	if c.spare != nil || c.active != nil && c.active.nodeID == conn.nodeID {
+	if c.hasReadySpare() || c.active != nil && c.active.nodeID == conn.nodeID {
 		c.fails++
 		conn.socket.Close()
 		return
+	}
+	if c.spare != nil {
+		c.spare.socket.Close()
 	}
 	c.spare, c.fails, c.dialAt = conn, 0, afterAbout(c.responseTimeout())
 }
