@@ -26,6 +26,7 @@ const flags = {
   clientNames: Flags.selection("client", Record.keys(clients)),
   clients: Flags.count("size", 1_500, "Clients in the fleet"),
   rate: Flags.count("rate", 150, "Clients that start per second in a ramp"),
+  drainSeconds: Flags.count("drain", 30, "Seconds for which a stopping node drains its clients, as in the chart"),
   release: release("release", "the nodes"),
   packageRelease: release("package-release", "Holdfast's client packages"),
   seconds: Flags.seconds(10),

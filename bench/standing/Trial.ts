@@ -22,6 +22,7 @@ export interface Options {
   readonly rate: number
   /** The duration of the steady state. */
   readonly seconds: number
+  readonly drainSeconds: number
 }
 
 export interface Figures {
@@ -53,7 +54,9 @@ const settle = Effect.sleep("12 seconds")
 
 /** Starts the nodes, the load balancer if any, and the established holders. */
 const prepare = Effect.fnUntraced(function*(options: Options, hasBalancer = false) {
-  const system = yield* systems[options.system]({ ...loopback, within: nodesCore, launcher: options.launcher })
+  // Earlier releases would reject the flag, but ignore the variable.
+  const within = [...nodesCore, "env", `HOLDFAST_SHUTDOWN_DRAIN_MILLIS=${1_000 * options.drainSeconds}`]
+  const system = yield* systems[options.system]({ ...loopback, within, launcher: options.launcher })
   const { certificate, key, members } = system
   const upstreams = members.map(({ address }) => address)
   const connectionsMax = 4 * (options.clients + established.clients)

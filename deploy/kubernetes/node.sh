@@ -70,6 +70,7 @@ start() {
   fi
   if [ "$number" -eq 0 ]; then remove_absent_members & fi
   if [ -d "$restored" ]; then export HOLDFAST_DATA_DIR="$restored"; fi
+  export HOLDFAST_SHUTDOWN_DRAIN_MILLIS="${HOLDFAST_SHUTDOWN_DRAIN_MILLIS:-30000}"
   exec holdfast start --node-id "$HOSTNAME" --peers "$peers" $join
 }
 
@@ -82,7 +83,7 @@ await_links() {
   done
 }
 
-# Kubernetes kills the node when the pod's grace period ends, and the node needs ten seconds of it to stop.
+# Kubernetes kills the node when the pod's grace period ends, and the node needs up to 40 seconds of it to stop.
 leave() {
   # Services keep routing requests to this pod for a few more seconds.
   sleep 5

@@ -27,7 +27,7 @@ spec:
         checksum/script: ef19e45374ee0b84932519ba36300e57bdb9e84e5a1df2d143436737ba398b5e
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten after it has drained its clients.
-      terminationGracePeriodSeconds: 40
+      terminationGracePeriodSeconds: 65
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

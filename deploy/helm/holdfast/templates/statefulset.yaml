@@ -35,7 +35,7 @@ spec:
         {{- toYaml (merge (dict "checksum/script" (.Files.Get "files/node.sh" | sha256sum)) .Values.podAnnotations) | nindent 8 }}
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten after it has drained its clients.
-      terminationGracePeriodSeconds: {{ add 35 (div (add 999 (int (.Values.settings.shutdownDrainMillis | default 5000))) 1000) }}
+      terminationGracePeriodSeconds: {{ add 35 (div (add 999 (int (.Values.settings.shutdownDrainMillis | default 30000))) 1000) }}
       {{- if .Values.workloadIdentity.enabled }}
       serviceAccountName: {{ $name }}
       {{- end }}
