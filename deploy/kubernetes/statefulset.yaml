@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: ef19e45374ee0b84932519ba36300e57bdb9e84e5a1df2d143436737ba398b5e
+        checksum/script: dd7ba1143813ebc64c9594307eea2e0f3e0d6860c1ea02f018ceb1241daae579
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten after it has drained its clients.
       terminationGracePeriodSeconds: 65

@@ -155,12 +155,12 @@ describe("deploy/kubernetes", () => {
     assert.match(said, /,holdfast-3@holdfast-3.holdfast.locks.svc:9081 --join$/)
   })
 
-  it.each(["holdfast-0", "holdfast-3"])("the preStop hook of %s waits 5 s, and leaves 10 s to stop", (name) => {
+  it.each(["holdfast-0", "holdfast-3"])("the preStop hook of %s waits 5 s, and leaves 40 s to stop", (name) => {
     const { spec: { template: { spec: pod } } } = parse(read("statefulset.yaml"))
     const { said } = run(name, "leave")
     const seconds = said.split("\n").map(Number)
     assert.isAtLeast(seconds[0]!, 5)
-    assert.isAtMost(seconds.reduce((sum, each) => sum + each, 10), pod.terminationGracePeriodSeconds)
+    assert.isAtMost(seconds.reduce((sum, each) => sum + each, 40), pod.terminationGracePeriodSeconds)
   })
 
   it.each([
