@@ -124,7 +124,7 @@ func TestSwitchRepeatsOnlyTheOpensInFlightAndEndsTheirSurplusSessions(t *testing
 		})
 		locks := s.hold(maxStreamOpens + 10)
 		s.runTo(3 * time.Second)
-		wantEqual(s.T, "ended sessions", s.endedSessions(), maxStreamOpens)
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), maxStreamOpens)
 		s.wantGranted(true, locks...)
 	})
 }

@@ -72,7 +72,7 @@ func TestWaiterThatKeepsLosingItsSessionOrItsPlaceStopsAtTheDeadline(t *testing.
 		wantError(s.T, err, ErrUnavailable)
 		s.runTo(4 * time.Second)
 		s.wantSent("acquire", "0s 1s 2s")
-		wantEqual(s.T, "ended sessions", s.endedSessions(), len(s.sent("open")))
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), len(s.sent("open")))
 	})
 }
 
@@ -422,6 +422,6 @@ func TestCanceledOpensAreUndoneUpToTheLimitOfLateAttempts(t *testing.T) {
 			wantError(s.T, err, context.DeadlineExceeded)
 		}
 		s.runTo(2 * time.Second)
-		wantEqual(s.T, "ended sessions", s.endedSessions(), maxLateAttempts)
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), maxLateAttempts)
 	})
 }
