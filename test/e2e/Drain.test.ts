@@ -1,9 +1,10 @@
 /** Real nodes that receive SIGTERM while many clients are connected. */
 import { assert, it } from "@effect/vitest"
-import { Array, Effect } from "effect"
+import { Effect } from "effect"
 import type { Outcome } from "../../src/api/rpc/StreamProtocol.ts"
 import * as StreamProtocolClient from "../../src/client/transport/StreamProtocolClient.ts"
 import { remainingConnectionsMax } from "../../src/server/streams/ClientDrain.ts"
+import { connect, type Item } from "../ports/http/streaming/RawWebSocket.ts"
 import * as Cluster from "../support/Cluster.ts"
 import type { TestNode } from "../support/TestNode.ts"
 import { untilTrue } from "../support/Until.ts"
@@ -12,16 +13,12 @@ import { untilTrue } from "../support/Until.ts"
 const flags = ["--shutdown-drain-millis=3600000", "--election-millis-min=2000", "--election-millis-max=2500"]
 
 const connectMany = Effect.fnUntraced(function*({ httpPort }: TestNode) {
-  const clients = Array.makeBy(remainingConnectionsMax + 1, () => {
-    const client = { socket: new WebSocket(`ws://127.0.0.1:${httpPort}/v1/stream`), received: "" }
-    client.socket.addEventListener("message", ({ data }) => client.received += String(data))
-    return client
-  })
+  const clients = yield* Effect.replicateEffect(connect(`127.0.0.1:${httpPort}`), remainingConnectionsMax + 1)
+  for (const { first } of clients) assert.include(first, { ready: true })
   const close = Effect.sync(() => clients.forEach(({ socket }) => socket.close()))
-  yield* Effect.addFinalizer(() => close)
-  const send = (request: object) => clients.forEach(({ socket }) => socket.send(JSON.stringify([request])))
-  const receive = (text: string) => untilTrue(() => clients.every(({ received }) => received.includes(text)))
-  yield* receive(`"ready":true`)
+  const send = (request: Item) => clients.forEach(({ socket }) => socket.send(JSON.stringify([request])))
+  const receive = (until: (item: Item) => boolean) =>
+    Effect.forEach(clients, ({ next }) => Effect.repeat(next, { until }))
   // Otherwise the node's idle timeout would end the drain.
   yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.sync(() => send({ id: 0, op: "ping" })), "10 seconds")))
   return { close, send, receive }
@@ -35,11 +32,11 @@ it.live("a stopping leader notifies its clients, serves them until they have lef
     const rpcAddress = { host: "127.0.0.1", port: leader.rpcPort }
     yield* (yield* StreamProtocolClient.open(rpcAddress, (batch) => void outcomes.push(...batch))).ready
     yield* leader.process().kill("SIGTERM")
-    yield* clients.receive(`"ready":false`)
+    yield* clients.receive(({ ready }) => ready === false)
     yield* untilTrue(() => outcomes.some((outcome) => "isDraining" in outcome))
     assert.strictEqual((yield* leader.request("GET", "/readyz")).status, 503)
     clients.send({ id: 1, op: "open", ttlMs: 60_000 })
-    yield* clients.receive(`"status":201`)
+    yield* clients.receive(({ status }) => status === 201)
     yield* clients.close
     assert.strictEqual((yield* leader.process().ended).code, 0)
   }))

@@ -20,6 +20,16 @@ const start = Effect.fnUntraced(function*(prepare: (nodes: ScriptedNodes) => unk
   return { nodes, client, sent, wait, lock: yield* Fiber.join(acquiring) }
 })
 
+/** Starts a wait, sends this response to it, and leaves time for a retry. */
+const respondToWait = Effect.fnUntraced(function*(response: object) {
+  const { nodes, sent, wait } = yield* start()
+  const waiting = yield* wait
+  const { id, seq } = sent("acquire").at(-1)!
+  nodes.peer.push({ id, ...response })
+  yield* pass(500)
+  return { nodes, sent, seq, waiting }
+})
+
 const all = ["node1", "node2", "node3"]
 
 describe("Messages of the streaming API", () => {
@@ -61,11 +71,7 @@ describe("Messages of the streaming API", () => {
     "after the status %d, an acquire is retried on the same connection",
     (status) =>
       Effect.gen(function*() {
-        const { nodes, sent, wait } = yield* start()
-        const waiting = yield* wait
-        const { id, seq } = sent("acquire").at(-1)!
-        nodes.peer.push({ id, status })
-        yield* pass(500)
+        const { nodes, sent, seq, waiting } = yield* respondToWait({ status })
         assert.isUndefined(waiting.pollUnsafe())
         assert.deepStrictEqual([nodes.dials, sent("acquire").filter((request) => request.seq === seq).length], [1, 2])
       })
@@ -75,11 +81,7 @@ describe("Messages of the streaming API", () => {
     "the response %j to an acquire grants nothing, and the acquire is resent on a new connection",
     (response) =>
       Effect.gen(function*() {
-        const { nodes, sent, wait } = yield* start()
-        const waiting = yield* wait
-        const { id, seq } = sent("acquire").at(-1)!
-        nodes.peer.push({ id, ...response })
-        yield* pass(500)
+        const { sent, seq, waiting } = yield* respondToWait(response)
         assert.isUndefined(waiting.pollUnsafe())
         assert.deepStrictEqual(sent("acquire").map(({ seq }) => seq), [seq])
       })
