@@ -112,9 +112,6 @@ export class ConnectionManager {
     this.#tickedAt = now
     this.#load = load
     this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
-    // A busy client whose responses are usually slow must not treat each outlier as a fault.
-    const adaptedMillis = Math.min(4 * this.#stalledMillis, constants.timeoutMillis)
-    if (load.hasProgress && adaptedMillis > this.#decayedTimeoutMillis) this.#raiseTimeout(adaptedMillis)
     // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
     const isAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
     const counted = isAtRisk ? elapsed : Math.min(elapsed, this.requestTickMillis + constants.busyTickMillis)
@@ -197,13 +194,8 @@ export class ConnectionManager {
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
   get #renewalMillis(): number {
     const { leaseMillis, renewals, requests, waits } = this.#load
-    const millisMax = waits === 0 || this.#isRenewingInBulk ? constants.renewalMillisMax : this.#waitDelayMillis
-    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
-  }
-
-  /** The acceptable delay for waiters, which grows with the age of the newest wait. */
-  get #waitDelayMillis(): number {
-    return Math.min(divide(this.#now - this.#newWaitAt, 4), constants.waitPingMillisMax)
+    const isOnlyRenewing = renewals > 0 && requests === renewals && (waits === 0 || this.#isRenewingInBulk)
+    return isOnlyRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
   }
 
   get #timeoutMillis(): number {
@@ -279,7 +271,11 @@ export class ConnectionManager {
     }
     let intervalMillis = divide(2 * connection.state.idleMillis, 3)
     if (connection === this.#active && this.#load.waits > 0) {
-      intervalMillis = Math.min(intervalMillis, Math.max(this.#waitDelayMillis, constants.pingMillis))
+      const waitPingMillis = divide(this.#now - this.#newWaitAt, 4)
+      intervalMillis = Math.min(
+        intervalMillis,
+        clamp(waitPingMillis, constants.pingMillis, constants.waitPingMillisMax)
+      )
     }
     // Before a switch is due, pings show which connections work at all.
     const isConfirmed = connection !== this.#active && this.#now <= Math.max(openedAt, respondedAt)

@@ -218,29 +218,6 @@ describe("a faulty cluster", () => {
       expect(world.count("switch") + world.count("resend")).toBe(0)
     }))
 
-  it("a slow renewal moves a new waiter, but not a long one", () =>
-    scenario("slow-renewal-of-waiter", {}, (world) => {
-      establish(world)
-      world.wait()
-      world.run(20_000)
-      world.change(world.nodes, { responseMillis: 1_500 })
-      world.run(6_000)
-      expect(world.count("switch")).toBe(0)
-      world.wait()
-      world.run(1_400)
-      expect(world.count("switch")).toBe(1)
-    }))
-
-  it("a busy client of a loaded cluster stays at the leader when a response takes twice as long as usual", () =>
-    scenario("busy-outlier", {}, (world) => {
-      world.change(world.nodes, { responseMillis: 110 })
-      world.beBusy(4_000)
-      world.run(3_000)
-      world.change(world.nodes, { responseMillis: 220 })
-      world.run(1_000)
-      expect([world.active?.node.id, world.count("switch")]).toEqual(["a", 0])
-    }))
-
   it("slow renewals of a long lease are not duplicated", () =>
     scenario("slow-renewals", {}, (world) => {
       establish(world, 60_000)

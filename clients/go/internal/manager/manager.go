@@ -104,10 +104,6 @@ func (m *Manager) tick(load Load) {
 	elapsed := m.now - m.tickedAt
 	m.tickedAt, m.load = m.now, load
 	m.isRenewingInBulk = load.Renewals >= choose(m.isRenewingInBulk, 1, bulkRenewals)
-	// A busy client whose responses are usually slow must not treat each outlier as a fault.
-	if adapted := min(4*m.stalledMillis, timeoutMillis); load.HasProgress && adapted > m.decayedTimeoutMillis() {
-		m.raiseTimeout(adapted)
-	}
 	// A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
 	isAtRisk := load.LeaseMillis < load.TTLMillis/3
 	counted := choose(isAtRisk, elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
@@ -188,12 +184,10 @@ func (m *Manager) baseTimeoutMillis() int64 {
 
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
 func (m *Manager) renewalMillis() int64 {
-	millisMax := choose(m.load.Waits == 0 || m.isRenewingInBulk, renewalMillisMax, m.waitDelayMillis())
-	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millisMax), 0)
+	isOnlyRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals &&
+		(m.load.Waits == 0 || m.isRenewingInBulk)
+	return choose(isOnlyRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
 }
-
-// waitDelayMillis returns the acceptable delay for waiters, which grows with the age of the newest wait.
-func (m *Manager) waitDelayMillis() int64 { return min((m.now-m.newWaitAt)/4, waitPingMillisMax) }
 
 func (m *Manager) timeoutMillis() int64 {
 	return max(m.renewalMillis(), m.scaled(choose(m.hasCaller(), m.baseTimeoutMillis(), Never), 6))
@@ -276,7 +270,7 @@ func (m *Manager) monitor(c *connection) {
 	}
 	intervalMillis := 2 * c.state.IdleMillis / 3
 	if c == m.active && m.load.Waits > 0 {
-		intervalMillis = min(intervalMillis, max(m.waitDelayMillis(), pingMillis))
+		intervalMillis = min(intervalMillis, clamp((m.now-m.newWaitAt)/4, pingMillis, waitPingMillisMax))
 	}
 	// Before a switch is due, pings show which connections work at all.
 	isInDoubt := 2*m.stalledMillis > m.timeoutMillis() && m.active != nil &&

@@ -88,10 +88,6 @@ class ConnectionManager:
         now, elapsed = self._now, self._now - self._ticked_at
         self._ticked_at, self._load = now, load
         self._is_renewing_in_bulk = load.renewals >= (1 if self._is_renewing_in_bulk else c.BULK_RENEWALS)
-        # A busy client whose responses are usually slow must not treat each outlier as a fault.
-        adapted_millis = min(4 * self._stalled_millis, c.TIMEOUT_MILLIS)
-        if load.has_progress and adapted_millis > self._decayed_timeout_millis:
-            self._raise_timeout(adapted_millis)
         # A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         is_at_risk = load.lease_millis < load.ttl_millis // 3
         counted = elapsed if is_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
@@ -170,13 +166,8 @@ class ConnectionManager:
     def _renewal_millis(self) -> int:
         """Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease."""
         load = self._load
-        millis_max = c.RENEWAL_MILLIS_MAX if load.waits == 0 or self._is_renewing_in_bulk else self._wait_delay_millis
-        return min(load.lease_millis // 2, millis_max) if load.requests == load.renewals > 0 else 0
-
-    @property
-    def _wait_delay_millis(self) -> int:
-        """The acceptable delay for waiters, which grows with the age of the newest wait."""
-        return min((self._now - self._new_wait_at) // 4, c.WAIT_PING_MILLIS_MAX)
+        is_only_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or self._is_renewing_in_bulk)
+        return min(load.lease_millis // 2, c.RENEWAL_MILLIS_MAX) if is_only_renewing else 0
 
     @property
     def _timeout_millis(self) -> int:
@@ -251,7 +242,7 @@ class ConnectionManager:
                 address.probe_id = 0
         interval = 2 * connection.state.idle_millis // 3
         if connection is self._active and self._load.waits > 0:
-            interval = min(interval, max(self._wait_delay_millis, c.PING_MILLIS))
+            interval = min(interval, clamp((now - self._new_wait_at) // 4, c.PING_MILLIS, c.WAIT_PING_MILLIS_MAX))
         # Before a switch is due, pings show which connections work at all.
         is_in_doubt = self._active is not None and 2 * self._stalled_millis > self._timeout_millis
         is_confirmed = connection is not self._active and now <= max(opened_at, connection.responded_at)

@@ -129,11 +129,6 @@ public final class ConnectionManager {
         long elapsed = now - tickedAt;
         tickedAt = now;
         isRenewingInBulk = load.renewals() >= (isRenewingInBulk ? 1 : Constants.BULK_RENEWALS);
-        // A busy client whose responses are usually slow must not treat each outlier as a fault.
-        long adapted = Math.min(4 * stalledMillis, Constants.TIMEOUT);
-        if (load.hasProgress() && adapted > decayedTimeoutMillis()) {
-            raiseTimeout(adapted);
-        }
         // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         boolean isAtRisk = load.leaseMillis() < load.ttlMillis() / 3;
         long counted = isAtRisk ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
@@ -221,13 +216,9 @@ public final class ConnectionManager {
 
     /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
     private long renewalMillis() {
-        long max = load.waits() == 0 || isRenewingInBulk ? Constants.RENEWAL_MAX : waitDelayMillis();
-        return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, max) : 0;
-    }
-
-    /** The acceptable delay for waiters, which grows with the age of the newest wait. */
-    private long waitDelayMillis() {
-        return Math.min((now - newWaitAt) / 4, Constants.WAIT_PING_MAX);
+        boolean isOnlyRenewing =
+                load.renewals() > 0 && load.requests() == load.renewals() && (load.waits() == 0 || isRenewingInBulk);
+        return isOnlyRenewing ? Math.min(load.leaseMillis() / 2, Constants.RENEWAL_MAX) : 0;
     }
 
     private long timeoutMillis() {
@@ -300,7 +291,7 @@ public final class ConnectionManager {
         }
         long interval = 2 * stream.state.idleMillis() / 3;
         if (stream == active && load.waits() > 0) {
-            interval = Math.min(interval, Math.max(waitDelayMillis(), Constants.PING));
+            interval = Math.min(interval, clamp((now - newWaitAt) / 4, Constants.PING, Constants.WAIT_PING_MAX));
         }
         // Before a switch is due, pings show which connections work at all.
         boolean isInDoubt = 2 * stalledMillis > timeoutMillis()
