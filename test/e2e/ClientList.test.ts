@@ -1,13 +1,12 @@
 /**
  * The list of clients and the reported losses of a real cluster, through the API, the command line and a browser.
  */
-import { WebSocket } from "@effect/platform-node/NodeWS"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { once } from "node:events"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import { framed, streamPreamble } from "../../src/api/rpc/Wire.ts"
 import { mutexClient } from "../ports/etcd/support/Mutex.ts"
+import { connect } from "../ports/http/streaming/RawWebSocket.ts"
 import * as RawRpc from "../ports/rpc/RawRpc.ts"
 import { axeViolations } from "../support/Axe.ts"
 import * as Browser from "../support/Browser.ts"
@@ -27,10 +26,8 @@ const lossOf = (token: number) => ({ name: "invoices", token, cause: "paused", d
 /** Opens a stream, and returns a function that sends a request. */
 const openStream = Effect.fnUntraced(function*({ httpPort }: TestNode, label: string) {
   const headers = { "holdfast-client": identity(label) }
-  const socket = new WebSocket(`ws://127.0.0.1:${httpPort}/v1/stream`, { headers })
-  yield* Effect.addFinalizer(() => Effect.sync(() => socket.terminate()))
-  const next = Effect.promise(async () => JSON.parse(String((await once(socket, "message"))[0]))[0])
-  assert.strictEqual((yield* next).limits.losses, 100)
+  const { first, next, socket } = yield* connect(`127.0.0.1:${httpPort}`, { headers })
+  assert.nestedPropertyVal(first, "limits.losses", 100)
   return (request: object) =>
     Effect.andThen(
       Effect.sync(() => socket.send(JSON.stringify([{ id: 1, ...request }]))),
