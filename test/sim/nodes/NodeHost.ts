@@ -218,7 +218,9 @@ export class NodeHost implements ObservedNode {
     const { peers, scenario: { moveRate = 0 } } = this.#context
     const place = peers.get(this.id)!
     const moves = this.mayMove && place.isInitialVoter && this.#moves.chance(moveRate)
-    if (moves) peers.set(this.id, { ...place, port: place.port + 100 })
+    const port = place.port + 100
+    // A node in a crash loop can run out of valid ports.
+    if (moves && port <= 65_535) peers.set(this.id, { ...place, port })
   }
 
   #endIncarnation(): void {
