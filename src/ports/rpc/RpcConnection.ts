@@ -51,8 +51,8 @@ export class RpcConnection {
   readonly #writer: BoundedWriter
   readonly #buffers: ConnectionBuffers | null
   readonly #options: RpcConnectionOptions
-  readonly #parser: RpcSerialization.Parser
   readonly #identity: TlsIdentity
+  #lazyParser: RpcSerialization.Parser | null = null
   #credential: Credential | null = null
   #isUnauthorized = false
   #requestsInFlight = 0
@@ -67,7 +67,6 @@ export class RpcConnection {
     this.#net = net
     this.#writer = new BoundedWriter(net, options.limits.unreadBytesMax)
     this.#options = options
-    this.#parser = options.serialization.makeUnsafe()
     this.#identity = identityOf(net)
     this.#buffers = options.memory ? new ConnectionBuffers(options.memory, net, () => this.#writer.unreadBytes) : null
   }
@@ -148,6 +147,11 @@ export class RpcConnection {
   /** Marks the caller as having no permissions, which lowers the connection's frame size and scheduling limits. */
   markUnauthorized(): void {
     this.#isUnauthorized = true
+  }
+
+  /** Created on first use, because most connections use only the stream protocol. */
+  get #parser(): RpcSerialization.Parser {
+    return this.#lazyParser ??= this.#options.serialization.makeUnsafe()
   }
 
   #write(bytes: Uint8Array | string): void {
