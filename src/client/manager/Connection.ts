@@ -2,7 +2,7 @@
  * The connection manager's record of one connection, from the start of its dial.
  */
 import type { Address } from "./Address.ts"
-import { never } from "./Constants.ts"
+import { divide, never } from "./Constants.ts"
 import type { Kind, NodeState } from "./Events.ts"
 
 export class Connection {
@@ -13,6 +13,8 @@ export class Connection {
   state: NodeState = { node: "", leader: "", isReady: true, idleMillis: never }
   openedAt = never
   respondedAt = -never
+  /** A moving average of the response time while the connection was active. */
+  responseMillis = 0
   pingedAt = -never
   awaitsPong = false
   failedAt = -never
@@ -28,6 +30,11 @@ export class Connection {
     this.address = address
     this.kind = kind
     this.dialedAt = now
+  }
+
+  recordResponse(now: number, millis: number): void {
+    this.respondedAt = now
+    this.responseMillis = divide(3 * this.responseMillis + millis, 4)
   }
 
   reaches(node: string): boolean {

@@ -112,6 +112,7 @@ export class ConnectionManager {
     this.#tickedAt = now
     this.#load = load
     this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
+    if (load.hasProgress) this.#active?.recordResponse(now, this.#stalledMillis)
     // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
     const isAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
     const counted = isAtRisk ? elapsed : Math.min(elapsed, this.requestTickMillis + constants.busyTickMillis)
@@ -119,7 +120,6 @@ export class ConnectionManager {
     const gain = load.hasProgress ? constants.activityMillis : 0
     this.#activity = Math.min(Math.max(this.#activity - elapsed, 0) + gain, constants.activityMillisMax)
     if (this.#hasWork || load.hasProgress) this.#usedAt = now
-    if (load.hasProgress && this.#active !== null) this.#active.respondedAt = now
     if (load.hasProgress || load.waits === 0) this.#unconfirmedSince = never
     if (load.hasNewWait && load.waits > 0) {
       this.#newWaitAt = now
@@ -187,8 +187,14 @@ export class ConnectionManager {
     return this.#raisedTimeoutMillis >> Math.min(halvings, 30)
   }
 
+  /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
+  get #busyTimeoutMillis(): number {
+    const usualMillis = Math.min(this.#active?.responseMillis ?? 0, this.#spare?.responseMillis ?? 0)
+    return clamp(8 * usualMillis, constants.busyTimeoutMillis, constants.timeoutMillis)
+  }
+
   get #baseTimeoutMillis(): number {
-    return Math.max(this.#isBusy ? constants.busyTimeoutMillis : constants.timeoutMillis, this.#decayedTimeoutMillis)
+    return Math.max(this.#isBusy ? this.#busyTimeoutMillis : constants.timeoutMillis, this.#decayedTimeoutMillis)
   }
 
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
@@ -290,8 +296,7 @@ export class ConnectionManager {
   #selectActive(): void {
     const [active, spare] = [this.#active, this.#spare]
     if (active === null) return spare === null ? undefined : this.#activate(spare, "switch")
-    if (active.state.leader !== this.#leader) this.#following.attempts = 0
-    this.#leader = active.state.leader
+    if (active.state.leader !== this.#leader) this.#changeLeader(active.state.leader)
     const faults = this.#faultsOf(active)
     if (faults > 0) this.#faultySince = Math.min(this.#faultySince, this.#now)
     else if (this.#load.requests === 0 || (this.#load.hasProgress && this.#tickedAt > this.#switchedAt)) {
@@ -315,6 +320,13 @@ export class ConnectionManager {
       this.#following.record(this.#now, this.#dialer.random())
       this.#activate(spare, "move")
     }
+  }
+
+  #changeLeader(leader: string): void {
+    this.#leader = leader
+    this.#following.attempts = 0
+    // The former leader may have caused the spare's slow responses.
+    if (this.#spare !== null) this.#spare.responseMillis = 0
   }
 
   #activate(next: Connection, type: "switch" | "move"): void {

@@ -218,6 +218,22 @@ describe("a faulty cluster", () => {
       expect(world.count("switch") + world.count("resend")).toBe(0)
     }))
 
+  it("a busy client that has found two nodes slow tolerates slower responses, until the leader changes", () =>
+    scenario("loaded-cluster", {}, (world) => {
+      world.beBusy(6_000)
+      world.run(100)
+      world.leader = world.active!.node.id === "a" ? "b" : "a"
+      world.change(world.nodes, { responseMillis: 90 })
+      world.run(3_000)
+      world.change(world.nodes, { responseMillis: 250 })
+      world.run(1_500)
+      expect([world.active?.node.id, world.count("switch")]).toEqual([world.leader, 0])
+      world.leader = ""
+      world.change([], {})
+      world.run(200)
+      expect(world.count("switch")).toBe(1)
+    }))
+
   it("slow renewals of a long lease are not duplicated", () =>
     scenario("slow-renewals", {}, (world) => {
       establish(world, 60_000)

@@ -9,11 +9,17 @@ type connection struct {
 
 	dialedAt, openedAt, respondedAt, pingedAt, failedAt int64
 
+	responseMillis int64 // A moving average of the response time while the connection was active.
+
 	awaitsPong bool
 	isStable   bool // Whether the stream has been open for a while, and has responded to a request.
 	isOutdated bool
 	isDrained  bool
 	isHung     bool // Whether the dial has hung for long enough to select HTTP.
+}
+
+func (c *connection) recordResponse(now, millis int64) {
+	c.respondedAt, c.responseMillis = now, (3*c.responseMillis+millis)/4
 }
 
 func (c *connection) reaches(node string) bool {

@@ -104,6 +104,9 @@ func (m *Manager) tick(load Load) {
 	elapsed := m.now - m.tickedAt
 	m.tickedAt, m.load = m.now, load
 	m.isRenewingInBulk = load.Renewals >= choose(m.isRenewingInBulk, 1, bulkRenewals)
+	if load.HasProgress && m.active != nil {
+		m.active.recordResponse(m.now, m.stalledMillis)
+	}
 	// A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
 	isAtRisk := load.LeaseMillis < load.TTLMillis/3
 	counted := choose(isAtRisk, elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
@@ -111,9 +114,6 @@ func (m *Manager) tick(load Load) {
 	m.activity = min(max(m.activity-elapsed, 0)+choose(load.HasProgress, activityMillis, 0), activityMillisMax)
 	if m.hasWork() || load.HasProgress {
 		m.usedAt = m.now
-	}
-	if load.HasProgress && m.active != nil {
-		m.active.respondedAt = m.now
 	}
 	if load.HasProgress || load.Waits == 0 {
 		m.unconfirmedSince = Never
@@ -178,8 +178,16 @@ func (m *Manager) decayedTimeoutMillis() int64 {
 	return m.raisedTimeoutMillis >> ((m.now - m.raisedAt) / timeoutHalfLifeMillis)
 }
 
+func (m *Manager) busyTimeoutMillis() int64 {
+	if m.active == nil || m.spare == nil {
+		return busyTimeoutMillis
+	}
+	// If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load.
+	return clamp(8*min(m.active.responseMillis, m.spare.responseMillis), busyTimeoutMillis, timeoutMillis)
+}
+
 func (m *Manager) baseTimeoutMillis() int64 {
-	return max(choose(m.isBusy(), busyTimeoutMillis, timeoutMillis), m.decayedTimeoutMillis())
+	return max(choose(m.isBusy(), m.busyTimeoutMillis(), timeoutMillis), m.decayedTimeoutMillis())
 }
 
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
@@ -291,6 +299,9 @@ func (m *Manager) selectActive() {
 	}
 	if active.state.Leader != m.leader {
 		m.leader, m.following.attempts = active.state.Leader, 0
+		if spare != nil {
+			spare.responseMillis = 0 // The former leader may have caused the spare's slow responses.
+		}
 	}
 	faults := m.faultsOf(active)
 	if faults > 0 {

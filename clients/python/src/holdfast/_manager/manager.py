@@ -88,6 +88,8 @@ class ConnectionManager:
         now, elapsed = self._now, self._now - self._ticked_at
         self._ticked_at, self._load = now, load
         self._is_renewing_in_bulk = load.renewals >= (1 if self._is_renewing_in_bulk else c.BULK_RENEWALS)
+        if load.has_progress and self._active is not None:
+            self._active.record_response(now, self._stalled_millis)
         # A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         is_at_risk = load.lease_millis < load.ttl_millis // 3
         counted = elapsed if is_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
@@ -96,8 +98,6 @@ class ConnectionManager:
         self._activity = min(max(self._activity - elapsed, 0) + gain, c.ACTIVITY_MILLIS_MAX)
         if self._has_work or load.has_progress:
             self._used_at = now
-        if load.has_progress and self._active is not None:
-            self._active.responded_at = now
         if load.has_progress or load.waits == 0:
             self._unconfirmed_since = NEVER
         if load.has_new_wait and load.waits > 0:
@@ -159,8 +159,15 @@ class ConnectionManager:
         return self._raised_timeout_millis >> ((self._now - self._raised_at) // c.TIMEOUT_HALF_LIFE_MILLIS)
 
     @property
+    def _busy_timeout_millis(self) -> int:
+        """If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load."""
+        active, spare = self._active, self._spare
+        usual_millis = min(active.response_millis, spare.response_millis) if active and spare else 0
+        return clamp(8 * usual_millis, c.BUSY_TIMEOUT_MILLIS, c.TIMEOUT_MILLIS)
+
+    @property
     def _base_timeout_millis(self) -> int:
-        return max(c.BUSY_TIMEOUT_MILLIS if self._is_busy else c.TIMEOUT_MILLIS, self._decayed_timeout_millis)
+        return max(self._busy_timeout_millis if self._is_busy else c.TIMEOUT_MILLIS, self._decayed_timeout_millis)
 
     @property
     def _renewal_millis(self) -> int:
@@ -259,6 +266,8 @@ class ConnectionManager:
             return
         if active.state.leader != self._leader:
             self._leader, self._following.attempts = active.state.leader, 0
+            if spare is not None:
+                spare.response_millis = 0  # The former leader may have caused the spare's slow responses.
         if (faults := self._faults_of(active)) > 0:
             self._faulty_since = min(self._faulty_since, now)
         elif self._load.requests == 0 or (self._load.has_progress and self._ticked_at > self._switched_at):

@@ -66,6 +66,8 @@ class Connection:
     state: NodeState = field(default_factory=NodeState)
     opened_at: int = NEVER
     responded_at: int = -NEVER
+    response_millis: int = 0
+    """A moving average of the response time while the connection was active."""
     pinged_at: int = -NEVER
     awaits_pong: bool = False
     failed_at: int = -NEVER
@@ -75,6 +77,9 @@ class Connection:
     is_drained: bool = True
     is_hung: bool = False
     """Whether the dial has hung for long enough to select HTTP."""
+
+    def record_response(self, now: int, millis: int) -> None:
+        self.responded_at, self.response_millis = now, (3 * self.response_millis + millis) // 4
 
     def reaches(self, node: str) -> bool:
         return node != "" and node in (self.state.node, self.address.name)

@@ -16,6 +16,9 @@ final class Connection {
     long respondedAt = -NEVER;
     long pingedAt = -NEVER;
     long failedAt = -NEVER;
+    /** A moving average of the response time while the connection was active. */
+    long responseMillis;
+
     boolean awaitsPong;
     boolean isOutdated;
     boolean isDrained = true;
@@ -29,6 +32,11 @@ final class Connection {
         this.address = address;
         this.kind = kind;
         this.dialedAt = dialedAt;
+    }
+
+    void recordResponse(long now, long millis) {
+        respondedAt = now;
+        responseMillis = (3 * responseMillis + millis) / 4;
     }
 
     boolean reaches(String node) {

@@ -129,6 +129,9 @@ public final class ConnectionManager {
         long elapsed = now - tickedAt;
         tickedAt = now;
         isRenewingInBulk = load.renewals() >= (isRenewingInBulk ? 1 : Constants.BULK_RENEWALS);
+        if (load.hasProgress() && active != null) {
+            active.recordResponse(now, stalledMillis);
+        }
         // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
         boolean isAtRisk = load.leaseMillis() < load.ttlMillis() / 3;
         long counted = isAtRisk ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
@@ -137,9 +140,6 @@ public final class ConnectionManager {
         activity = Math.min(Math.max(activity - elapsed, 0) + gain, Constants.ACTIVITY_MAX);
         if (hasWork() || load.hasProgress()) {
             usedAt = now;
-        }
-        if (load.hasProgress() && active != null) {
-            active.respondedAt = now;
         }
         if (load.hasProgress() || load.waits() == 0) {
             unconfirmedSince = NEVER;
@@ -210,8 +210,14 @@ public final class ConnectionManager {
         return raisedTimeoutMillis >> Math.min((now - raisedAt) / Constants.TIMEOUT_HALF_LIFE, 30);
     }
 
+    /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
+    private long busyTimeoutMillis() {
+        long usualMillis = active == null || spare == null ? 0 : Math.min(active.responseMillis, spare.responseMillis);
+        return clamp(8 * usualMillis, Constants.BUSY_TIMEOUT, Constants.TIMEOUT);
+    }
+
     private long baseTimeoutMillis() {
-        return Math.max(isBusy() ? Constants.BUSY_TIMEOUT : Constants.TIMEOUT, decayedTimeoutMillis());
+        return Math.max(isBusy() ? busyTimeoutMillis() : Constants.TIMEOUT, decayedTimeoutMillis());
     }
 
     /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
@@ -315,6 +321,9 @@ public final class ConnectionManager {
         if (!active.state.leader().equals(leader)) {
             leader = active.state.leader();
             following.attempts = 0;
+            if (spare != null) {
+                spare.responseMillis = 0; // The former leader may have caused the spare's slow responses.
+            }
         }
         int faults = faultsOf(active);
         if (faults > 0) {
