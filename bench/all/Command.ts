@@ -18,6 +18,7 @@ import * as Footprint from "../peers/Footprint.ts"
 import * as Peers from "../peers/Peers.ts"
 import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
+import * as Standing from "../standing/Standing.ts"
 import * as Figures from "./Figures.ts"
 
 const flags = {
@@ -26,7 +27,7 @@ const flags = {
     Flag.atLeast(0)
   ),
   percent: Flags.percent("of the `scale` part"),
-  runs: Flags.runs(5)
+  runs: Flags.runs(3)
 }
 
 interface Options {
@@ -64,7 +65,21 @@ const fixedParts: ReadonlySet<Figures.Part> = new Set([
   "stability"
 ])
 
+const standingFleet = (
+  clients: number,
+  clientNames: Standing.Options["clientNames"],
+  scenarioNames: Standing.Options["scenarioNames"]
+): Measurement<"standing"> => ({
+  command: `npm run bench -- standing --size ${clients} --client ${clientNames.join(" --client ")} ` +
+    `--scenario ${scenarioNames.join(" --scenario ")}`,
+  seconds: Standing.defaults.seconds,
+  measure: ({ runs }) => Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, runs })
+})
+
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
+  standing: standingFleet(1_500, ["minimal", "go", "etcd"], ["killed-leader"]),
+  restarts: standingFleet(3_000, ["go"], ["killed-leader", "frozen-leader", "rolling-restart"]),
+  reconnects: standingFleet(1_000, ["go"], ["simultaneous", "balancer-restart"]),
   peers: {
     command: `npm run bench -- peers --standard --seconds 30 --load ${peerLoads.join(" --load ")}`,
     seconds: 30,
@@ -126,7 +141,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
   const results = yield* Effect.scoped(measure(options, seconds))
   yield* Console.error(`${part} took ${((performance.now() - since) / 1000).toFixed(0)} s`)
   const taken: Figures.Taken<Figures.Results[P]> = {
-    command: `${command}${runs === 5 || fixedParts.has(part) ? "" : ` --runs ${runs}`}${
+    command: `${command}${fixedParts.has(part) ? "" : ` --runs ${runs}`}${
       part !== "scale" || percent === 100 ? "" : ` --percent ${percent}`
     }`,
     machine: Machine.machine(),

@@ -10,6 +10,7 @@ import type { Machine } from "../lib/Machine.ts"
 import type * as Footprint from "../peers/Footprint.ts"
 import type { Row } from "../peers/Peers.ts"
 import type * as Scale from "../scale/Scale.ts"
+import type * as Standing from "../standing/Report.ts"
 
 /** The time without writes after one kind of event, in milliseconds. */
 export interface Outage {
@@ -21,6 +22,9 @@ export interface Outage {
 
 /** The results by part. */
 export interface Results {
+  readonly standing: ReadonlyArray<Standing.Row>
+  readonly restarts: ReadonlyArray<Standing.Row>
+  readonly reconnects: ReadonlyArray<Standing.Row>
   readonly peers: ReadonlyArray<Row>
   readonly footprint: ReadonlyArray<Footprint.Row>
   readonly failover: ReadonlyArray<Outage>
@@ -32,6 +36,9 @@ export interface Results {
 }
 
 export const parts = [
+  "standing",
+  "restarts",
+  "reconnects",
   "peers",
   "footprint",
   "zones",

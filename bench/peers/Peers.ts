@@ -53,9 +53,7 @@ export interface Row {
 /** Starts the selected systems that are installed, and reports the missing ones. */
 const startSystems = Effect.fnUntraced(function*(network: Network.Network, selected: ReadonlyArray<string>) {
   const usesHoldfast = Holdfast.clientKeys.some((key) => selected.includes(key))
-  const systems: Array<System> = usesHoldfast
-    ? yield* Holdfast.start(network, selected, [Holdfast.frequentSnapshots])
-    : []
+  const systems: Array<System> = usesHoldfast ? yield* Holdfast.start(network, selected) : []
   for (const [key, peer] of Object.entries(peers)) {
     if (selected.includes(key) && (yield* isInstalled(peer))) systems.push(...yield* peer.make(network))
   }

@@ -1,6 +1,7 @@
 /**
  * Builds the tables of the performance pages. Each report section ends with its command and machine.
  */
+import { Array } from "effect"
 import type { Figures, Results, Taken } from "../all/Figures.ts"
 import * as Packages from "../gray/Packages.ts"
 import * as Stability from "../gray/Stability.ts"
@@ -34,6 +35,9 @@ const summaryTable = (rows: Results["peers"]): string => {
 
 /** The report sections that have measurements, keyed by marker name. */
 export const report = (figures: Figures): ReadonlyArray<readonly [name: string, section: string]> => [
+  ...section("standing", figures.standing, standing),
+  ...section("restarts", figures.restarts, standing),
+  ...section("reconnects", figures.reconnects, standing),
   ...section("peers", figures.peers, peers),
   ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
   ...section("zones", figures.zones, peersTable),
@@ -50,6 +54,27 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
 
 const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>
   taken === undefined ? [] : [[name, `${of(taken.results)}\n\n${source(taken)}`] as const]
+
+const standingColumns: ReadonlyArray<[title: string, of: (row: Results["standing"][number]) => number, digits: number]> = [
+  ["locks lost", (row) => row.establishedLost + row.lost, 0],
+  ["seconds until all are served", (row) => row.servedSeconds ?? Infinity, 1],
+  ["elections", (row) => row.elections + row.faultElections, 0],
+  ["connections per client to start", (row) => row.connections, 1],
+  ["after the fault", (row) => row.faultConnections, 1],
+  ["nodes' CPU %", (row) => row.nodesCpuPercent, 0],
+  ["clients' CPU %", (row) => row.clientsCpuPercent, 0],
+  ["MB per node", (row) => row.nodeMegabytes, 0],
+  ["KB per connection", (row) => row.connectionKilobytes, 0]
+]
+
+const standing = (rows: Results["standing"]): string =>
+  table(
+    ["scenario and client", ...standingColumns.map(([title]) => title)],
+    Object.entries(Array.groupBy(rows, ({ client, scenario }) => `${scenario}, ${client}`)).map(([name, runs]) => [
+      name,
+      ...standingColumns.map(([, of, digits]) => figure(spread(runs.map(of)), digits))
+    ])
+  )
 
 const failover = (events: Results["failover"]): string =>
   table(

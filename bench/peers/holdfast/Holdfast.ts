@@ -21,15 +21,12 @@ const packages = { go: Go, java: Java, python: Python }
 /** The clients that can drive the cluster. `ports` selects the Redis and etcd clients. */
 export const clientKeys = ["typescript", ...Object.keys(packages), "ports"]
 
-/** With the default interval, most runs would end before the next snapshot. */
-export const frequentSnapshots = "--snapshot-entries=2000"
-
 /** Starts the cluster, and returns one system for each selected client. */
 export const start = Effect.fnUntraced(
-  function*({ expose, host }: Network, selected: ReadonlyArray<string>, flags: ReadonlyArray<string> = []) {
+  function*({ expose, host }: Network, selected: ReadonlyArray<string>) {
     const site = { ...Cluster.loopback, advertisedHost: host }
     const { etcd, redis, sites } = yield* Cluster.withCompatPorts([site, site, site])
-    const nodes = yield* Cluster.make(sites, flags)
+    const nodes = yield* Cluster.make(sites)
     const compatPorts = [...etcd, ...redis].map(({ port }) => port)
     yield* expose([
       ...nodes.flatMap(({ httpPort, raftPort, rpcPort }) => [httpPort, raftPort, rpcPort]),

@@ -12,14 +12,13 @@ import * as Http from "../../../test/support/Http.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
 import * as Child from "../../lib/Child.ts"
 import type { Figures, Peer, System } from "../System.ts"
-import { frequentSnapshots } from "./Holdfast.ts"
 
 const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const keyFile = join(yield* tempDir, "cluster.pem")
   const clusterKey = newKey([])
   writeFileSync(keyFile, format([clusterKey]), { mode: 0o600 })
   const site = { ...Cluster.loopback, advertisedHost: host }
-  const nodes = yield* Cluster.make([site, site, site], [`--cluster-key-file=${keyFile}`, frequentSnapshots])
+  const nodes = yield* Cluster.make([site, site, site], [`--cluster-key-file=${keyFile}`])
   yield* expose(nodes.flatMap(({ raftPort, rpcPort }) => [raftPort, rpcPort]))
   const { leader } = yield* Cluster.caughtUp(nodes)
   const account = { account: "bench", may: ["acquire:bench/*"] }
