@@ -2,7 +2,7 @@
  * The connection manager's record of one connection, from the start of its dial.
  */
 import type { Address } from "./Address.ts"
-import { divide, never } from "./Constants.ts"
+import { constants, divide, never } from "./Constants.ts"
 import type { Kind, NodeState } from "./Events.ts"
 
 export class Connection {
@@ -14,7 +14,8 @@ export class Connection {
   openedAt = never
   respondedAt = -never
   /** A moving average of the response time while the connection was active. */
-  responseMillis = 0
+  #responseMillis = 0
+  measuredAt = -never
   pingedAt = -never
   awaitsPong = false
   failedAt = -never
@@ -33,8 +34,14 @@ export class Connection {
   }
 
   recordResponse(now: number, millis: number): void {
-    this.respondedAt = now
-    this.responseMillis = divide(3 * this.responseMillis + millis, 4)
+    // A single stall must not dominate the average.
+    this.#responseMillis = divide(3 * this.usualMillis(now) + Math.min(millis, constants.busyTimeoutMillis), 4)
+    this.respondedAt = this.measuredAt = now
+  }
+
+  /** An old average expires, so that a client on a slow node tries its spare again. */
+  usualMillis(now: number): number {
+    return now - this.measuredAt < constants.backoffMillisMax ? this.#responseMillis : 0
   }
 
   reaches(node: string): boolean {

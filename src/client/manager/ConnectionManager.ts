@@ -189,7 +189,7 @@ export class ConnectionManager {
 
   /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
   get #busyTimeoutMillis(): number {
-    const usualMillis = Math.min(this.#active?.responseMillis ?? 0, this.#spare?.responseMillis ?? 0)
+    const usualMillis = Math.min(this.#active?.usualMillis(this.#now) ?? 0, this.#spare?.usualMillis(this.#now) ?? 0)
     return clamp(8 * usualMillis, constants.busyTimeoutMillis, constants.timeoutMillis)
   }
 
@@ -325,8 +325,8 @@ export class ConnectionManager {
   #changeLeader(leader: string): void {
     this.#leader = leader
     this.#following.attempts = 0
-    // The former leader may have caused the spare's slow responses.
-    if (this.#spare !== null) this.#spare.responseMillis = 0
+    // The former leader may have caused the slow responses.
+    for (const connection of this.#open) connection.measuredAt = -never
   }
 
   #activate(next: Connection, type: "switch" | "move"): void {

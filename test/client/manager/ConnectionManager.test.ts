@@ -234,6 +234,17 @@ describe("a faulty cluster", () => {
       expect(world.count("switch")).toBe(1)
     }))
 
+  it("a busy client leaves a node that has stayed slow after the others have recovered", () =>
+    scenario("recovered-spare", {}, (world) => {
+      world.change(world.nodes, { responseMillis: 300 })
+      world.beBusy(68_000, 250)
+      world.run(6_000)
+      world.change(world.nodes.filter(({ id }) => id !== world.leader), healthy)
+      world.run(50_000)
+      world.run(12_000)
+      expect(world.count("switch")).toBeGreaterThan(0)
+    }))
+
   it("slow renewals of a long lease are not duplicated", () =>
     scenario("slow-renewals", {}, (world) => {
       establish(world, 60_000)

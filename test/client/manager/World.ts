@@ -111,8 +111,8 @@ export class World {
   }
 
   /** Sends 20 requests per second. */
-  beBusy(millis: number): void {
-    for (let at = 0; at < millis; at += 50) this.#after(at, () => this.request())
+  beBusy(millis: number, intervalMillis = 50): void {
+    for (let at = 0; at < millis; at += intervalMillis) this.#after(at, () => this.request())
   }
 
   hold(ttlMillis: number): void {

@@ -7,7 +7,7 @@ type connection struct {
 	kind    Kind
 	state   NodeState
 
-	dialedAt, openedAt, respondedAt, pingedAt, failedAt int64
+	dialedAt, openedAt, respondedAt, measuredAt, pingedAt, failedAt int64
 
 	responseMillis int64 // A moving average of the response time while the connection was active.
 
@@ -19,7 +19,14 @@ type connection struct {
 }
 
 func (c *connection) recordResponse(now, millis int64) {
-	c.respondedAt, c.responseMillis = now, (3*c.responseMillis+millis)/4
+	// A single stall must not dominate the average.
+	c.responseMillis = (3*c.usualMillis(now) + min(millis, busyTimeoutMillis)) / 4
+	c.respondedAt, c.measuredAt = now, now
+}
+
+func (c *connection) usualMillis(now int64) int64 {
+	// An old average expires, so that a client on a slow node tries its spare again.
+	return choose(now-c.measuredAt < backoffMillisMax, c.responseMillis, 0)
 }
 
 func (c *connection) reaches(node string) bool {

@@ -79,7 +79,7 @@ func (d *dialer) dial(now int64, a *address, kind Kind) {
 	d.lastID++
 	d.pending = append(d.pending, &connection{
 		id: d.lastID, address: a, kind: kind, state: UnknownNode, isDrained: true,
-		dialedAt: now, openedAt: Never, respondedAt: -Never, pingedAt: -Never, failedAt: -Never,
+		dialedAt: now, openedAt: Never, respondedAt: -Never, measuredAt: -Never, pingedAt: -Never, failedAt: -Never,
 	})
 	d.jitter = d.random()
 	d.demote(a)

@@ -183,7 +183,7 @@ func (m *Manager) busyTimeoutMillis() int64 {
 		return busyTimeoutMillis
 	}
 	// If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load.
-	return clamp(8*min(m.active.responseMillis, m.spare.responseMillis), busyTimeoutMillis, timeoutMillis)
+	return clamp(8*min(m.active.usualMillis(m.now), m.spare.usualMillis(m.now)), busyTimeoutMillis, timeoutMillis)
 }
 
 func (m *Manager) baseTimeoutMillis() int64 {
@@ -299,8 +299,9 @@ func (m *Manager) selectActive() {
 	}
 	if active.state.Leader != m.leader {
 		m.leader, m.following.attempts = active.state.Leader, 0
+		active.measuredAt = -Never // The former leader may have caused the slow responses.
 		if spare != nil {
-			spare.responseMillis = 0 // The former leader may have caused the spare's slow responses.
+			spare.measuredAt = -Never
 		}
 	}
 	faults := m.faultsOf(active)

@@ -162,7 +162,7 @@ class ConnectionManager:
     def _busy_timeout_millis(self) -> int:
         """If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load."""
         active, spare = self._active, self._spare
-        usual_millis = min(active.response_millis, spare.response_millis) if active and spare else 0
+        usual_millis = min(active.usual_millis(self._now), spare.usual_millis(self._now)) if active and spare else 0
         return clamp(8 * usual_millis, c.BUSY_TIMEOUT_MILLIS, c.TIMEOUT_MILLIS)
 
     @property
@@ -266,8 +266,8 @@ class ConnectionManager:
             return
         if active.state.leader != self._leader:
             self._leader, self._following.attempts = active.state.leader, 0
-            if spare is not None:
-                spare.response_millis = 0  # The former leader may have caused the spare's slow responses.
+            for connection in self._open:
+                connection.measured_at = -NEVER  # The former leader may have caused the slow responses.
         if (faults := self._faults_of(active)) > 0:
             self._faulty_since = min(self._faulty_since, now)
         elif self._load.requests == 0 or (self._load.has_progress and self._ticked_at > self._switched_at):

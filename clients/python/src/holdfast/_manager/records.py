@@ -68,6 +68,7 @@ class Connection:
     responded_at: int = -NEVER
     response_millis: int = 0
     """A moving average of the response time while the connection was active."""
+    measured_at: int = -NEVER
     pinged_at: int = -NEVER
     awaits_pong: bool = False
     failed_at: int = -NEVER
@@ -79,7 +80,13 @@ class Connection:
     """Whether the dial has hung for long enough to select HTTP."""
 
     def record_response(self, now: int, millis: int) -> None:
-        self.responded_at, self.response_millis = now, (3 * self.response_millis + millis) // 4
+        # A single stall must not dominate the average.
+        self.response_millis = (3 * self.usual_millis(now) + min(millis, c.BUSY_TIMEOUT_MILLIS)) // 4
+        self.responded_at = self.measured_at = now
+
+    def usual_millis(self, now: int) -> int:
+        """An old average expires, so that a client on a slow node tries its spare again."""
+        return self.response_millis if now - self.measured_at < c.BACKOFF_MILLIS_MAX else 0
 
     def reaches(self, node: str) -> bool:
         return node != "" and node in (self.state.node, self.address.name)

@@ -14,10 +14,11 @@ final class Connection {
     NodeState state = NodeState.UNKNOWN;
     long openedAt = NEVER;
     long respondedAt = -NEVER;
+    long measuredAt = -NEVER;
     long pingedAt = -NEVER;
     long failedAt = -NEVER;
     /** A moving average of the response time while the connection was active. */
-    long responseMillis;
+    private long responseMillis;
 
     boolean awaitsPong;
     boolean isOutdated;
@@ -35,8 +36,15 @@ final class Connection {
     }
 
     void recordResponse(long now, long millis) {
+        // A single stall must not dominate the average.
+        responseMillis = (3 * usualMillis(now) + Math.min(millis, Constants.BUSY_TIMEOUT)) / 4;
         respondedAt = now;
-        responseMillis = (3 * responseMillis + millis) / 4;
+        measuredAt = now;
+    }
+
+    /** An old average expires, so that a client on a slow node tries its spare again. */
+    long usualMillis(long now) {
+        return now - measuredAt < Constants.BACKOFF_MAX ? responseMillis : 0;
     }
 
     boolean reaches(String node) {

@@ -212,8 +212,8 @@ public final class ConnectionManager {
 
     /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
     private long busyTimeoutMillis() {
-        long usualMillis = active == null || spare == null ? 0 : Math.min(active.responseMillis, spare.responseMillis);
-        return clamp(8 * usualMillis, Constants.BUSY_TIMEOUT, Constants.TIMEOUT);
+        long usual = active == null || spare == null ? 0 : Math.min(active.usualMillis(now), spare.usualMillis(now));
+        return clamp(8 * usual, Constants.BUSY_TIMEOUT, Constants.TIMEOUT);
     }
 
     private long baseTimeoutMillis() {
@@ -321,8 +321,9 @@ public final class ConnectionManager {
         if (!active.state.leader().equals(leader)) {
             leader = active.state.leader();
             following.attempts = 0;
+            active.measuredAt = -NEVER; // The former leader may have caused the slow responses.
             if (spare != null) {
-                spare.responseMillis = 0; // The former leader may have caused the spare's slow responses.
+                spare.measuredAt = -NEVER;
             }
         }
         int faults = faultsOf(active);
