@@ -69,11 +69,11 @@ const standingFleet = (
   clients: number,
   clientNames: Standing.Options["clientNames"],
   scenarioNames: Standing.Options["scenarioNames"]
-): Measurement<"standing"> => ({
+) => ({
   command: `npm run bench -- standing --size ${clients} --client ${clientNames.join(" --client ")} ` +
     `--scenario ${scenarioNames.join(" --scenario ")}`,
   seconds: Standing.defaults.seconds,
-  measure: ({ runs }) => Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, runs })
+  measure: ({ runs }: Options) => Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, runs })
 })
 
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {

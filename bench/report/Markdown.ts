@@ -9,7 +9,9 @@ export const table = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyA
 
 /** The median, followed by the range if there were several runs. */
 export const figure = ({ max, median, min }: Spread, digits: number): string =>
-  number(min, digits) === number(max, digits) ? number(median, digits) : `${number(median, digits)} (${number(min, digits)} to ${number(max, digits)})`
+  number(min, digits) === number(max, digits)
+    ? number(median, digits)
+    : `${number(median, digits)} (${number(min, digits)} to ${number(max, digits)})`
 
 export const number = (value: number, digits: number): string =>
   value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits })

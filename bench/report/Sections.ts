@@ -55,7 +55,9 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
 const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>
   taken === undefined ? [] : [[name, `${of(taken.results)}\n\n${source(taken)}`] as const]
 
-const standingColumns: ReadonlyArray<[title: string, of: (row: Results["standing"][number]) => number, digits: number]> = [
+const standingColumns: ReadonlyArray<
+  [title: string, of: (row: Results["standing"][number]) => number, digits: number]
+> = [
   ["locks lost", (row) => row.establishedLost + row.lost, 0],
   ["seconds until all are served", (row) => row.servedSeconds ?? Infinity, 1],
   ["elections", (row) => row.elections + row.faultElections, 0],

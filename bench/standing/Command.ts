@@ -24,7 +24,11 @@ const flags = {
   clientNames: Flags.selection("client", Record.keys(clients)),
   clients: Flags.count("size", defaults.clients, "Clients in the fleet"),
   rate: Flags.count("rate", defaults.rate, "Clients that start per second in a ramp"),
-  drainSeconds: Flags.count("drain", defaults.drainSeconds, "Seconds for which a stopping node drains its clients, as in the chart"),
+  drainSeconds: Flags.count(
+    "drain",
+    defaults.drainSeconds,
+    "Seconds for which a stopping node drains its clients, as in the chart"
+  ),
   release: release("release", "the nodes"),
   packageRelease: release("package-release", "Holdfast's client packages"),
   seconds: Flags.seconds(defaults.seconds),
