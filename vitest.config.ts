@@ -12,13 +12,7 @@ import { resultsReporter } from "./test/support/ResultsReporter.ts"
 const resultsFile = process.env["TEST_RESULTS_FILE"]
 
 /** Tests that start the `holdfast` command, which is built once for all of them. */
-const withProcesses = [
-  "test/e2e/**/*.test.ts",
-  "test/support/{Cluster,SlowDisk}.test.ts",
-  "test/cli/run/{AtLeast,Run}.test.ts",
-  "test/cli/shell.test.ts",
-  "test/examples/**/*.test.ts"
-]
+const withProcesses = ["test/{e2e,examples}/**/*.test.ts", "test/**/*.e2e.test.ts"]
 
 /** One test of a real cluster, so that `npm test` shows that the product starts. */
 const smoke = ["test/e2e/Cluster.test.ts"]
@@ -30,23 +24,7 @@ const simulations = ["test/system/{explorer,mutants,mutation,sim}/*.test.ts"]
 const clients = ["test/system/{conformance,random}/*.test.ts", "test/system/clients/Packages.test.ts"]
 
 /** Slow tests, most of which need the real clock. */
-const withRealTime = [
-  "test/{ci,launcher}.test.ts",
-  "test/cli/{access,accounts,key,scripts,runningNode,restoredKeys,history,watch,dropOld}.test.ts",
-  "test/cli/{bench,run}/*.test.ts",
-  "test/cli/daemon/YoungGeneration.test.ts",
-  "test/client/{promise,AdminClient}.test.ts",
-  "test/deploy/*.test.ts",
-  "test/fakes/Replay.test.ts",
-  "test/fencing/{PostgreSql,Redis}.test.ts",
-  "test/ports/{redis,etcd}/{Differential,Etcdctl,Programs}.test.ts",
-  "test/ports/http/fuzz.test.ts",
-  "test/server/access/{Ports,UnauthenticatedLimits}.test.ts",
-  "test/server/identity/Ports.test.ts",
-  "test/sim/singleFaults.test.ts",
-  "test/storage/*/{LogStoreSqlite,SnapshotStoreFile}*.test.ts",
-  "test/transport/Transport{Tcp,Tls}*.test.ts"
-]
+const withRealTime = ["test/**/*.slow.test.ts"]
 
 /** Tests that measure V8's heap, which must not contain the objects of other tests. */
 const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/LockStateMemoryLimit.test.ts"]
@@ -57,23 +35,23 @@ const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/LockStateM
  */
 const longest = [
   "e2e/Cluster",
-  "transport/TransportTls",
+  "transport/TransportTls.slow",
   "sim/core",
   "cluster/RandomFaults",
   "lock/LockTable.model",
   "sim/nodes",
   "sim/shrinking",
-  "client/promise",
-  "transport/TransportTcp",
-  "launcher",
+  "client/promise.slow",
+  "transport/TransportTcp.slow",
+  "launcher.slow",
   "client/Faults",
   "cluster/Members",
-  "cli/key",
+  "cli/key.slow",
   "sim/mutants",
   "cluster/Leases",
-  "cli/run/Supervisor",
+  "cli/run/Supervisor.slow",
   // With `holdfast` processes.
-  "cli/run/Run",
+  "cli/run/Run.e2e",
   "e2e/Dev",
   "e2e/Encrypted",
   "e2e/Chaos",
@@ -83,9 +61,9 @@ const longest = [
   "e2e/Package",
   "e2e/Rejoin",
   "examples/examples",
-  "cli/run/AtLeast",
+  "cli/run/AtLeast.e2e",
   "e2e/Login",
-  "cli/shell",
+  "cli/shell.e2e",
   "e2e/Client",
   "e2e/Operations"
 ].map((name) => join(import.meta.dirname, `test/${name}.test.ts`))

@@ -1,6 +1,6 @@
 /**
  * Records seeded request sequences, and compares the responses of another node with the recording. The recording uses
- * the in-memory node, which is fast. `Replay.test.ts` checks that a real node responds alike to the same sequences.
+ * the in-memory node, which is fast. `Replay.slow.test.ts` checks that a real node responds alike.
  */
 import { Effect, Layer, Predicate } from "effect"
 import { SecureRandom } from "effect/crypto"

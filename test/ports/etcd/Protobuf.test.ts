@@ -108,7 +108,7 @@ describe("Key ranges", () => {
 const sources = "/usr/share/gocode/src/go.etcd.io/etcd/etcdserver/"
 const protoFiles = ["etcdserverpb/rpc", "api/v3lock/v3lockpb/v3lock", "api/v3election/v3electionpb/v3election"]
 
-/** `Differential.test.ts` and `MethodRoutes.test.ts` show that each decoded field is implemented or rejected. */
+/** `Differential.slow.test.ts` and `MethodRoutes.test.ts` show that each decoded field is implemented or rejected. */
 it("Every field of every supported request in etcd's .proto files is decoded", ({ skip }) => {
   skip(!has(file(sources)))
   const proto = protoFiles.map((file) => readFileSync(`${sources}${file}.proto`, "utf8")).join("").replaceAll(

@@ -20,7 +20,7 @@ const areas = {
       "server/access/{AccessConfirmation,AccessTableCatchUp,AuthorizationGuard,Caller,GuardedLocks,GuardedServices}",
       "server/access/{Principal,RequiredPermissions,RevocationWatcher}"
     ],
-    tests: ["access/Permissions", "server/access/!(ExpiryWarnings|Ports|UnauthenticatedLimits)"]
+    tests: ["access/Permissions", "server/access/!(ExpiryWarnings|*.slow)"]
   },
   "write-queue": {
     files: ["node/{LogWriter,WriteQueue}"],

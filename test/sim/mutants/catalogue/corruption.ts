@@ -4,7 +4,7 @@
 import { type Mutant, withOnly } from "../Mutant.ts"
 
 const simulated = withOnly("corrupt", "corrupt-all")
-const test = "test/storage/log/LogStoreSqlite.repair.test.ts"
+const test = "test/storage/log/LogStoreSqlite.repair.slow.test.ts"
 
 export const corruptionMutants: ReadonlyArray<Mutant> = [
   {
