@@ -1,5 +1,5 @@
 # Pushing a tag such as v0.2.0 builds that version, and uploads it to each registry for which the repository has
-# credentials. "Releases" in CONTRIBUTING.md lists them. Each upload is a job, so a failed one can be rerun alone.
+# credentials. "Releases" in CONTRIBUTING.md lists them. A failed upload job can be rerun alone.
 name: Release
 
 on:
