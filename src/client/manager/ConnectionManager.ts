@@ -110,6 +110,8 @@ export class ConnectionManager {
     const now = this.#now
     const elapsed = now - this.#tickedAt
     this.#tickedAt = now
+    // A wait that is only resent keeps its age.
+    if (load.waits > this.#load.waits || (load.hasNewWait && load.hasProgress)) this.#newWaitAt = now
     this.#load = load
     this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
     if (load.hasProgress) this.#active?.recordResponse(now, this.#stalledMillis)
@@ -121,10 +123,7 @@ export class ConnectionManager {
     this.#activity = Math.min(Math.max(this.#activity - elapsed, 0) + gain, constants.activityMillisMax)
     if (this.#hasWork || load.hasProgress) this.#usedAt = now
     if (load.hasProgress || load.waits === 0) this.#unconfirmedSince = never
-    if (load.hasNewWait && load.waits > 0) {
-      this.#newWaitAt = now
-      this.#unconfirmedSince = Math.min(this.#unconfirmedSince, now)
-    }
+    if (load.hasNewWait && load.waits > 0) this.#unconfirmedSince = Math.min(this.#unconfirmedSince, now)
     if (this.#spare !== null) this.#spare.isDrained = !load.undrained.includes(this.#spare.id)
   }
 
@@ -200,8 +199,21 @@ export class ConnectionManager {
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
   get #renewalMillis(): number {
     const { leaseMillis, renewals, requests, waits } = this.#load
-    const isOnlyRenewing = renewals > 0 && requests === renewals && (waits === 0 || this.#isRenewingInBulk)
-    return isOnlyRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
+    // A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+    const quietMillis = this.#now - (this.#active?.respondedAt ?? -never)
+    const waiterMillis = quietMillis < this.#stalledMillis + constants.pingMillis ? this.#waitDelayMillis : 0
+    const millisMax = waits === 0 || this.#isRenewingInBulk ? constants.renewalMillisMax : waiterMillis
+    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
+  }
+
+  /** The acceptable delay for waiters, which grows with the age of the newest wait. */
+  get #waitDelayMillis(): number {
+    return Math.min(divide(this.#now - this.#newWaitAt, 4), constants.waitPingMillisMax)
+  }
+
+  /** Frequent pings from a whole fleet would keep an overloaded node from ever catching up. */
+  get #repeatedPingMillis(): number {
+    return clamp(this.#load.oldestMillis, constants.pingMillis, this.#scaled(never, 4))
   }
 
   get #timeoutMillis(): number {
@@ -277,16 +289,12 @@ export class ConnectionManager {
     }
     let intervalMillis = divide(2 * connection.state.idleMillis, 3)
     if (connection === this.#active && this.#load.waits > 0) {
-      const waitPingMillis = divide(this.#now - this.#newWaitAt, 4)
-      intervalMillis = Math.min(
-        intervalMillis,
-        clamp(waitPingMillis, constants.pingMillis, constants.waitPingMillisMax)
-      )
+      intervalMillis = Math.min(intervalMillis, Math.max(this.#waitDelayMillis, constants.pingMillis))
     }
     // Before a switch is due, pings show which connections work at all.
     const isConfirmed = connection !== this.#active && this.#now <= Math.max(openedAt, respondedAt)
     const isInDoubt = 2 * this.#stalledMillis > this.#timeoutMillis && this.#active !== null &&
-      this.#now - pingedAt >= constants.pingMillis && !isConfirmed
+      this.#now - pingedAt >= this.#repeatedPingMillis && !isConfirmed
     if (!isInDoubt && silentMillis < intervalMillis) return
     connection.awaitsPong = true
     connection.pingedAt = this.#now

@@ -245,6 +245,40 @@ describe("a faulty cluster", () => {
       expect(world.count("switch")).toBeGreaterThan(0)
     }))
 
+  it("a slow renewal moves a new waiter, but not a long one", () =>
+    scenario("slow-renewal-of-waiter", {}, (world) => {
+      establish(world)
+      world.wait()
+      world.run(20_000)
+      world.change(world.nodes, { responseMillis: 1_500 })
+      world.run(6_000)
+      expect(world.count("switch")).toBe(0)
+      world.wait()
+      world.run(1_400)
+      expect(world.count("switch")).toBe(1)
+    }))
+
+  it("a long waiter keeps its ping interval after a switch", () =>
+    scenario("resent-wait", {}, (world) => {
+      const node = establish(world)
+      world.wait()
+      world.run(20_000)
+      world.change(world.nodes, { responseMillis: 200 })
+      world.change([node], { isReady: false })
+      world.run(4_000)
+      expect(world.count("switch")).toBe(1)
+      expect(world.count("ping")).toBeLessThanOrEqual(1)
+    }))
+
+  it("while no node completes a request, each stream gets one ping per quarter of the TTL", () =>
+    scenario("repeated-pings", { nodes: 2 }, (world) => {
+      establish(world)
+      world.change(world.nodes, { responseMillis: never, handshakeMillis: never })
+      world.request()
+      world.run(7_000)
+      expect(world.count("ping")).toBe(4)
+    }))
+
   it("slow renewals of a long lease are not duplicated", () =>
     scenario("slow-renewals", {}, (world) => {
       establish(world, 60_000)

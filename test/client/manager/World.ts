@@ -214,6 +214,7 @@ export class World {
         this.#send(request)
       }
       if (socket.kind === "stream") this.#renew()
+      this.#hasNewWait = this.#waits > 0
     }
   }
 

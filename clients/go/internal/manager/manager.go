@@ -102,6 +102,10 @@ func (m *Manager) applyTo(c *connection, event Event) {
 
 func (m *Manager) tick(load Load) {
 	elapsed := m.now - m.tickedAt
+	// A wait that is only resent keeps its age.
+	if load.Waits > m.load.Waits || load.HasNewWait && load.HasProgress {
+		m.newWaitAt = m.now
+	}
 	m.tickedAt, m.load = m.now, load
 	m.isRenewingInBulk = load.Renewals >= choose(m.isRenewingInBulk, 1, bulkRenewals)
 	if load.HasProgress && m.active != nil {
@@ -119,7 +123,7 @@ func (m *Manager) tick(load Load) {
 		m.unconfirmedSince = Never
 	}
 	if load.HasNewWait && load.Waits > 0 {
-		m.newWaitAt, m.unconfirmedSince = m.now, min(m.unconfirmedSince, m.now)
+		m.unconfirmedSince = min(m.unconfirmedSince, m.now)
 	}
 	if m.spare != nil {
 		m.spare.isDrained = !some(load.Undrained, func(id int) bool { return id == m.spare.id })
@@ -192,9 +196,19 @@ func (m *Manager) baseTimeoutMillis() int64 {
 
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
 func (m *Manager) renewalMillis() int64 {
-	isOnlyRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals &&
-		(m.load.Waits == 0 || m.isRenewingInBulk)
-	return choose(isOnlyRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
+	// A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+	hasResponded := m.active != nil && m.now-m.active.respondedAt < m.stalledMillis+pingMillis
+	waiterMillis := choose(hasResponded, m.waitDelayMillis(), 0)
+	millisMax := choose(m.load.Waits == 0 || m.isRenewingInBulk, renewalMillisMax, waiterMillis)
+	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millisMax), 0)
+}
+
+// waitDelayMillis returns the acceptable delay for waiters, which grows with the age of the newest wait.
+func (m *Manager) waitDelayMillis() int64 { return min((m.now-m.newWaitAt)/4, waitPingMillisMax) }
+
+func (m *Manager) repeatedPingMillis() int64 {
+	// Frequent pings from a whole fleet would keep an overloaded node from ever catching up.
+	return clamp(m.load.OldestMillis, pingMillis, m.scaled(Never, 4))
 }
 
 func (m *Manager) timeoutMillis() int64 {
@@ -278,11 +292,11 @@ func (m *Manager) monitor(c *connection) {
 	}
 	intervalMillis := 2 * c.state.IdleMillis / 3
 	if c == m.active && m.load.Waits > 0 {
-		intervalMillis = min(intervalMillis, clamp((m.now-m.newWaitAt)/4, pingMillis, waitPingMillisMax))
+		intervalMillis = min(intervalMillis, max(m.waitDelayMillis(), pingMillis))
 	}
 	// Before a switch is due, pings show which connections work at all.
 	isInDoubt := 2*m.stalledMillis > m.timeoutMillis() && m.active != nil &&
-		m.now-c.pingedAt >= pingMillis && (c == m.active || m.now > max(c.openedAt, c.respondedAt))
+		m.now-c.pingedAt >= m.repeatedPingMillis() && (c == m.active || m.now > max(c.openedAt, c.respondedAt))
 	if isInDoubt || silentMillis >= intervalMillis {
 		c.awaitsPong, c.pingedAt = true, m.now
 		m.emit(Action{Type: Ping, ID: c.id})

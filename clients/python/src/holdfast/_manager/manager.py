@@ -86,6 +86,9 @@ class ConnectionManager:
 
     def _tick(self, load: Load) -> None:
         now, elapsed = self._now, self._now - self._ticked_at
+        # A wait that is only resent keeps its age.
+        if load.waits > self._load.waits or (load.has_new_wait and load.has_progress):
+            self._new_wait_at = now
         self._ticked_at, self._load = now, load
         self._is_renewing_in_bulk = load.renewals >= (1 if self._is_renewing_in_bulk else c.BULK_RENEWALS)
         if load.has_progress and self._active is not None:
@@ -101,7 +104,7 @@ class ConnectionManager:
         if load.has_progress or load.waits == 0:
             self._unconfirmed_since = NEVER
         if load.has_new_wait and load.waits > 0:
-            self._new_wait_at, self._unconfirmed_since = now, min(self._unconfirmed_since, now)
+            self._unconfirmed_since = min(self._unconfirmed_since, now)
         if self._spare is not None:
             self._spare.is_drained = self._spare.id not in load.undrained
 
@@ -173,8 +176,21 @@ class ConnectionManager:
     def _renewal_millis(self) -> int:
         """Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease."""
         load = self._load
-        is_only_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or self._is_renewing_in_bulk)
-        return min(load.lease_millis // 2, c.RENEWAL_MILLIS_MAX) if is_only_renewing else 0
+        # A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+        quiet_millis = self._now - self._active.responded_at if self._active else NEVER
+        waiter_millis = self._wait_delay_millis if quiet_millis < self._stalled_millis + c.PING_MILLIS else 0
+        millis_max = c.RENEWAL_MILLIS_MAX if load.waits == 0 or self._is_renewing_in_bulk else waiter_millis
+        return min(load.lease_millis // 2, millis_max) if load.requests == load.renewals > 0 else 0
+
+    @property
+    def _wait_delay_millis(self) -> int:
+        """The acceptable delay for waiters, which grows with the age of the newest wait."""
+        return min((self._now - self._new_wait_at) // 4, c.WAIT_PING_MILLIS_MAX)
+
+    @property
+    def _repeated_ping_millis(self) -> int:
+        """Frequent pings from a whole fleet would keep an overloaded node from ever catching up."""
+        return clamp(self._load.oldest_millis, c.PING_MILLIS, self._scaled(NEVER, 4))
 
     @property
     def _timeout_millis(self) -> int:
@@ -249,11 +265,11 @@ class ConnectionManager:
                 address.probe_id = 0
         interval = 2 * connection.state.idle_millis // 3
         if connection is self._active and self._load.waits > 0:
-            interval = min(interval, clamp((now - self._new_wait_at) // 4, c.PING_MILLIS, c.WAIT_PING_MILLIS_MAX))
+            interval = min(interval, max(self._wait_delay_millis, c.PING_MILLIS))
         # Before a switch is due, pings show which connections work at all.
         is_in_doubt = self._active is not None and 2 * self._stalled_millis > self._timeout_millis
         is_confirmed = connection is not self._active and now <= max(opened_at, connection.responded_at)
-        may_ping = now - connection.pinged_at >= c.PING_MILLIS and not is_confirmed
+        may_ping = now - connection.pinged_at >= self._repeated_ping_millis and not is_confirmed
         if (is_in_doubt and may_ping) or silent_millis >= interval:
             connection.awaits_pong, connection.pinged_at = True, now
             self._actions.append(Action("ping", connection.id))

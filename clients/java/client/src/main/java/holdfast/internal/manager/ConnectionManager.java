@@ -100,8 +100,7 @@ public final class ConnectionManager {
         if (event instanceof Event.Addresses addresses) {
             dialer.setAddresses(addresses.names());
         } else if (event instanceof Load latest) {
-            load = latest;
-            tick();
+            tick(latest);
         } else if (event instanceof Event.OfConnection change) {
             connections().filter(each -> each.id == change.id()).findFirst().ifPresent(each -> apply(change, each));
         }
@@ -125,9 +124,14 @@ public final class ConnectionManager {
         }
     }
 
-    private void tick() {
+    private void tick(Load latest) {
         long elapsed = now - tickedAt;
         tickedAt = now;
+        // A wait that is only resent keeps its age.
+        if (latest.waits() > load.waits() || (latest.hasNewWait() && latest.hasProgress())) {
+            newWaitAt = now;
+        }
+        load = latest;
         isRenewingInBulk = load.renewals() >= (isRenewingInBulk ? 1 : Constants.BULK_RENEWALS);
         if (load.hasProgress() && active != null) {
             active.recordResponse(now, stalledMillis);
@@ -145,7 +149,6 @@ public final class ConnectionManager {
             unconfirmedSince = NEVER;
         }
         if (load.hasNewWait() && load.waits() > 0) {
-            newWaitAt = now;
             unconfirmedSince = Math.min(unconfirmedSince, now);
         }
         if (spare != null) {
@@ -222,9 +225,21 @@ public final class ConnectionManager {
 
     /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
     private long renewalMillis() {
-        boolean isOnlyRenewing =
-                load.renewals() > 0 && load.requests() == load.renewals() && (load.waits() == 0 || isRenewingInBulk);
-        return isOnlyRenewing ? Math.min(load.leaseMillis() / 2, Constants.RENEWAL_MAX) : 0;
+        // A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+        boolean hasResponded = active != null && now - active.respondedAt < stalledMillis + Constants.PING;
+        long waiterMillis = hasResponded ? waitDelayMillis() : 0;
+        long max = load.waits() == 0 || isRenewingInBulk ? Constants.RENEWAL_MAX : waiterMillis;
+        return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, max) : 0;
+    }
+
+    /** The acceptable delay for waiters, which grows with the age of the newest wait. */
+    private long waitDelayMillis() {
+        return Math.min((now - newWaitAt) / 4, Constants.WAIT_PING_MAX);
+    }
+
+    /** Frequent pings from a whole fleet would keep an overloaded node from ever catching up. */
+    private long repeatedPingMillis() {
+        return clamp(load.oldestMillis(), Constants.PING, scaled(NEVER, 4));
     }
 
     private long timeoutMillis() {
@@ -297,12 +312,12 @@ public final class ConnectionManager {
         }
         long interval = 2 * stream.state.idleMillis() / 3;
         if (stream == active && load.waits() > 0) {
-            interval = Math.min(interval, clamp((now - newWaitAt) / 4, Constants.PING, Constants.WAIT_PING_MAX));
+            interval = Math.min(interval, Math.max(waitDelayMillis(), Constants.PING));
         }
         // Before a switch is due, pings show which connections work at all.
         boolean isInDoubt = 2 * stalledMillis > timeoutMillis()
                 && active != null
-                && now - stream.pingedAt >= Constants.PING
+                && now - stream.pingedAt >= repeatedPingMillis()
                 && (stream == active || now > Math.max(stream.openedAt, stream.respondedAt));
         if (isInDoubt || silentMillisOf(stream) >= interval) {
             stream.awaitsPong = true;
