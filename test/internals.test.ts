@@ -22,6 +22,42 @@ it("V8 has every flag that a node sets at run time", () => {
   assert.deepStrictEqual(flags.filter((name) => !known.includes(`\n  --${name} `)), [])
 })
 
+/** Sets a flag at run time, and returns the value of a program in which `kept` survives garbage collections. */
+const withFlag = (flag: string, program: string): number => {
+  const prelude = `v8.setFlagsFromString("${flag}"); const kept = []; const create = (at) => ({ at, list: [at] })`
+  return Number(
+    outputSync(process.execPath, ["--single-threaded", "--max-semi-space-size=1", "--print", `${prelude}; ${program}`])
+  )
+}
+
+it("a lower heap growth, set at run time, reduces the peak size of the heap", () => {
+  const peakBytes = `
+    let peak = 0
+    for (let at = 0; at < 2_500; at++) {
+      kept[at % 400] = Array(20_000).fill(at)
+      peak = Math.max(peak, v8.getHeapSpaceStatistics().find((it) => it.space_name === "large_object_space").space_size)
+    }
+    String(peak)`
+  assert.isBelow(
+    withFlag("--heap-growing-percent=25", peakBytes),
+    0.75 * withFlag("--heap-growing-percent=300", peakBytes)
+  )
+})
+
+it("with pretenuring disabled at run time, short-lived objects stay out of the old generation", () => {
+  const minorCollections = `
+    for (let at = 0; at < 3e5; at++) kept.push(create(at))
+    kept.length = 0
+    const profiler = new v8.GCProfiler()
+    profiler.start()
+    for (let at = 0; at < 3e5; at++) kept[0] = create(at)
+    String(profiler.stop().statistics.filter(({ gcType }) => gcType === "Scavenge").length)`
+  assert.isAbove(
+    withFlag("--no-allocation-site-pretenuring", minorCollections),
+    withFlag("--allocation-site-pretenuring", minorCollections)
+  )
+})
+
 it("the async resource of a tick is the queued object, which has computed keys", async () => {
   const resource = await new Promise<object>((resolve) => process.nextTick(() => resolve(executionAsyncResource())))
   assert.containsAllKeys(resource, ["callback", "args"])
