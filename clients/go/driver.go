@@ -218,7 +218,7 @@ func (d *driver) anyWait() *call {
 }
 
 func (d *driver) activate(conn *connection, moves func(*call) bool) {
-	d.active = conn
+	d.active, d.hasProgress = conn, false
 	d.activeStream.Store(conn.stream)
 	resend(d.requests, moves)
 	if conn.stream != nil {
