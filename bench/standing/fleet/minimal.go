@@ -112,8 +112,8 @@ func (c *minimalClient) hasReadySpare() bool { return c.spare != nil && c.spare.
 func (c *minimalClient) connect(url string) {
 	header := http.Header{"Authorization": {"Bearer " + os.Getenv("HOLDFAST_KEY")}}
 	socket, _, err := c.dialer.Dial(strings.Replace(url, "http", "ws", 1)+"/v1/stream", header)
-	c.inbox <- func() { c.dials-- }
 	if err != nil {
+		c.inbox <- func() { c.dials-- }
 		return
 	}
 	defer socket.Close()
@@ -146,7 +146,9 @@ func (c *minimalClient) receive(conn *connection, received item) {
 	}
 }
 
+// add completes a dial when its node event has arrived.
 func (c *minimalClient) add(conn *connection) {
+	c.dials--
 	if c.hasReadySpare() || c.active != nil && c.active.nodeID == conn.nodeID {
 		c.fails++
 		conn.socket.Close()
@@ -159,6 +161,9 @@ func (c *minimalClient) add(conn *connection) {
 }
 
 func (c *minimalClient) remove(conn *connection) {
+	if conn.nodeID == "" {
+		c.dials--
+	}
 	switch conn {
 	case c.active:
 		c.active, c.spare, c.overdueAt = c.spare, nil, time.Time{}
