@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- all` runs the benchmarks behind the generated sections of `docs/performance/report.md`, one after
- * another. It writes the figures to `figures.json`, and the plots and tables into `docs/`. It takes about 3 hours on
+ * another. It writes the figures to `figures.json`, and the plots and tables into `docs/`. It takes about 2 hours on
  * an idle machine. A part that fails is reported and keeps its previous figures.
  */
 import { Cause, Console, Effect, type Scope } from "effect"
@@ -11,7 +11,6 @@ import type { NoAnswer } from "../../test/support/Http.ts"
 import * as Failover from "../failover/Failover.ts"
 import * as Gray from "../gray/Gray.ts"
 import * as Packages from "../gray/Packages.ts"
-import * as Stability from "../gray/Stability.ts"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import * as Footprint from "../peers/Footprint.ts"
@@ -47,9 +46,6 @@ const sizes = ["held", "renewals"] as const
 
 const peerLoads = ["fleet", "contended", "single", "shared"] as const
 
-/** The loads that are repeated with the round-trip time between availability zones. */
-const zoneLoads = ["fleet", "contended", "single"] as const
-
 const faults: Failover.Counts = { kills: 20, freezes: 4, cuts: 4, transfers: 10 }
 
 const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen", cut: "Leader partitioned" }
@@ -57,13 +53,7 @@ const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen"
 const outage = (event: string, runs: number, { max, p50 }: Distribution): Figures.Outage => ({ event, runs, p50, max })
 
 /** The parts that ignore `--runs`. */
-const fixedParts: ReadonlySet<Figures.Part> = new Set([
-  "footprint",
-  "failover",
-  "gray",
-  "routes",
-  "stability"
-])
+const fixedParts: ReadonlySet<Figures.Part> = new Set(["footprint", "failover", "gray", "routes"])
 
 const standingFleet = (
   clients: number,
@@ -81,8 +71,8 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
   restarts: standingFleet(3_000, ["go"], ["killed-leader", "frozen-leader", "rolling-restart"]),
   reconnects: standingFleet(1_000, ["go"], ["simultaneous", "balancer-restart"]),
   peers: {
-    command: `npm run bench -- peers --standard --seconds 30 --load ${peerLoads.join(" --load ")}`,
-    seconds: 30,
+    command: `npm run bench -- peers --standard --seconds 10 --load ${peerLoads.join(" --load ")}`,
+    seconds: 10,
     measure: ({ runs }, seconds) =>
       Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds, runs })
   },
@@ -90,11 +80,6 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     command: "npm run bench -- all --part footprint",
     seconds: Footprint.loadSeconds,
     measure: () => Footprint.measure
-  },
-  zones: {
-    command: `npm run bench -- peers --seconds 2 --round-trip 1 --load ${zoneLoads.join(" --load ")}`,
-    seconds: 2,
-    measure: ({ runs }, seconds) => Peers.measure({ loads: zoneLoads, roundTripMillis: 1, seconds, runs })
   },
   scale: {
     command: `npm run bench -- scale --seconds 2${sizes.map((part) => ` --part ${part}`).join("")}`,
@@ -124,11 +109,6 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     command: "npm run bench -- gray --packages --seconds 16",
     seconds: 16,
     measure: (_, seconds) => Packages.measure({ ...Gray.defaults, seconds })
-  },
-  stability: {
-    command: "npm run bench -- stability",
-    seconds: 600,
-    measure: (_, seconds) => Stability.measure(seconds)
   }
 }
 

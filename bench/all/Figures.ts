@@ -4,7 +4,6 @@
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import type * as Packages from "../gray/Packages.ts"
-import type { Stability } from "../gray/Stability.ts"
 import type * as Gray from "../gray/Targets.ts"
 import type { Machine } from "../lib/Machine.ts"
 import type * as Footprint from "../peers/Footprint.ts"
@@ -28,11 +27,9 @@ export interface Results {
   readonly peers: ReadonlyArray<Row>
   readonly footprint: ReadonlyArray<Footprint.Row>
   readonly failover: ReadonlyArray<Outage>
-  readonly zones: ReadonlyArray<Row>
   readonly scale: Scale.Results
   readonly gray: ReadonlyArray<Gray.Row>
   readonly routes: ReadonlyArray<Packages.Row>
-  readonly stability: ReadonlyArray<Stability>
 }
 
 export const parts = [
@@ -41,12 +38,10 @@ export const parts = [
   "reconnects",
   "peers",
   "footprint",
-  "zones",
   "scale",
   "failover",
   "gray",
-  "routes",
-  "stability"
+  "routes"
 ] as const
 export type Part = typeof parts[number]
 

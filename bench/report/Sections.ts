@@ -4,7 +4,6 @@
 import { Array } from "effect"
 import type { Figures, Results, Taken } from "../all/Figures.ts"
 import * as Packages from "../gray/Packages.ts"
-import * as Stability from "../gray/Stability.ts"
 import * as Gray from "../gray/Targets.ts"
 import { ratio, spread } from "../lib/Measured.ts"
 import * as Footprint from "../peers/Footprint.ts"
@@ -40,7 +39,6 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("reconnects", figures.reconnects, standing),
   ...section("peers", figures.peers, peers),
   ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
-  ...section("zones", figures.zones, peersTable),
   ...section("failover", figures.failover, failover),
   ...section("scale", figures.scale, scale),
   ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf))),
@@ -48,8 +46,7 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
     "routes",
     figures.routes,
     (rows) => `${Packages.legend}\n\n${table(Packages.head, rows.map(Packages.cellsOf))}`
-  ),
-  ...section("stability", figures.stability, (rows) => table(Stability.head, rows.map(Stability.cellsOf)))
+  )
 ]
 
 const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>
