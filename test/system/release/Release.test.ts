@@ -70,6 +70,8 @@ const publishGo = Effect.gen(function*() {
   ])
   return {
     GIT_CONFIG_GLOBAL: join(directory, "gitconfig"),
+    // Go indexes a cached module by its path, and an earlier rehearsal had other files under the same version.
+    GODEBUG: "goindex=0",
     GONOPROXY: prefix,
     GOPROXY: `file://${cache}/cache/download`,
     GOSUMDB: "off"
