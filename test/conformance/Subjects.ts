@@ -44,7 +44,11 @@ export const subjects: ReadonlyArray<Subject> = [
     name: "Go that ignores a switch",
     library: "go",
     needs: [go],
-    program: goAdapter({ file: "driver.go", from: "d.active = conn", to: "if d.active == nil { d.active = conn }" }),
+    program: goAdapter({
+      file: "driver.go",
+      from: "d.active, d.hasProgress = conn, false",
+      to: "if d.active == nil { d.active = conn }"
+    }),
     mustFail: { scenario: Faults.frozenNode, message: /kept trying the frozen node/ }
   }
 ]

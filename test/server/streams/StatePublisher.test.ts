@@ -13,7 +13,7 @@ const setUp = Effect.fnUntraced(function*(batches: number) {
   /** The states that the last client of each batch has received. */
   const after = (millis: number) =>
     Effect.map(TestClock.adjust(millis), () => Array.chunksOf(received, batchSize).map(Array.lastNonEmpty))
-  return { node, after }
+  return { node, after, subscribe }
 })
 
 it.effect("a change reaches one batch of clients at a time", () =>
@@ -34,6 +34,20 @@ it.effect("after further changes, the most outdated clients are first, and all e
     expect(yield* after(10)).toEqual(["ab", "ac", "a"])
     node.leader = "a"
     expect(yield* after(1_000)).toEqual(["aba", "aca", "a"])
+  }))
+
+it.effect("a client that disconnects before its batch is not notified", () =>
+  Effect.gen(function*() {
+    const { after, node, subscribe } = yield* setUp(1)
+    let [disconnected, connected] = ["", ""]
+    yield* subscribe(({ leader }) => connected += leader)
+    yield* Effect.scoped(Effect.gen(function*() {
+      yield* subscribe(({ leader }) => disconnected += leader)
+      node.leader = "b"
+      yield* after(250)
+    }))
+    yield* after(1_000)
+    expect([disconnected, connected]).toEqual(["a", "ab"])
   }))
 
 it.effect("during a drain, the notifications are spread over half of its duration", () =>

@@ -11,7 +11,7 @@ const areas = {
     files: ["client/LeaseClock", "client/engine/{ClientSession,HeldLock,RevocationNotices}"],
     tests: [
       "client/{AbandonedSessions,Acquisition,AfterDelays,CanceledAcquires,CheckOnRead,ClientSession,HeldLock}",
-      "client/{KeyRotation,LeaseClock,Orphans,OwnedClaim,SessionCleanup,SlowLinks}"
+      "client/{KeyRotation,LeaseClock,LossDiagnosis,Orphans,OwnedClaim,SessionCleanup,SlowLinks}"
     ]
   },
   "authorization": {
@@ -36,7 +36,7 @@ const areas = {
   },
   "scrubbing": {
     files: ["node/integrity/*", "storage/DirectFile", "storage/log/LogScrubber", "storage/log/verifier/OpenLogCheck"],
-    tests: ["node/{Corruptions,Scrubber}", "storage/**/{DirectFile,LogScrubber,OpenLogCheck}"]
+    tests: ["node/{Corruptions,LogWriter,Scrubber}", "storage/**/{DirectFile,LogScrubber,OpenLogCheck}"]
   }
 }
 
