@@ -1,7 +1,7 @@
 /**
- * The limits on operations in flight. Each operation beyond a limit is rejected, and the stream stays open.
+ * The operations in flight on a stream: their limits, and what happens to them when the stream closes.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { encodings } from "../../../src/ports/rpc/Outcomes.ts"
@@ -22,18 +22,21 @@ const acquire = (id: number, waitMs: number): Operation => ({
 
 const release = (id: number): Operation => ({ _tag: "Release", id, seq: id, lock: "a", owner: "", token: 1 })
 
-/** A stream whose operations never complete. */
+/** A stream whose operations complete only through `replies`. */
 const makeStream = () => {
   const started: Array<number> = []
   const reads = { started: 0, interrupted: 0 }
+  const replies: Array<(reply: object) => void> = []
+  const undelivered = vi.fn<() => void>()
   const locks = {
     get: () => {
       reads.started += 1
       return Effect.onInterrupt(Effect.never, () => Effect.sync(() => reads.interrupted += 1))
     },
     sessionOf: () => ({ session: "" }),
-    perform: ({ id }: Operation) => {
+    perform: ({ id }: Operation, _: unknown, reply: (reply: object) => void) => {
       started.push(id)
+      replies.push(reply)
       return () => {}
     }
   } as unknown as Locks["Service"]
@@ -44,11 +47,14 @@ const makeStream = () => {
     budgetRead: (read) => read,
     waitMillisMax: 3_600_000,
     fork: Effect.runFork,
+    observer: { now: () => 0, responded: () => {}, undelivered },
     onItems: () => {}
   })
   return {
     started,
     reads,
+    replies,
+    undelivered,
     stream,
     operate: (operations: ReadonlyArray<Operation>): ReadonlyArray<Outcome> => {
       for (const operation of operations) stream.start(operation, session)
@@ -68,6 +74,19 @@ it.effect("a stream that closes interrupts its started reads, and never starts i
     yield* Effect.replicateEffect(Effect.yieldNow, 5)
     assert.deepStrictEqual(reads, { started: concurrentReadsMax, interrupted: concurrentReadsMax })
   }))
+
+it.each([
+  ["Granted", "open", 0],
+  ["Granted", "closed", 1],
+  ["OutcomeUnknown", "open", 1],
+  ["Overloaded", "closed", 0]
+])("the reply %s on a stream that is %s counts as %i undelivered grants", (_tag, state, count) => {
+  const { operate, replies, stream, undelivered } = makeStream()
+  operate([acquire(1, 1000)])
+  if (state === "closed") stream.close()
+  replies[0]!({ _tag })
+  assert.lengthOf(undelivered.mock.calls, count)
+})
 
 describe("A stream at its limit of operations in flight", () => {
   it("a full stream rejects more waiting acquires, but accepts operations that can end a wait", () => {

@@ -43,5 +43,13 @@ export const equivalents: Readonly<Record<string, ReadonlyArray<Equivalent>>> = 
       change,
       reason: "An invalid key has no `account`, so both branches yield undefined."
     }))
+  ],
+  streaming: [
+    {
+      file: "StreamingApi.ts",
+      source: "server/http/StreamingApi",
+      change: `"server/http/StreamingApi" -> ""`,
+      reason: "The key of a service only has to be unique."
+    }
   ]
 }
