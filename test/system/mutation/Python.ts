@@ -15,7 +15,7 @@ const files = ["acquisition", "lock", "renewer", "session", "session_pool"].map(
 
 /** The fastest tests are first, because a run ends at its first failure. */
 const testFiles = [
-  ["acquisition", "session", "renewer", "session_reuse", "ownership", "lease", "lease_rules"],
+  ["acquisition", "session", "renewer", "session_reuse", "ownership", "diagnosis", "lease", "lease_rules"],
   ["driver", "failover", "streaming", "client", "async_client", "blocks"]
 ].flat().map((name) => `tests/test_${name}.py`)
 
