@@ -8,8 +8,9 @@ import { start, untilPrints } from "../../support/Process.ts"
 import { startClient } from "./ClientPods.ts"
 import type { Cluster } from "./Cluster.ts"
 import { eventually, timeoutSeconds } from "./Commands.ts"
+import { awaitGrants } from "./Holders.ts"
 import { type Alert, firing, query, startPrometheus, targetHealth } from "./Prometheus.ts"
-import { asOperator, killNodes } from "./Release.ts"
+import { asOperator, awaitVoters, killNodes, scale } from "./Release.ts"
 import type { Step } from "./Step.ts"
 
 /** Starts clients that never release their locks, one of them an election's leader, and others that wait. */
@@ -75,5 +76,10 @@ export const checkAlerts = (step: Step<Cluster>): void => {
     await killNodes(cluster)
     const { labels } = await firstFiring("alertname", "HoldfastQuorumLost")
     assert.equal(labels["severity"], "critical")
+  })
+  step("after the killed nodes restart, every program holds its lock again", async (cluster) => {
+    await scale(cluster, 3)
+    await awaitVoters(cluster, 3)
+    await awaitGrants(cluster)
   })
 }
