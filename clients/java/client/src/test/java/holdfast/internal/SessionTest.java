@@ -9,6 +9,7 @@ import holdfast.LockLostException.Reason;
 import holdfast.LockOptions;
 import holdfast.Notice;
 import java.util.ArrayList;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -54,6 +55,14 @@ class SessionTest {
         sim.advance(5_000);
         assertThat(lock.loss()).hasFieldOrPropertyWithValue("reason", Reason.SESSION_ENDED);
         assertThat(sim.warnings).hasSize(warnings);
+    }
+
+    @Test
+    void completedRenewalsAreNotRetained() {
+        var lock = hold();
+        sim.advance(16_000);
+        assertThat(sim.sendTimes(Op.RENEW)).hasSize(3);
+        assertThat(lock).hasFieldOrPropertyWithValue("session.renewals", Set.of());
     }
 
     @Test
