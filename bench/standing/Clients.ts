@@ -55,7 +55,8 @@ const buildJava: Client["build"] = Effect.fnUntraced(function*(release) {
     ? javaClientJar
     : releasedJavaClientJar(release === "previous" ? previous : release)
   yield* output("javac", ["-cp", jar, "-d", directory, join(import.meta.dirname, "Fleet.java")])
-  return ["java", "-cp", [jar, directory].join(delimiter), "Fleet"]
+  // On one core, the threads of hundreds of clients would starve a background compiler, and TLS would stay interpreted.
+  return ["java", "-Xbatch", "-XX:TieredStopAtLevel=1", "-cp", [jar, directory].join(delimiter), "Fleet"]
 })
 
 const go = { needs: ["go"], hint: "install Go" }

@@ -42,7 +42,10 @@ final class Fleet {
                     counts.failed.incrementAndGet();
                 } else {
                     counts.granted.incrementAndGet();
-                    lock.onLost(loss -> counts.lost.incrementAndGet());
+                    lock.onLost(loss -> {
+                        System.err.println(loss);
+                        counts.lost.incrementAndGet();
+                    });
                 }
             });
         }

@@ -4,7 +4,7 @@
  * The program's last argument is a `Plan` as JSON, and `HOLDFAST_KEY` is its access key. Ten times per second, the
  * program prints its `Counts` as a line of JSON.
  */
-import { Effect, Schema } from "effect"
+import { Console, Effect, Schema } from "effect"
 import { isAlive } from "../../test/support/Holdfast.ts"
 import { type Command, start as startProcess } from "../../test/support/Process.ts"
 
@@ -41,6 +41,9 @@ export const start = Effect.fnUntraced(function*(program: Command, plan: Plan, k
     if (!isAlive(pid)) throw new Error(`the fleet program has exited: ${stderr()}`)
     return line === undefined ? { granted: 0, lost: 0, failed: 0 } : decodeCounts(line)
   }
+  yield* Effect.addFinalizer(() =>
+    line && decodeCounts(line).lost > 0 ? Console.error(stderr().slice(-4_000)) : Effect.void
+  )
   const seconds = () => (performance.now() - startedAt) / 1_000
   const arrivalSeconds = plan.perSecond === 0 ? 0 : plan.clients / plan.perSecond
   /** The seconds from the start until every lock has been granted. Null a minute after the last arrival. */

@@ -20,9 +20,9 @@ async def hold(name: str, starting: asyncio.Semaphore) -> None:
         counts["failed"] += 1
         return
     counts["granted"] += 1
-    lost = asyncio.Event()
-    lock.on_lost(lambda _: lost.set())
-    await lost.wait()
+    loss = asyncio.get_running_loop().create_future()
+    lock.on_lost(loss.set_result)
+    print(await loss, file=sys.stderr)
     counts["lost"] += 1
 
 

@@ -20,8 +20,12 @@ const acquire = async (index: number): Promise<void> => {
   })
   const { signal } = await client.acquire(`${plan.prefix}/${Math.floor(index / plan.clientsPerLock)}`)
   counts.granted += 1
-  if (signal.aborted) counts.lost += 1
-  else signal.addEventListener("abort", () => counts.lost += 1)
+  const recordLoss = (): void => {
+    console.error(String(signal.reason))
+    counts.lost += 1
+  }
+  if (signal.aborted) recordLoss()
+  else signal.addEventListener("abort", recordLoss)
 }
 
 const startClients = async (): Promise<void> => {
