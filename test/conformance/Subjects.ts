@@ -41,13 +41,13 @@ export const subjects: ReadonlyArray<Subject> = [
     mustFail: { scenario: Locking.shutdown, message: /released while the work was running/ }
   },
   {
-    name: "Go that ignores a switch",
+    name: "Go that dials only its first address",
     library: "go",
     needs: [go],
     program: goAdapter({
       file: "driver.go",
-      from: "d.active, d.hasProgress = conn, false",
-      to: "if d.active == nil { d.active = conn }"
+      from: "d.dial(action.ID, d.nodes.named(action.Address),",
+      to: "d.dial(action.ID, d.nodes.all()[0],"
     }),
     mustFail: { scenario: Faults.frozenNode, message: /kept trying the frozen node/ }
   }
