@@ -58,7 +58,10 @@ func (c *connection) fail(err error) {
 		c.drain()
 	}
 	if wasManaged {
-		d.recordFailure(c.node, err)
+		// While plain HTTP is in use, a refused upgrade explains no outage or loss.
+		if classify(err) != manager.Refused || d.active == nil || d.active.stream != nil {
+			d.recordFailure(c.node, err)
+		}
 		d.step(manager.Event{Type: manager.Closed, ID: c.id, Failure: classify(err)})
 		if d.active == nil {
 			d.tick()

@@ -9,6 +9,7 @@ import { kind, type Slug } from "../../src/api/ProblemKinds.ts"
 import { currentRelease } from "../../src/data/Releases.ts"
 import type { Client, Run } from "../support/adapters/Adapter.ts"
 import { until } from "../support/Until.ts"
+import type * as Gateway from "./Gateway.ts"
 import { forwardAll, type Response } from "./GatewayRule.ts"
 import * as Proxy from "./Proxy.ts"
 import { behindGateway, type Context, cycle, forVariants, hold, type Scenario, type Step } from "./Scenario.ts"
@@ -32,13 +33,16 @@ const problem = (slug: Slug, fields = {}, headers = {}): Effect.Effect<Response>
 
 const noLeader = problem("no-leader", { retryAfterMs: 1_000 }, { "retry-after": "1" })
 
-const renewalsGet = (response: Effect.Effect<Response>): Stage =>
+const renewalsGet = (response: Effect.Effect<Response>, options?: Gateway.Options): Stage =>
   Effect.fnUntraced(function*(context) {
-    const { client, gateway, name } = yield* behindGateway(context)
+    const { client, gateway, name } = yield* behindGateway(context, options)
     const holder = yield* hold(client, { name, ttlMs })
     yield* gateway.use(({ op }, forward) => op.startsWith("renew") ? response : forward)
     return { client, holder, heal: gateway.use(forwardAll) }
   })
+
+const silenceAfterFallback: Stage = (context) =>
+  renewalsGet(Effect.never, { upgrades: 403 })({ ...context, transport: "http" })
 
 const holdWith = (options: Partial<Parameters<typeof hold>[1]>): Stage => ({ client, name }) =>
   Effect.map(hold(client, { name, ...options }), (holder) => ({ client, holder }))
@@ -75,6 +79,7 @@ const variants: Readonly<Record<string, readonly [LossCause, Stage, RegExp]>> = 
   disconnect: ["unreachable", disconnect, /no renewal succeeded for [\d.]+ s, and no node was reachable \(.+\)/],
   noLeader: ["no-leader", renewalsGet(noLeader), /that it had no leader \(.+: no-leader\)/],
   silence: ["slow", renewalsGet(Effect.never), /because responses were late or missing/],
+  silenceAfterFallback: ["slow", silenceAfterFallback, /because responses were late or missing/],
   rejection: ["credentials", renewalsGet(problem("unauthenticated")), /the client's credentials were rejected/],
   endedSession: ["unknown", renewalsGet(problem("session-expired")), /its session, and the cause is unknown/],
   noProgress: ["no-progress", holdWith({ ttlMs, progressMs: 500 }), /its work reported no progress within 0.5 s/],

@@ -59,8 +59,12 @@ export class NodeConnection {
   /** Dials and serves the connection. Its sockets outlive a failure until `close`, because they may have to drain. */
   get run(): Effect.Effect<void> {
     const untilFailure = Effect.map(Effect.flip(this.#serve()), (error) => {
-      const kind = failureOf(error) === "unauthenticated" ? "credentials" : "unreachable"
-      this.#observe({ kind: error instanceof NoCredentials ? "no-credentials" : kind, text: error.why })
+      const failure = failureOf(error)
+      const kind = failure === "unauthenticated" ? "credentials" : "unreachable"
+      // A refused upgrade explains no loss, because plain HTTP may work.
+      if (failure !== "refused") {
+        this.#observe({ kind: error instanceof NoCredentials ? "no-credentials" : kind, text: error.why })
+      }
       this.#owner.onFailure(error)
     })
     return Effect.scoped(this.whileOpen(Effect.andThen(untilFailure, Effect.never)))

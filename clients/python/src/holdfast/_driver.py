@@ -78,7 +78,8 @@ class Driver:
             self._tick_within(self._manager.tick_millis)
 
     def report_closed(self, id: int, node: Node, failure: Failure, error: Response | NoResponse) -> None:
-        self._observations.record(node, error)
+        if failure != "refused":  # A refused upgrade explains no loss, because plain HTTP may work.
+            self._observations.record(node, error)
         self.record_failure(node, error.summary if isinstance(error, Response) else str(error))
         self.report(ConnectionEvent("closed", id, failure=failure))
         if self.active is None:

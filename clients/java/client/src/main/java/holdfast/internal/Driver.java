@@ -175,9 +175,13 @@ final class Driver {
     }
 
     void onFailure(Connection connection, Throwable cause) {
-        cluster.outage.record(connection.node, cause);
+        var failure = HttpTransport.classify(cause);
+        // While plain HTTP is in use, a refused upgrade explains no outage or loss.
+        if (failure != Event.Failure.REFUSED || !(active instanceof HttpConnection)) {
+            cluster.outage.record(connection.node, cause);
+        }
         deactivate(connection);
-        report(new Event.Closed(connection.id, HttpTransport.classify(cause)));
+        report(new Event.Closed(connection.id, failure));
         if (active == null) {
             tick();
         }
