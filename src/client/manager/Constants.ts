@@ -26,7 +26,7 @@ export const constants = {
   dialsMax: 8,
   secondDialMillis: 250,
   thirdDialMillis: 2_500,
-  laterDialMillis: 8_000,
+  laterDialMillis: 4_000,
   quickDialsMax: 5,
   waiterDials: 9,
   connectMillis: 100,

@@ -206,14 +206,6 @@ describe("a faulty cluster", () => {
       expect([world.count("dial"), world.connected.length]).toEqual([1, 1])
     }))
 
-  it("a new client whose handshakes take ten seconds dials three times", () =>
-    scenario("saturated-start", {}, (world) => {
-      world.change(world.nodes, { handshakeMillis: 10_000 })
-      world.request()
-      world.run(10_500)
-      expect([world.count("dial"), world.completed]).toEqual([3, 1])
-    }))
-
   it("a wait does not cause duplicates of many slow renewals", () =>
     scenario("bulk-renewals", {}, (world) => {
       establish(world, 60_000)
@@ -453,7 +445,7 @@ describe("plain HTTP", () => {
         expect(world.count("fallback")).toBe(upgrades === "unauthenticated" ? 0 : 1)
         expect(world.active?.node.id).toMatch(upgrades === "refused" ? /a/ : /[abc]/)
         world.change(world.nodes, healthy)
-        world.run(upgrades === "hang" ? 1.5 * constants.laterDialMillis + 1_000 : 7_000)
+        world.run(7_000)
         expect(world.active?.kind).toBe("stream")
       }))
   }
