@@ -415,7 +415,7 @@ export class ConnectionManager {
 
   /** The longest delay of a dial that a request depends on. */
   get #urgentMillis(): number {
-    return clamp(divide(this.#load.leaseMillis, 2), constants.secondDialMillis, constants.laterDialMillis)
+    return clamp(divide(this.#load.leaseMillis, 2), constants.secondDialMillis, constants.timeoutMillisMax)
   }
 
   get #connectDelay(): number {
@@ -454,7 +454,8 @@ export class ConnectionManager {
       // When a whole fleet reconnects, each extra handshake delays another holder's first.
       const isReconnecting = this.#active === null && !this.#hasCaller && dialer.pending.length === 1
       const spacingMillisMin = isReconnecting ? this.#scaled(never, 4) : 0
-      if (now - backoff.since < delayMillis || !dialer.isSpaced(now, spacingMillisMin, this.#urgentMillis)) return
+      const spacingMillisMax = this.#load.sessions > 0 ? this.#urgentMillis : never
+      if (now - backoff.since < delayMillis || !dialer.isSpaced(now, spacingMillisMin, spacingMillisMax)) return
       // After one round, the addresses in use get their turn: only their connections may be broken.
       const avoided = backoff.attempts < dialer.addresses.length - 1 ? [...this.#open, ...dialer.pending] : []
       address = dialer.select(now, dialer.addresses, avoided)

@@ -206,6 +206,14 @@ describe("a faulty cluster", () => {
       expect([world.count("dial"), world.connected.length]).toEqual([1, 1])
     }))
 
+  it("a new client whose handshakes take 13 s dials three times", () =>
+    scenario("saturated-start", {}, (world) => {
+      world.change(world.nodes, { handshakeMillis: 13_000 })
+      world.request()
+      world.run(13_500)
+      expect([world.count("dial"), world.completed]).toEqual([3, 1])
+    }))
+
   it("a wait does not cause duplicates of many slow renewals", () =>
     scenario("bulk-renewals", {}, (world) => {
       establish(world, 60_000)
@@ -331,9 +339,9 @@ describe("a faulty cluster", () => {
 
   it("a slow handshake is not abandoned, and causes no fallback", () =>
     scenario("slow-handshakes", {}, (world) => {
-      world.change(world.nodes, { handshakeMillis: 5_000, responseMillis: 2_000 })
+      world.change(world.nodes, { handshakeMillis: 7_000, responseMillis: 2_000 })
       world.request()
-      world.run(8_000)
+      world.run(10_000)
       expect([world.completed, world.active?.id, world.count("dial"), world.count("fallback")]).toEqual([1, 1, 3, 0])
     }))
 
@@ -433,7 +441,7 @@ describe("plain HTTP", () => {
       expect(world.active?.node.id).toBe("c")
     }))
 
-  const cases = [["refused", 50], ["unauthenticated", 50], ["failed", 300], ["drop", 4_500], ["hang", 5_500]] as const
+  const cases = [["refused", 50], ["unauthenticated", 50], ["failed", 300], ["drop", 4_500], ["hang", 7_750]] as const
   for (const [upgrades, millis] of cases) {
     it(`a client uses HTTP only while upgrades fail (${upgrades})`, () =>
       scenario(`upgrades-${upgrades}`, {}, (world) => {
@@ -445,7 +453,7 @@ describe("plain HTTP", () => {
         expect(world.count("fallback")).toBe(upgrades === "unauthenticated" ? 0 : 1)
         expect(world.active?.node.id).toMatch(upgrades === "refused" ? /a/ : /[abc]/)
         world.change(world.nodes, healthy)
-        world.run(7_000)
+        world.run(upgrades === "hang" ? 1.5 * constants.laterDialMillis + 1_000 : 7_000)
         expect(world.active?.kind).toBe("stream")
       }))
   }

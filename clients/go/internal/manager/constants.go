@@ -28,8 +28,8 @@ const (
 	dialMillisMax           = 20_000
 	dialsMax                = 8
 	secondDialMillis        = 250
-	thirdDialMillis         = 2_500
-	laterDialMillis         = 4_000
+	thirdDialMillis         = 4_000
+	laterDialMillis         = 10_000
 	quickDialsMax           = 5
 	waiterDials             = 9
 	connectMillis           = 100

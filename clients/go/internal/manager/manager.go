@@ -453,7 +453,7 @@ func (m *Manager) needsSearch() bool {
 
 // urgentMillis returns the longest delay of a dial that a request depends on.
 func (m *Manager) urgentMillis() int64 {
-	return clamp(m.load.LeaseMillis/2, secondDialMillis, laterDialMillis)
+	return clamp(m.load.LeaseMillis/2, secondDialMillis, timeoutMillisMax)
 }
 
 func (m *Manager) connectDelay() int64 {
@@ -487,7 +487,8 @@ func (m *Manager) dialUrgently(b *backoff, delayMillis int64) {
 		// When a whole fleet reconnects, each extra handshake delays another holder's first.
 		isReconnecting := m.active == nil && !m.hasCaller() && len(m.dialer.pending) == 1
 		spacingMillisMin := choose(isReconnecting, m.scaled(Never, 4), 0)
-		if m.now-b.since < delayMillis || !m.dialer.isSpaced(m.now, spacingMillisMin, m.urgentMillis()) {
+		spacingMillisMax := choose(m.load.Sessions > 0, m.urgentMillis(), Never)
+		if m.now-b.since < delayMillis || !m.dialer.isSpaced(m.now, spacingMillisMin, spacingMillisMax) {
 			return
 		}
 		// After one round, the addresses in use get their turn: only their connections may be broken.

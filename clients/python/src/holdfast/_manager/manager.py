@@ -386,7 +386,7 @@ class ConnectionManager:
     @property
     def _urgent_millis(self) -> int:
         """The longest delay of a dial that a request depends on."""
-        return clamp(self._load.lease_millis // 2, c.SECOND_DIAL_MILLIS, c.LATER_DIAL_MILLIS)
+        return clamp(self._load.lease_millis // 2, c.SECOND_DIAL_MILLIS, c.TIMEOUT_MILLIS_MAX)
 
     @property
     def _connect_delay(self) -> int:
@@ -421,7 +421,8 @@ class ConnectionManager:
             # When a whole fleet reconnects, each extra handshake delays another holder's first.
             is_reconnecting = self._active is None and not self._has_caller and len(dialer.pending) == 1
             spacing_millis_min = self._scaled(NEVER, 4) if is_reconnecting else 0
-            if now - backoff.since < delay_millis or not dialer.is_spaced(now, spacing_millis_min, self._urgent_millis):
+            spacing_millis_max = self._urgent_millis if self._load.sessions > 0 else NEVER
+            if now - backoff.since < delay_millis or not dialer.is_spaced(now, spacing_millis_min, spacing_millis_max):
                 return
             # After one round, the addresses in use get their turn: only their connections may be broken.
             avoided = self._all if backoff.attempts < len(dialer.addresses) - 1 else []

@@ -465,7 +465,7 @@ public final class ConnectionManager {
 
     /** Returns the longest delay of a dial that a request depends on. */
     private long urgentMillis() {
-        return clamp(load.leaseMillis() / 2, Constants.SECOND_DIAL, Constants.LATER_DIAL);
+        return clamp(load.leaseMillis() / 2, Constants.SECOND_DIAL, Constants.TIMEOUT_MAX);
     }
 
     private long connectDelay() {
@@ -499,9 +499,10 @@ public final class ConnectionManager {
         // When a whole fleet reconnects, each extra handshake delays another holder's first.
         boolean isReconnecting = active == null && !hasCaller() && dialer.pending.size() == 1;
         long spacingMin = isReconnecting ? scaled(NEVER, 4) : 0;
+        long spacingMax = load.sessions() > 0 ? urgentMillis() : NEVER;
         if (dialer.followUp != null) {
             dialer.dial(now, dialer.followUp, dialer.kindAt(now, dialer.followUp));
-        } else if (now - backoff.since >= delayMillis && dialer.isSpaced(now, spacingMin, urgentMillis())) {
+        } else if (now - backoff.since >= delayMillis && dialer.isSpaced(now, spacingMin, spacingMax)) {
             // After one round, the addresses in use get their turn: only their connections may be broken.
             Stream<Connection> avoided = backoff.attempts < dialer.addresses.size() - 1 ? connections() : Stream.of();
             dialer.select(now, dialer.addresses, avoided).ifPresent(address -> {

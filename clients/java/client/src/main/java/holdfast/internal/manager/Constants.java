@@ -28,8 +28,8 @@ public final class Constants {
     public static final long DIAL_MAX = 20_000;
     static final long DIALS_MAX = 8;
     static final long SECOND_DIAL = 250;
-    static final long THIRD_DIAL = 2_500;
-    static final long LATER_DIAL = 4_000;
+    static final long THIRD_DIAL = 4_000;
+    static final long LATER_DIAL = 10_000;
     static final long QUICK_DIALS_MAX = 5;
     static final long WAITER_DIALS = 9;
     static final long CONNECT = 100;
