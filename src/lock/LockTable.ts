@@ -81,6 +81,8 @@ export interface LockTable {
   readonly time: number
   readonly hasSessions: boolean
   readonly hasSession: (session: SessionHash) => boolean
+  /** The time since the session's last renewal or until its expiry, whichever is shorter; 0 without a lease. */
+  readonly renewalSlack: (session: SessionHash) => number
   /** Who force-released a session, if it still exists or ended recently. Nodes may differ: see `RevokedSessions`. */
   readonly revocationOf: (session: SessionHash) => Notice | undefined
   /**
@@ -263,6 +265,7 @@ const readsOf = (state: () => LockState) =>
     holders: (name, now) => LockReader.holders(state(), name, now),
     claim: (name, session, owner) => LockReader.claim(state(), name, session, owner),
     session: (session, now) => LockReader.session(state(), session, now),
+    renewalSlack: (session) => LockReader.renewalSlack(state(), session),
     check: (name, token) => LockReader.check(state(), name, token),
     place: (name, session, owner, now) => LockReader.place(state(), name, session, owner, now),
     waitersAhead: (name, session, owner) => LockReader.waitersAhead(state(), name, session, owner),

@@ -56,6 +56,7 @@ export class LockStore extends Context.Service<LockStore, {
   readonly readSize: LockTable["readSize"]
   readonly isSmallRange: LockTable["isSmallRange"]
   readonly hasSession: (session: SessionHash) => boolean
+  readonly renewalSlack: LockTable["renewalSlack"]
   readonly revocationOf: LockTable["revocationOf"]
   /** The earliest expiry deadline, in replicated time. Any later log entry triggers the expiry, even an empty entry. */
   readonly nextDeadline: () => number | undefined
@@ -141,6 +142,7 @@ export class LockStore extends Context.Service<LockStore, {
 
 const figuresOf = (table: () => LockTable) => ({
   nextDeadline: () => table().nextDeadline(),
+  renewalSlack: (session: SessionHash) => table().renewalSlack(session),
   hasSessions: () => table().hasSessions,
   heldBackMillis: () => table().heldBackMillis,
   totals: () => table().totals(),

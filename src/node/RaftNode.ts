@@ -51,7 +51,7 @@ import * as KeyHolders from "./peers/MembersRequiringClusterKey.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import * as ReplicaAssembly from "./ReplicaAssembly.ts"
 import type { Outcome } from "./requests/PendingRequests.ts"
-import { UnpacedMax } from "./requests/RenewalBatcher.ts"
+import { UnpacedMax } from "./requests/RenewalPace.ts"
 import * as Submitter from "./requests/Submitter.ts"
 import * as Role from "./Role.ts"
 import { newClusterIdOf } from "./SecureBootstrap.ts"
@@ -182,7 +182,7 @@ const start = Effect.gen(function*() {
   yield* env.fibers.forkScoped(HealthMonitor.run(replica))
   yield* env.fibers.forkScoped(Scrubber.run(replica))
   yield* env.fibers.forkScoped(replica.lostFiles.monitor(() => replica.logWriter.wake()))
-  const submitter = yield* Submitter.make(env, requests, inbox)
+  const submitter = yield* Submitter.make(env, requests, lockStore, inbox)
   const operations = makeOperations(replica, submitter, processId)
   const accessTable = yield* LatestAccessTable.make(
     lockStore.access,

@@ -33,8 +33,8 @@ import { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
 import { Proposer } from "./Proposer.ts"
 import { Requests } from "./requests/PendingRequests.ts"
 import { Reads } from "./requests/Reads.ts"
-import { RenewalPace } from "./requests/RenewalBatcher.ts"
 import { RenewalMerger } from "./requests/RenewalMerger.ts"
+import { RenewalPace } from "./requests/RenewalPace.ts"
 import { Router } from "./requests/Router.ts"
 import { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
 import { SnapshotSender } from "./snapshots/SnapshotSender.ts"
@@ -148,7 +148,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     freshness,
     requests,
     router: new Router({ ...common, leaderTracker, memberVersions, memoryQuota, requests }),
-    renewalMerger: new RenewalMerger(requests, new RenewalPace(env.now, options.unpacedMax)),
+    renewalMerger: new RenewalMerger(requests, new RenewalPace(env.now, lockStore, options.unpacedMax)),
     waiterBatcher: new WaiterBatcher({ env, lockStore, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,

@@ -2,7 +2,7 @@
  * The demonstration run of `holdfast simulate`: a cluster runs for some simulated hours under a series of faults.
  * Events are printed as a timeline, and every invariant is checked after every step.
  */
-import { unpacedMax } from "../node/requests/RenewalBatcher.ts"
+import { unpacedMax } from "../node/requests/RenewalPace.ts"
 import { defaultSettings } from "../raft/RaftState.ts"
 import { simulate } from "./core/Simulation.ts"
 import { type Fault, type FaultKind, pickAt } from "./FaultSchedule.ts"

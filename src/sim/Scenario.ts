@@ -5,7 +5,7 @@
  *
  * The field names are stored in `test/sim/regressions`.
  */
-import { unpacedMax } from "../node/requests/RenewalBatcher.ts"
+import { unpacedMax } from "../node/requests/RenewalPace.ts"
 import { defaultSettings, type Settings } from "../raft/RaftState.ts"
 import { drawFaults, type Fault, type FaultKind, faultKinds } from "./FaultSchedule.ts"
 import { Rng } from "./Rng.ts"

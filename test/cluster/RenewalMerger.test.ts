@@ -3,7 +3,7 @@ import { assert, describe } from "@effect/vitest"
 import { Array, Clock, Effect, Fiber } from "effect"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import type { Request } from "../../src/node/RaftNode.ts"
-import { paceMillis } from "../../src/node/requests/RenewalBatcher.ts"
+import { paceMillis, routinePaceMillis, routineSlackMillisMin } from "../../src/node/requests/RenewalPace.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { end, open, renew } from "../lock/support/commands.ts"
 import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
@@ -18,10 +18,10 @@ const underLoad = Effect.gen(function*() {
     return { _tag, millis: (yield* Clock.currentTimeMillis) - since }
   })
   /** Submits one renewal every 3 ms, at each node in turn. */
-  const load = (millis: number) =>
+  const load = (millis: number, sessionAt = (_: number) => "s") =>
     Effect.forEach(
       Array.range(1, millis / 3),
-      (at) => Effect.tap(Effect.forkScoped(submit(cluster.ids[at % 3]!, renew("s"))), pass(3))
+      (at) => Effect.tap(Effect.forkScoped(submit(cluster.ids[at % 3]!, renew(sessionAt(at)))), pass(3))
     )
   yield* during(submit(leaderId, open("s", 60_000)))
   yield* load(300)
@@ -41,6 +41,21 @@ describe("Renewals under load", () => {
     const results = yield* Fiber.joinAll(renewals)
     assert.deepStrictEqual(outcomesOf(results), ["SessionRenewed"])
     assert.isAtMost(Math.max(...results.map(({ millis }) => millis)), 2 * paceMillis + 10)
+  })
+
+  clusterTest("the routine renewals of three nodes take one entry per longer interval", function*() {
+    const { lastIndex, leaderId, load, submit } = yield* underLoad
+    const opened = Array.range(1, 400).map((at) => submit(leaderId, open(`${at}`, 60_000)))
+    yield* during(Effect.all(opened, { concurrency: "unbounded" }))
+    yield* pass(routineSlackMillisMin + 300)
+    yield* load(600, (at) => `${at}`)
+    const before = yield* lastIndex
+    const renewals = yield* load(6 * routinePaceMillis, (at) => `${200 + at}`)
+    assert.closeTo((yield* lastIndex) - before, 6, 1)
+    yield* pass(3 * routinePaceMillis)
+    const results = yield* Fiber.joinAll(renewals)
+    assert.deepStrictEqual(outcomesOf(results), ["SessionRenewed"])
+    assert.isAtMost(Math.max(...results.map(({ millis }) => millis)), 2 * routinePaceMillis + 10)
   })
 
   clusterTest("another command is not delayed, and does not overtake the renewals of its node", function*() {

@@ -3,7 +3,7 @@
  * same invariant. The result contains only what is needed to reproduce the failure.
  */
 import { Effect } from "effect"
-import { unpacedMax } from "../../src/node/requests/RenewalBatcher.ts"
+import { unpacedMax } from "../../src/node/requests/RenewalPace.ts"
 import type { Fault } from "../../src/sim/FaultSchedule.ts"
 import type * as Core from "../../src/sim/Scenario.ts"
 

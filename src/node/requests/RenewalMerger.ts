@@ -7,7 +7,7 @@
  */
 import { isLeading, type RaftState } from "../../raft/RaftState.ts"
 import type { Pending, Requests } from "./PendingRequests.ts"
-import { isRenewal, type RenewalPace } from "./RenewalBatcher.ts"
+import { isRenewal, type RenewalPace } from "./RenewalPace.ts"
 
 export class RenewalMerger {
   readonly #requests: Pick<Requests, "isUnsent">
@@ -24,14 +24,15 @@ export class RenewalMerger {
   advanceTick(state: RaftState, tickAtMillis: number | null): number | null {
     // A diverged node routes nothing, so its timer would fire continuously.
     if (this.#deferred.size === 0 || state.isDiverged) return tickAtMillis
-    return Math.min(tickAtMillis ?? Infinity, this.#pace.nextAtMillis)
+    return Math.min(tickAtMillis ?? Infinity, this.#pace.dueAtMillis)
   }
 
   /** Takes the new requests of a turn, and returns the requests to route in this turn. */
   next(state: RaftState, arrived: ReadonlyArray<Pending>, isTickDue: boolean): ReadonlyArray<Pending> {
     if (arrived.length === 0 && this.#deferred.size === 0) return arrived
     if (isLeading(state) && arrived.every(this.#isNewRenewal)) {
-      if (!isTickDue && !this.#pace.hasToken()) {
+      for (const pending of arrived) this.#pace.add(pending)
+      if (!isTickDue && !this.#pace.isDue()) {
         for (const pending of arrived) this.#deferred.add(pending)
         return []
       }
@@ -40,6 +41,7 @@ export class RenewalMerger {
     if (this.#deferred.size === 0) return arrived
     const deferred = [...this.#deferred].filter(this.#isNewRenewal)
     this.#deferred = new Set()
+    this.#pace.clear()
     return [...new Set([...deferred, ...arrived])]
   }
 

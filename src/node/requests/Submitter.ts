@@ -15,6 +15,7 @@ import {
   type Requests
 } from "./PendingRequests.ts"
 import * as RenewalBatcher from "./RenewalBatcher.ts"
+import type { Leases } from "./RenewalPace.ts"
 
 /** A request from a local caller. */
 export interface Submitted {
@@ -44,9 +45,10 @@ export interface Submitter {
 export const make = Effect.fnUntraced(function*(
   { now, traces }: Environment,
   requests: Requests,
+  leases: Leases,
   inbox: Queue.Enqueue<Submitted>
 ): Effect.fn.Return<Submitter, never, Scope.Scope> {
-  const pacer = yield* RenewalBatcher.make((pending) => {
+  const pacer = yield* RenewalBatcher.make(leases, (pending) => {
     // While the pacer held the request, it may have been sent or settled.
     if (!requests.isUnsent(pending)) return
     const hasCapacity = inbox.messages.length < capacityFor(pending, inbox.capacity)

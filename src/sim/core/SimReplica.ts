@@ -83,6 +83,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   },
   nextDeadline: () => machine().table.nextDeadline(),
   hasSessions: () => machine().table.hasSessions,
+  renewalSlack: (session) => machine().table.renewalSlack(session),
   latestKeyChanges: () => machine().table.latestKeyChanges(),
   waitersAhead: (lock, session, owner) => machine().table.waitersAhead(lock, session, owner),
   heldBackMillis: () => machine().table.heldBackMillis,

@@ -2,6 +2,7 @@
  * Explicit sessions, and implicit sessions created by an acquire.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { SessionHash } from "../../../src/lock/Identifiers.ts"
 import { abandon, acquire, acquireImplicit, free, open, queue, release, renew } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
@@ -15,6 +16,15 @@ describe("A session", () => {
     assert.deepStrictEqual(story.table.hasSessions, true)
     assert.deepStrictEqual(story.at(200, renew("ann")), ["renew ann: SessionExpired"])
     assert.deepStrictEqual(story.table.hasSessions, false)
+  })
+
+  it("the slack of a renewal is the distance to the nearer end of the lease, and 0 without a lease", () => {
+    const story = new Story({ ann: 100 })
+    const slackAt = (time: number) => {
+      story.at(time)
+      return story.table.renewalSlack(SessionHash.make("ann"))
+    }
+    assert.deepStrictEqual([0, 30, 50, 80, 101].map(slackAt), [0, 30, 50, 20, 0])
   })
 
   it("a session keeps a TTL set by a renewal", () => {

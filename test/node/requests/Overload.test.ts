@@ -17,7 +17,8 @@ it.effect.each([["inbox", 16, 1_000], ["request table", 1_000, 16]] as const)(
     Effect.gen(function*() {
       const inbox = yield* Queue.bounded<Submitter.Submitted>(inboxLength)
       const requests = new Requests({ countMax, bytesMax: 1 })
-      const { start } = yield* Submitter.make({ now: () => 0 } as Environment, requests, inbox)
+      const leases = { renewalSlack: () => 0 }
+      const { start } = yield* Submitter.make({ now: () => 0 } as Environment, requests, leases, inbox)
       /** Submits requests until one is rejected, and returns how many were accepted. */
       const fill = (_tag: Command["_tag"]) => {
         const outcomes: Array<unknown> = []

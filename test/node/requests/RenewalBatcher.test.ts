@@ -5,8 +5,15 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
+import type { RenewSession } from "../../../src/lock/LockCommand.ts"
 import type { Operation, Pending } from "../../../src/node/requests/PendingRequests.ts"
 import * as RenewalBatcher from "../../../src/node/requests/RenewalBatcher.ts"
+import {
+  paceMillis,
+  routinePaceMillis,
+  routineSlackMillisMin,
+  unpacedMax
+} from "../../../src/node/requests/RenewalPace.ts"
 
 const requestOf = (request: string, operation: Operation): Pending => ({
   request,
@@ -22,19 +29,22 @@ const requestOf = (request: string, operation: Operation): Pending => ({
   isQueued: false
 })
 
-const renewal = (request: string): Pending =>
+const renewal = (request: string, fields: Partial<RenewSession> = {}): Pending =>
   requestOf(request, {
-    command: { _tag: "RenewSession", request: RequestId.make(request), session: SessionHash.make("session") }
+    command: { _tag: "RenewSession", request: RequestId.make(request), session: SessionHash.make("session"), ...fields }
   })
 
 const query = (request: string): Pending => requestOf(request, { query: { _tag: "Sessions", limit: 1, cursor: null } })
 
+const routine = { session: SessionHash.make("routine") }
+const leases = { renewalSlack: (session: SessionHash) => routineSlackMillisMin - (session === routine.session ? 0 : 1) }
+
 /** A pacer, and the ids of the requests that it has submitted. */
 const paced = Effect.gen(function*() {
   const submitted: Array<string> = []
-  const pacer = yield* RenewalBatcher.make(({ request }) => void submitted.push(request))
-  const offerRenewals = (from: number, until: number) => {
-    for (let at = from; at < until; at++) pacer.offer(renewal(`${at}`))
+  const pacer = yield* RenewalBatcher.make(leases, ({ request }) => void submitted.push(request))
+  const offerRenewals = (from: number, until: number, fields?: Partial<RenewSession>) => {
+    for (let at = from; at < until; at++) pacer.offer(renewal(`${at}`, fields))
   }
   return { ...pacer, submitted, offerRenewals }
 })
@@ -45,53 +55,86 @@ describe("Renewals", () => {
   it.effect("renewals within the burst size are submitted immediately", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
-      offerRenewals(0, RenewalBatcher.unpacedMax)
-      assert.deepStrictEqual(submitted, names(0, RenewalBatcher.unpacedMax))
+      offerRenewals(0, unpacedMax)
+      assert.deepStrictEqual(submitted, names(0, unpacedMax))
     }))
 
   it.effect("renewals that arrive no faster than the pacing rate are never delayed", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
-      for (let at = 0; at < 5 * RenewalBatcher.unpacedMax; at++) {
+      for (let at = 0; at < 5 * unpacedMax; at++) {
         offerRenewals(at, at + 1)
         assert.lengthOf(submitted, at + 1)
-        yield* TestClock.adjust(RenewalBatcher.paceMillis)
+        yield* TestClock.adjust(paceMillis)
       }
     }))
 
   it.effect("renewals beyond the burst size are submitted together, in order, after one interval", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
-      const first = RenewalBatcher.unpacedMax
+      const first = unpacedMax
       offerRenewals(0, first + 50)
       assert.lengthOf(submitted, first)
-      yield* TestClock.adjust(RenewalBatcher.paceMillis - 1)
+      yield* TestClock.adjust(paceMillis - 1)
       offerRenewals(first + 50, first + 60)
       assert.lengthOf(submitted, first)
       yield* TestClock.adjust(1)
       assert.deepStrictEqual(submitted, names(0, first + 60))
       offerRenewals(first + 60, first + 70)
       assert.lengthOf(submitted, first + 60)
-      yield* TestClock.adjust(RenewalBatcher.paceMillis)
+      yield* TestClock.adjust(paceMillis)
       assert.deepStrictEqual(submitted, names(0, first + 70))
     }))
 
   it.effect("delayed renewals are submitted exactly once, ahead of the next request of another kind", () =>
     Effect.gen(function*() {
       const { submitted, offer, offerRenewals } = yield* paced
-      offerRenewals(0, RenewalBatcher.unpacedMax + 2)
+      offerRenewals(0, unpacedMax + 2)
       offer(query("query"))
-      assert.deepStrictEqual(submitted, [...names(0, RenewalBatcher.unpacedMax + 2), "query"])
-      yield* TestClock.adjust(10 * RenewalBatcher.paceMillis)
-      assert.lengthOf(submitted, RenewalBatcher.unpacedMax + 3)
+      assert.deepStrictEqual(submitted, [...names(0, unpacedMax + 2), "query"])
+      yield* TestClock.adjust(10 * paceMillis)
+      assert.lengthOf(submitted, unpacedMax + 3)
     }))
+
+  it.effect("routine renewals beyond the burst size wait for the longer interval", () =>
+    Effect.gen(function*() {
+      const { submitted, offerRenewals } = yield* paced
+      offerRenewals(0, 50, routine)
+      yield* TestClock.adjust(routinePaceMillis - 1)
+      assert.lengthOf(submitted, unpacedMax)
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(submitted, names(0, 50))
+    }))
+
+  for (
+    const [kind, fields] of Object.entries({
+      "with less slack": {},
+      "with a new TTL": { ...routine, ttlMs: 60_000 },
+      "that starts a minimum hold": { ...routine, leaves: true }
+    })
+  ) {
+    it.effect(`a renewal ${kind} ends the wait of the routine renewals after the shorter interval`, () =>
+      Effect.gen(function*() {
+        const { submitted, offerRenewals } = yield* paced
+        offerRenewals(0, 20, routine)
+        offerRenewals(20, 21, fields)
+        offerRenewals(21, 30, routine)
+        yield* TestClock.adjust(paceMillis - 1)
+        assert.lengthOf(submitted, unpacedMax)
+        yield* TestClock.adjust(1)
+        assert.deepStrictEqual(submitted, names(0, 30))
+        offerRenewals(30, 31, routine)
+        yield* TestClock.adjust(routinePaceMillis - 1)
+        assert.lengthOf(submitted, 30)
+      }))
+  }
 
   it.effect("the pacer allows a full burst of renewals again after an idle period", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
       offerRenewals(0, 100)
-      yield* TestClock.adjust(2 * RenewalBatcher.unpacedMax * RenewalBatcher.paceMillis)
-      offerRenewals(100, 100 + RenewalBatcher.unpacedMax)
-      assert.lengthOf(submitted, 100 + RenewalBatcher.unpacedMax)
+      yield* TestClock.adjust(2 * unpacedMax * paceMillis)
+      offerRenewals(100, 100 + unpacedMax)
+      assert.lengthOf(submitted, 100 + unpacedMax)
     }))
 })

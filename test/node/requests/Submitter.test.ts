@@ -7,15 +7,15 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { Outcome } from "../../../src/node/requests/PendingRequests.ts"
-import { paceMillis, unpacedMax } from "../../../src/node/requests/RenewalBatcher.ts"
+import { paceMillis, unpacedMax } from "../../../src/node/requests/RenewalPace.ts"
 import * as Submitter from "../../../src/node/requests/Submitter.ts"
 import { node } from "../../raft/support/build.ts"
 import { makeReplica } from "../support/replica.ts"
 
 /** Submits renewals until the pacer delays one. No main loop runs, so the small inbox stays full. */
 const delayed = Effect.gen(function*() {
-  const { replica: { env, inbox, requests, state } } = yield* makeReplica(node())
-  const submitter = yield* Submitter.make(env, requests, inbox)
+  const { replica: { env, inbox, lockStore, requests, state } } = yield* makeReplica(node())
+  const submitter = yield* Submitter.make(env, requests, lockStore, inbox)
   const renew = (request: string, settle: (outcome: Outcome) => void) => {
     const command = { _tag: "RenewSession", request: RequestId.make(request), session: SessionHash.make("s") } as const
     return submitter.start(request, { command }, 0, settle)

@@ -15,7 +15,7 @@ import { CpuMillis } from "../../../src/node/health/Measurements.ts"
 import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { isRemovalCommitted } from "../../../src/node/peers/DialedPeers.ts"
 import { RaftNode, RaftSettings } from "../../../src/node/RaftNode.ts"
-import * as RenewalBatcher from "../../../src/node/requests/RenewalBatcher.ts"
+import * as RenewalPace from "../../../src/node/requests/RenewalPace.ts"
 import * as AutomaticRejoin from "../../../src/ports/AutomaticRejoin.ts"
 import { StreamingApi } from "../../../src/ports/http/streaming/StreamingApi.ts"
 import { ClientStreams } from "../../../src/ports/rpc/ClientStreams.ts"
@@ -298,7 +298,7 @@ export class NodeHost implements ObservedNode {
         Layer.succeed(RaftSettings, scenario.settings),
         Layer.succeed(MemoryLimit, scenario.memoryBytesMax),
         Layer.succeed(CpuMillis, () => this.cpuMillis),
-        Layer.succeed(RenewalBatcher.UnpacedMax, scenario.unpacedMax)
+        Layer.succeed(RenewalPace.UnpacedMax, scenario.unpacedMax)
       ]),
       Layer.provide(Layer.succeed(ClusterKeys, this.keys === null ? null : keys)),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng))))

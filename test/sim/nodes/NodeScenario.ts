@@ -2,7 +2,7 @@
  * The parameters of one run of complete nodes, as plain data. They extend those of the core harness with the faults
  * that only complete nodes can have. The field names are stored in `test/sim/regressions`.
  */
-import { unpacedMax } from "../../../src/node/requests/RenewalBatcher.ts"
+import { unpacedMax } from "../../../src/node/requests/RenewalPace.ts"
 import { defaultSettings } from "../../../src/raft/RaftState.ts"
 import { drawFaults, type Fault, faultKinds } from "../../../src/sim/FaultSchedule.ts"
 import { Rng } from "../../../src/sim/Rng.ts"

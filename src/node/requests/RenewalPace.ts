@@ -1,0 +1,100 @@
+/**
+ * Decides when a batch of session renewals is due. Every batch costs a log entry and a sync on each node, which is most
+ * of the work that a fleet of idle holders causes.
+ *
+ * A token bucket lets a few renewals through immediately, and the rest wait for the next token. *Routine* renewals,
+ * whose lease is neither new nor about to end, have a slower bucket. The delay is harmless: a client renews long before
+ * its lease expires, and the renewed lease starts at the timestamp of its log entry.
+ */
+import { Context } from "effect"
+import { isPlainRenewal, type RenewSession } from "../../lock/LockCommand.ts"
+import type { LockStore } from "../LockStore.ts"
+import type { Pending } from "./PendingRequests.ts"
+
+/** The interval between batches of renewals. The shortest lease is 40 times as long. */
+export const paceMillis = 25
+
+/** The interval between batches that contain only routine renewals. */
+export const routinePaceMillis = 100
+
+/** A caller may be waiting for a renewal that is this close to the previous one, or to the end of the lease. */
+export const routineSlackMillisMin = 2_000
+
+/** The number of renewals that are submitted immediately before batching begins. Only the simulator overrides it. */
+export const unpacedMax = 10
+export const UnpacedMax = Context.Reference<number>("node/requests/UnpacedMax", { defaultValue: () => unpacedMax })
+
+export type Leases = Pick<LockStore["Service"], "renewalSlack">
+
+export class RenewalPace {
+  readonly #now: () => number
+  readonly #leases: Leases
+  readonly #prompt: TokenBucket
+  readonly #routine: TokenBucket
+  #dueAtMillis = Infinity
+
+  constructor(now: () => number, leases: Leases, tokensMax = unpacedMax) {
+    this.#now = now
+    this.#leases = leases
+    this.#prompt = new TokenBucket(paceMillis, tokensMax)
+    this.#routine = new TokenBucket(routinePaceMillis, tokensMax)
+  }
+
+  /** When the current batch is due; infinite if the batch is empty. */
+  get dueAtMillis(): number {
+    return this.#dueAtMillis
+  }
+
+  isDue(): boolean {
+    return this.#dueAtMillis <= this.#now()
+  }
+
+  /** Adds a renewal to the current batch. */
+  add(pending: Pending): void {
+    const bucket = this.#isRoutine(renewalOf(pending)) ? this.#routine : this.#prompt
+    this.#dueAtMillis = Math.min(this.#dueAtMillis, bucket.nextAtMillis)
+  }
+
+  /** Ends a batch that has a log entry of its own. */
+  take(): void {
+    const now = this.#now()
+    this.#prompt.take(now)
+    this.#routine.take(now)
+    this.clear()
+  }
+
+  /** Ends a batch that shares the log entry of another request, and so needs no token. */
+  clear(): void {
+    this.#dueAtMillis = Infinity
+  }
+
+  #isRoutine(renewal: RenewSession | undefined): boolean {
+    // A caller waits for a new TTL, and for the start of a minimum hold.
+    if (renewal === undefined || !isPlainRenewal(renewal)) return false
+    return this.#leases.renewalSlack(renewal.session) >= routineSlackMillisMin
+  }
+}
+
+/** Gains one token per interval. */
+class TokenBucket {
+  readonly #intervalMillis: number
+  readonly #tokensMax: number
+  /** When the bucket has a token. This is at most one interval away. */
+  nextAtMillis = -Infinity
+
+  constructor(intervalMillis: number, tokensMax: number) {
+    this.#intervalMillis = intervalMillis
+    this.#tokensMax = tokensMax
+  }
+
+  /** Takes a token, or the fraction of a token that the bucket has. */
+  take(now: number): void {
+    const emptyAtMillis = Math.max(this.nextAtMillis, now - (this.#tokensMax - 1) * this.#intervalMillis)
+    this.nextAtMillis = Math.min(now, emptyAtMillis) + this.#intervalMillis
+  }
+}
+
+const renewalOf = ({ operation }: Pending): RenewSession | undefined =>
+  "command" in operation && operation.command._tag === "RenewSession" ? operation.command : undefined
+
+export const isRenewal = (pending: Pending): boolean => renewalOf(pending) !== undefined
