@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { LockHeld } from "../../../src/api/Problems.ts"
+import { constants } from "../../../src/client/manager/Constants.ts"
 import { decodeResponse, packMessages } from "../../../src/client/transport/streaming/Messages.ts"
 import { pass, ScriptedNodes } from "./ScriptedNodes.ts"
 
@@ -282,7 +283,8 @@ describe("The fallback to HTTP", () => {
         const { nodes } = yield* start((nodes) => nodes.handshake = handshake)
         assert.isNull(nodes.active)
         nodes.handshake = "succeeds"
-        yield* pass(8_000)
+        // The next dial waits for the hanging one.
+        yield* pass(handshake === "hangs" ? 1.5 * constants.laterDialMillis + 1_000 : 8_000)
         assert.isNotNull(nodes.active)
       })
   )
