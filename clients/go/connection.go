@@ -59,10 +59,11 @@ func (c *connection) fail(err error) {
 	}
 	if wasManaged {
 		// While plain HTTP is in use, a refused upgrade explains no outage or loss.
-		if classify(err) != manager.Refused || d.active == nil || d.active.stream != nil {
+		failure := classify(err)
+		if failure != manager.Refused || d.active == nil || d.active.stream != nil {
 			d.recordFailure(c.node, err)
 		}
-		d.step(manager.Event{Type: manager.Closed, ID: c.id, Failure: classify(err)})
+		d.step(manager.Event{Type: manager.Closed, ID: c.id, Failure: failure})
 		if d.active == nil {
 			d.tick()
 		}
