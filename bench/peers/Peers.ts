@@ -106,6 +106,6 @@ const runOf = Effect.fnUntraced(function*({ name, pids, run }: System, request: 
   const after = cpuMicrosOf(pids)
   if (figures === null) return null
   // Assumes that the warm-up had the same rate.
-  const cycles = figures.perSecond * (request.seconds + warmUpMillis / 1000)
+  const cycles = figures.perSecond * (request.seconds + warmUpMillis(request.connections) / 1000)
   return { ...figures, cpuMicros: before === null || after === null ? null : (after - before) / cycles }
 })

@@ -33,8 +33,11 @@ export const figuresOf = (latencies: ReadonlyArray<number>, seconds: number): Fi
   return { perSecond: latencies.length / seconds, p50Ms: p50, p99Ms: p99, p999Ms: p999 }
 }
 
-/** Each run opens its connections, and then warms up for this long before it measures. */
-export const warmUpMillis = 1000
+/**
+ * Each run opens its connections, and then warms up for this long before it measures. Busy clients move to the leader
+ * and open their spares, which takes a few seconds for a fleet. The generators in other languages use the same formula.
+ */
+export const warmUpMillis = (connections: number): number => 1_000 + 20 * connections
 
 export interface RunRequest {
   readonly workers: number

@@ -59,7 +59,7 @@ func main() {
 	endpoints := flag.String("endpoints", "", "comma-separated host:port addresses")
 	workers := flag.Int("workers", 32, "number of concurrent workers")
 	connections := flag.Int("connections", 1, "number of clients, each with one connection")
-	seconds := flag.Float64("seconds", 5, "measured duration, after one second of warm-up")
+	seconds := flag.Float64("seconds", 5, "measured duration, after the warm-up")
 	hot := flag.Bool("hot", false, "all workers contend for one lock")
 	txn := flag.Bool("txn", false, "use plain transactions instead of the mutex")
 	flag.Parse()
@@ -74,7 +74,7 @@ func main() {
 		must(err)
 		clients[at] = client
 	}
-	from := time.Now().Add(time.Second)
+	from := time.Now().Add(time.Second + time.Duration(*connections)*20*time.Millisecond) // See warmUpMillis.
 	until := from.Add(time.Duration(*seconds * float64(time.Second)))
 	all := make([][]float64, *workers)
 	var group sync.WaitGroup

@@ -15,8 +15,6 @@ import (
 	"holdfast"
 )
 
-const warmUp = time.Second
-
 func must(err error) {
 	if err != nil {
 		log.Fatal(err)
@@ -50,7 +48,7 @@ func run(nodes []string, workers, connections int, seconds float64, isHot bool) 
 		clients[index] = client
 	}
 	defer concurrently(connections, func(index int) { must(clients[index].Close(context.Background())) })
-	from := time.Now().Add(warmUp)
+	from := time.Now().Add(time.Second + time.Duration(connections)*20*time.Millisecond) // See warmUpMillis.
 	until := from.Add(time.Duration(seconds * float64(time.Second)))
 	latencies := make([][]time.Duration, workers)
 	concurrently(workers, func(worker int) {

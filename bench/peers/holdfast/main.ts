@@ -19,7 +19,7 @@ const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<
   const clients = await Promise.all(Array.from({ length: connections }, () => createClient({ nodes })))
   // A client connects and opens its session in the background, which must not fall into the measurement.
   await Promise.all(clients.map((client, at) => client.withLock(`bench/${at}`, () => {})))
-  const from = performance.now() + warmUpMillis
+  const from = performance.now() + warmUpMillis(connections)
   const until = from + seconds * 1000
   const latencies: Array<number> = []
   const cycles = Array.from({ length: Math.ceil(seconds / windowSeconds) }, () => 0)

@@ -12,8 +12,6 @@ import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 
 final class Driver {
-  private static final long WARM_UP_NANOS = 1_000_000_000L;
-
   interface Lock {
     /** Closing the result releases the lock. */
     AutoCloseable acquire() throws Exception;
@@ -51,7 +49,7 @@ final class Driver {
       clients.add(client);
     }
     double seconds = Double.parseDouble(request.get(2));
-    long from = System.nanoTime() + WARM_UP_NANOS;
+    long from = System.nanoTime() + 1_000_000L * (1_000 + 20 * clients.size()); // See warmUpMillis.
     List<DoubleStream> latencies = concurrently(Integer.parseInt(request.get(0)), worker -> {
       String name = request.get(3).equals("hot") ? "hot" : worker.toString();
       return work(locks.create(clients.get(worker % clients.size()), name), from, from + (long) (seconds * 1e9));

@@ -8,8 +8,6 @@ from contextlib import ExitStack
 
 from holdfast import Client
 
-WARM_UP_SECONDS = 1
-
 
 def cycle(client: Client, name: str) -> float:
     """Acquire and release a lock, and return the latency of the acquire."""
@@ -31,7 +29,7 @@ def run(clients: list[Client], workers: int, seconds: float, *, is_hot: bool) ->
 
     with ThreadPoolExecutor(workers) as threads:
         results = threads.map(work, range(workers))
-        time.sleep(WARM_UP_SECONDS)
+        time.sleep(1 + 0.02 * len(clients))  # See warmUpMillis.
         first, start, cpu_before = len(latencies), time.perf_counter(), time.process_time()
         time.sleep(seconds)
         measured, elapsed, cpu = latencies[first:], time.perf_counter() - start, time.process_time() - cpu_before

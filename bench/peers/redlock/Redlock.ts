@@ -29,7 +29,7 @@ const sendToAll = (connections: Servers, args: ReadonlyArray<string>, done: Done
 }
 
 const cycles = (clients: ReadonlyArray<Servers>, { seconds, workers }: RunRequest, done: (of: Figures) => void) => {
-  const from = performance.now() + warmUpMillis
+  const from = performance.now() + warmUpMillis(clients.length)
   const until = from + seconds * 1000
   const millis: Array<number> = []
   let working = workers
