@@ -44,7 +44,9 @@ func acquireHoldfast(p plan, _ *tls.Config, name string) (<-chan struct{}, error
 	if err != nil {
 		return nil, err
 	}
-	return lock.Context().Done(), nil
+	held := lock.Context()
+	context.AfterFunc(held, func() { log.Print(context.Cause(held)) })
+	return held.Done(), nil
 }
 
 func acquireEtcd(p plan, trust *tls.Config, name string) (<-chan struct{}, error) {
