@@ -18,7 +18,7 @@ const underLoad = Effect.gen(function*() {
     return { _tag, millis: (yield* Clock.currentTimeMillis) - since }
   })
   /** Submits one renewal every 3 ms, at each node in turn. */
-  const load = (millis: number, sessionAt = (_: number) => "s") =>
+  const load = (millis: number, sessionAt: (at: number) => string = () => "s") =>
     Effect.forEach(
       Array.range(1, millis / 3),
       (at) => Effect.tap(Effect.forkScoped(submit(cluster.ids[at % 3]!, renew(sessionAt(at)))), pass(3))
