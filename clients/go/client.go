@@ -184,12 +184,25 @@ func (c *Client) read(query *call) (*response, error) {
 // Refresh renews all leases now, so that revocations take effect without waiting for the next renewal.
 // Programs do not have to call it.
 func (c *Client) Refresh(ctx context.Context) error {
-	for _, s := range c.renewer.all() {
-		if err := s.renew(ctx); err != nil && s.ctx.Err() == nil {
-			return err
+	// Nodes batch renewals, so each of a sequence would wait for a batch of its own.
+	sessions := c.renewer.all()
+	results := make(chan error, len(sessions))
+	for _, s := range sessions {
+		go func(s *session) {
+			err := s.renew(ctx)
+			if s.ctx.Err() != nil {
+				err = nil
+			}
+			results <- err
+		}(s)
+	}
+	var firstErr error
+	for range sessions {
+		if err := <-results; firstErr == nil {
+			firstErr = err
 		}
 	}
-	return nil
+	return firstErr
 }
 
 // Close shuts down gracefully: it ends all waits, cancels the contexts of all locks, and stops renewing them.

@@ -217,6 +217,15 @@ func TestRefreshRenewsEveryLockAndReportsOnlyTheErrorOfAHeldLock(t *testing.T) {
 	})
 }
 
+func TestRefreshOfManyLocksTakesOneResponseTime(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.hold(20)
+		s.setNetwork(delaying(100 * time.Millisecond))
+		wantError(s.T, s.Refresh(background), nil)
+		wantEqual(s.T, "duration", s.now(), 100*time.Millisecond)
+	})
+}
+
 func TestManyLocksStayHeldWithoutDuplicatesIfTheirRenewalsTakeHalfOfTheClustersCapacity(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()
