@@ -61,8 +61,8 @@ const kvCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Me
   }
 })
 
-/** A client renews all its leases on one stream, so the renewals must not wait for each other. */
-const concurrentRenewalsMax = 256
+/** A client renews all its leases on one stream, and each renewal may wait 200 ms for its batch. */
+const concurrentRenewalsMax = 1_024
 
 const leaseCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Methods<Client> => ({
   "/etcdserverpb.Lease/LeaseGrant": unary(

@@ -9,12 +9,12 @@ import { tlsDefaults } from "../../support/TlsDefaults.ts"
 import { memoryCluster, memoryPort } from "./support/MemoryPort.ts"
 import { open } from "./support/RawEtcd.ts"
 
-it.live("300 renewals on one stream each get their own response, although one lease is unknown", () =>
+it.live("1,100 renewals on one stream each get their own response, although one lease is unknown", () =>
   Effect.gen(function*() {
     const [port = 0] = yield* freePorts(1)
     yield* Layer.build(EtcdPort.layer({ host: "127.0.0.1", port }))
     const unknown = 1n
-    const ids = (yield* Effect.replicateEffect((yield* memoryPort).lease, 300)).with(256, unknown)
+    const ids = (yield* Effect.replicateEffect((yield* memoryPort).lease, 1_100)).with(1_024, unknown)
     const { client } = yield* open(`127.0.0.1:${port}`)
     const renewals = client.open("Lease/LeaseKeepAlive", LeaseRequest, LeaseKeepAliveResponse)
     for (const id of ids) renewals.send({ id })
