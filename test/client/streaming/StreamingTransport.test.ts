@@ -296,6 +296,16 @@ describe("The fallback to HTTP", () => {
       assert.strictEqual(nodes.active, "node1")
     }))
 
+  it.effect("a first acquire dials three streams in 14 s if handshakes hang, because it has no lease at risk", () =>
+    Effect.gen(function*() {
+      const nodes = new ScriptedNodes()
+      nodes.handshake = "hangs"
+      nodes.onHttp = () => false
+      yield* fork((yield* nodes.client()).acquire("a"))
+      yield* pass(14_000)
+      assert.strictEqual(nodes.dials, 3)
+    }))
+
   it.effect("a holder keeps its lock if its proxy starts to ignore upgrades", () =>
     Effect.gen(function*() {
       const { lock, nodes } = yield* start()
