@@ -20,7 +20,7 @@ export class RenewalMerger {
     this.#pace = pace
   }
 
-  /** Moves the time of the leader's next tick forward to when the deferred renewals are due. */
+  /** Moves the leader's next tick earlier, to when the deferred renewals are due. */
   advanceTick(state: RaftState, tickAtMillis: number | null): number | null {
     // A diverged node routes nothing, so its timer would fire continuously.
     if (this.#deferred.size === 0 || state.isDiverged) return tickAtMillis

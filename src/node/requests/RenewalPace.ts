@@ -17,7 +17,7 @@ export const paceMillis = 25
 /** The interval between batches that contain only routine renewals. */
 export const routinePaceMillis = 100
 
-/** A caller may be waiting for a renewal that is this close to the previous one, or to the end of the lease. */
+/** Closer to the previous renewal, a caller may be renewing in a loop. Closer to the expiry, the lease is at risk. */
 export const routineSlackMillisMin = 2_000
 
 /** The number of renewals that are submitted immediately before batching begins. Only the simulator overrides it. */
