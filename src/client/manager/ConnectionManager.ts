@@ -203,9 +203,7 @@ export class ConnectionManager {
     const quietMillis = this.#now - (this.#active?.respondedAt ?? -never)
     const waiterMillis = quietMillis < this.#stalledMillis + constants.pingMillis ? this.#waitDelayMillis : 0
     const millisMax = waits === 0 || this.#isRenewingInBulk ? constants.renewalMillisMax : waiterMillis
-    // Nodes batch routine renewals for longer than the timeout of a busy client.
-    const millis = Math.max(millisMax, constants.timeoutMillis)
-    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millis) : 0
+    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
   }
 
   /** The acceptable delay for waiters, which grows with the age of the newest wait. */

@@ -266,19 +266,6 @@ describe("a faulty cluster", () => {
       expect(world.count("switch")).toBe(1)
     }))
 
-  it("a renewal that the node batches does not move a busy client with a new wait", () =>
-    scenario("batched-renewal", {}, (world) => {
-      establish(world, 600_000)
-      world.beBusy(8_000)
-      world.run(8_100)
-      world.change(world.nodes, { responseMillis: 250 })
-      world.wait()
-      world.request(true)
-      const completed = world.completed
-      world.run(500)
-      expect([world.completed - completed, world.count("switch")]).toEqual([1, 0])
-    }))
-
   it("a long waiter keeps its ping interval after a switch", () =>
     scenario("resent-wait", {}, (world) => {
       const node = establish(world)

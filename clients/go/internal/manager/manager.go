@@ -200,9 +200,7 @@ func (m *Manager) renewalMillis() int64 {
 	hasResponded := m.active != nil && m.now-m.active.respondedAt < m.stalledMillis+pingMillis
 	waiterMillis := choose(hasResponded, m.waitDelayMillis(), 0)
 	millisMax := choose(m.load.Waits == 0 || m.isRenewingInBulk, renewalMillisMax, waiterMillis)
-	// Nodes batch routine renewals for longer than the timeout of a busy client.
-	millis := max(millisMax, timeoutMillis)
-	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millis), 0)
+	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millisMax), 0)
 }
 
 // waitDelayMillis returns the acceptable delay for waiters, which grows with the age of the newest wait.

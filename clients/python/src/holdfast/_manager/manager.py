@@ -180,9 +180,7 @@ class ConnectionManager:
         quiet_millis = self._now - self._active.responded_at if self._active else NEVER
         waiter_millis = self._wait_delay_millis if quiet_millis < self._stalled_millis + c.PING_MILLIS else 0
         millis_max = c.RENEWAL_MILLIS_MAX if load.waits == 0 or self._is_renewing_in_bulk else waiter_millis
-        # Nodes batch routine renewals for longer than the timeout of a busy client.
-        millis = max(millis_max, c.TIMEOUT_MILLIS)
-        return min(load.lease_millis // 2, millis) if load.requests == load.renewals > 0 else 0
+        return min(load.lease_millis // 2, millis_max) if load.requests == load.renewals > 0 else 0
 
     @property
     def _wait_delay_millis(self) -> int:

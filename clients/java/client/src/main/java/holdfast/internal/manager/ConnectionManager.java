@@ -229,9 +229,7 @@ public final class ConnectionManager {
         boolean hasResponded = active != null && now - active.respondedAt < stalledMillis + Constants.PING;
         long waiterMillis = hasResponded ? waitDelayMillis() : 0;
         long max = load.waits() == 0 || isRenewingInBulk ? Constants.RENEWAL_MAX : waiterMillis;
-        // Nodes batch routine renewals for longer than the timeout of a busy client.
-        long millis = Math.max(max, Constants.TIMEOUT);
-        return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, millis) : 0;
+        return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, max) : 0;
     }
 
     /** The acceptable delay for waiters, which grows with the age of the newest wait. */
