@@ -47,8 +47,7 @@ export const layer = (options: Options) =>
       dropsAbandoned: true,
       // Idle connections and slow readers are tolerated only while the connection limit is not reached.
       onNearLimit: () => {
-        server.closeIdleConnections()
-        for (const socket of served) if (socket.writableNeedDrain) socket.destroy()
+        for (const socket of served) if (isIdle(socket) || socket.writableNeedDrain) socket.destroy()
       }
     })
     yield* acceptConnections(server, limiter, served)
@@ -120,6 +119,9 @@ const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: C
 interface HttpSocket extends Duplex {
   readonly _httpMessage?: { readonly _headerSent: boolean } | null
 }
+
+/** In Node.js 26, `closeIdleConnections` also closes new connections whose first request has not been read yet. */
+const isIdle = (socket: Socket & HttpSocket): boolean => !socket._httpMessage && socket.bytesWritten > 0
 
 /**
  * Responds to input that Node's parser rejects as malformed or too slow, and closes the connection. The most common
