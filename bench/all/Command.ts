@@ -75,8 +75,8 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
   restarts: standingFleet(1_500, ["go"], ["frozen-leader", "rolling-restart"]),
   reconnects: standingFleet(500, ["go"], ["simultaneous", "balancer-restart"]),
   peers: {
-    command: `npm run bench -- peers --standard --seconds 10 --load ${peerLoads.join(" --load ")}`,
-    seconds: 10,
+    command: `npm run bench -- peers --standard --seconds 6 --load ${peerLoads.join(" --load ")}`,
+    seconds: 6,
     measure: ({ runs }, seconds) =>
       Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds, runs })
   },
