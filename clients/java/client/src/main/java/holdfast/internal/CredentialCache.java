@@ -44,13 +44,22 @@ final class CredentialCache {
 
     /** Returns the credentials for the next request. It blocks briefly. */
     Credentials get() {
-        var reload = reloadIfOlder(current.isToken() || alwaysReloads ? MAX_TOKEN_AGE : Long.MAX_VALUE);
+        var reload = reloadIfOlder(expires() ? MAX_TOKEN_AGE : Long.MAX_VALUE);
         try {
             await(reload, startedAt + MAX_DELAY - scheduler.now());
         } catch (IOException e) {
             // The previous credentials may still be valid.
         }
         return current;
+    }
+
+    /** Whether {@link #get} would return these credentials without a reload. It does not block. */
+    boolean isCurrent(Credentials used) {
+        return !expires() && used.equals(current);
+    }
+
+    private boolean expires() {
+        return current.isToken() || alwaysReloads;
     }
 
     /** Reloads in the background, because the cluster may have a new certificate. */

@@ -155,6 +155,11 @@ final class HttpTransport implements Transport {
         return PLAINTEXT;
     }
 
+    /** Whether {@link #credentialsFor} is certain to return the same credentials again. It does not block. */
+    boolean areCurrent(Credentials used, Node node) {
+        return node.isEncrypted() ? credentials.isCurrent(used) : !expectsTls;
+    }
+
     /** Sets the URL and the headers that every request has. It may block for DNS. */
     HttpRequest.Builder newRequest(Node node, Trust trust, Credentials used, String path)
             throws UnknownHostException, URISyntaxException {

@@ -111,6 +111,9 @@ final class JdkSocket implements Dialer.Socket, WebSocket.Listener {
 
     @Override
     public void checkCredentials(Consumer<String> onNewKey) {
+        if (http.areCurrent(used, node)) {
+            return;
+        }
         step(() -> {
             Credentials current = http.credentialsFor(node);
             if (!current.trusts().equals(used.trusts())) {

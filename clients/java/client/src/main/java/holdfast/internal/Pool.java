@@ -29,6 +29,7 @@ final class Pool {
     private final @Nullable Thread selector;
     private long firstResponseAt = Millis.FOREVER;
     private boolean isClosed;
+    private volatile boolean isUpgraded;
 
     Pool(Node node, Trust trust, Scheduler scheduler) throws GeneralSecurityException, IOException {
         this.scheduler = scheduler;
@@ -53,7 +54,9 @@ final class Pool {
     CompletableFuture<WebSocket> upgrade(URI url, HttpHeaders headers, WebSocket.Listener listener) {
         WebSocket.Builder builder = client.newWebSocketBuilder();
         headers.map().forEach((name, values) -> builder.header(name, values.get(0)));
-        return start(() -> builder.buildAsync(url, listener));
+        var handshake = start(() -> builder.buildAsync(url, listener));
+        scheduler.when(handshake, (socket, error) -> isUpgraded = error == null);
+        return handshake;
     }
 
     /**
@@ -69,8 +72,9 @@ final class Pool {
         }
     }
 
+    /** A WebSocket has the pool's thread to itself and never blocks it, so its messages need no worker. */
     private void execute(Runnable task) {
-        if (IS_SENDING.get()) {
+        if (isUpgraded || IS_SENDING.get()) {
             IS_SENDING.set(false);
             task.run();
         } else {
