@@ -155,7 +155,7 @@ persistence:
   # The default is the cluster's default class. Prefer local SSDs. It cannot be changed later.
   storageClass: ""
 
-# For each node. The defaults fit about 3,000 connected clients.
+# For each node. The defaults fit about 1,500 connected clients.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 1Gi }
