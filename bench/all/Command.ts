@@ -46,6 +46,8 @@ const sizes = ["held", "renewals"] as const
 
 const peerLoads = ["fleet", "contended", "single", "shared"] as const
 
+const peerSeconds = 6
+
 const faults: Failover.Counts = { kills: 20, freezes: 4, cuts: 4, transfers: 10 }
 
 const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen", cut: "Leader partitioned" }
@@ -75,8 +77,8 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
   restarts: standingFleet(1_500, ["go"], ["frozen-leader", "rolling-restart"]),
   reconnects: standingFleet(500, ["go"], ["simultaneous", "balancer-restart"]),
   peers: {
-    command: `npm run bench -- peers --standard --seconds 6 --load ${peerLoads.join(" --load ")}`,
-    seconds: 6,
+    command: `npm run bench -- peers --standard --seconds ${peerSeconds} --load ${peerLoads.join(" --load ")}`,
+    seconds: peerSeconds,
     measure: ({ runs }, seconds) =>
       Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds, runs })
   },
