@@ -62,6 +62,9 @@ const makeBudgets = (node?: Budgets): Budgets =>
 /** The maximum request size for methods that require no authentication. A password may be an identity token. */
 const publicMessageBytesMax = tokenBytesMax + 1_024
 
+/** The cost of starting a watch, beyond that of its request. */
+const watchSteps = 600
+
 interface Connection {
   readonly identity: TlsIdentity
   /** The caller of the most recent call, for the list of clients. */
@@ -96,7 +99,10 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
         timeoutMillis: timeoutIn(headers["grpc-timeout"]),
         isEncrypted: identity.isEncrypted,
         scanSlot,
-        reserveWatch: () => reserve(own.watches),
+        reserveWatch: () => {
+          pacer.charge(watchSteps)
+          return reserve(own.watches)
+        },
         onRejected: ({ hint, message, status }) =>
           logRejection({
             request: name,

@@ -77,6 +77,19 @@ describe("PacedSocket", () => {
       assert.strictEqual(received, "revoke")
     }))
 
+  it.effect("Connections that end at once are closed over several time slices", () =>
+    Effect.gen(function*() {
+      const timeSlices: Array<() => void> = []
+      const pacer = new Pacer((resume) => timeSlices.push(resume))
+      const connections = yield* Effect.replicateEffect(connectPaced(pacer), 40)
+      const closedCount = () => connections.filter(({ paced }) => paced.destroyed).length
+      for (const { client } of connections) client.destroy()
+      yield* until(() => timeSlices.length > 0 || closedCount() === 40)
+      assert.strictEqual(closedCount(), 25)
+      timeSlices.shift()!()
+      yield* until(() => closedCount() === 40)
+    }))
+
   it.effect("Ending the paced socket sends all earlier writes, and then ends the connection", () =>
     Effect.gen(function*() {
       const { client, paced } = yield* connectPaced(unlimited())

@@ -14,6 +14,9 @@ const sliceBytes = 512
 /** With header compression, a complete call can be as small as about 40 bytes. */
 const stepsPerByte = requestSteps / 40
 
+/** The cost of ending an HTTP/2 session and canceling a few calls. */
+const closeSteps = 2_000
+
 export class PacedSocket extends Duplex {
   readonly #socket: Socket
   /** Closed while the server has stopped reading, which happens when the client does not read its responses. */
@@ -36,7 +39,10 @@ export class PacedSocket extends Duplex {
       return Effect.forEach(slicesOf(chunk), forwardSlice, { discard: true })
     }
     // Closing cancels the open calls. The last ones get their turn first, because a client may unlock and then exit.
-    const close = Effect.andThen(Effect.yieldNow, Effect.map(pacer.admit, () => void this.destroy()))
+    const close = Effect.map(Effect.andThen(Effect.yieldNow, pacer.admit), () => {
+      pacer.charge(closeSteps)
+      this.destroy()
+    })
     return Stream.fromPull(readSocket(this.#socket)).pipe(
       Stream.runForEach(forward),
       Effect.scoped,
