@@ -55,6 +55,9 @@ const redisWorkers = 4
 const calmShare = 0.35
 const etcdWorkers = 4
 
+/** By default, a log grows for a whole run before its first compaction, which would look like a leak. */
+const compactionFlag = "--snapshot-entries=5000"
+
 const numbered = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}${at + 1}`)
 
 interface CompatPorts {
@@ -112,7 +115,7 @@ const externalWorkers = Effect.fnUntraced(function*(
 })
 
 /** Starts the nodes, each in its own network namespace and on its own faulty disk if the machine allows it. */
-const cluster = Effect.fnUntraced(function*(count: number, release: Release) {
+const cluster = Effect.fnUntraced(function*(count: number, release: Release, flags: ReadonlyArray<string>) {
   const obstacle = Namespaces.obstacle()
   const cables = canRunPart("network faults", () => obstacle) ? yield* Namespaces.make(count) : []
   const { etcd, redis, sites } = yield* Cluster.withCompatPorts(
@@ -124,7 +127,7 @@ const cluster = Effect.fnUntraced(function*(count: number, release: Release) {
     : []
   const nodes = yield* Cluster.make(
     sites.map((site, at) => ({ ...site, release, within: [...site.within, ...disks[at]?.within ?? []] })),
-    [scrubFlag]
+    flags
   )
   const hardwareFaults = [
     ...obstacle === null ? partitions(cables) : [],
@@ -150,7 +153,8 @@ const startAll = (workers: ReadonlyArray<Effect.Effect<unknown>>) =>
 
 export const cause = Effect.fnUntraced(function*(options: Options) {
   const { external = [], gauges, minutes, nodes: count, release = "current", seed } = options
-  const { addresses, disks, hardwareFaults, nodes, obstacles } = yield* cluster(count, release)
+  const flags = gauges ? [scrubFlag, compactionFlag] : [scrubFlag]
+  const { addresses, disks, hardwareFaults, nodes, obstacles } = yield* cluster(count, release, flags)
   const calls = yield* Effect.forEach(
     nodes,
     ({ host = "127.0.0.1", httpPort }) => KeepAlive.make(host, httpPort, responseMillisMax)
