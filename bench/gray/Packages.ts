@@ -75,12 +75,16 @@ const startLoad = Effect.fnUntraced(
     const grantTimes: Array<number> = []
     let lost = 0
     let isRunning = true
+    const recordLoss = Effect.fnUntraced(function*({ events }: Adapter.Run) {
+      lost += 1
+      yield* Console.error(`${name}: ${(yield* events.next("lost")).message}`)
+    })
     const cycle = Effect.fnUntraced(function*(client: Adapter.Client) {
       const run = yield* client.run({ name, ttlMs })
       yield* run.events.next("granted").pipe(Effect.tapDefect(() => Console.error(`${name} was not granted`)))
       grantTimes.push(nowMillis())
       yield* Effect.sleep(holdMillis)
-      if ((yield* run.finish) === "lock-lost") lost += 1
+      if ((yield* run.finish) === "lock-lost") yield* recordLoss(run)
     })
     const contenders = yield* Effect.forEach(busy, ({ client }) =>
       Effect.forkScoped(Effect.repeat(cycle(client), {
@@ -89,7 +93,7 @@ const startLoad = Effect.fnUntraced(
     return Effect.fnUntraced(function*(from: number, to: number) {
       isRunning = false
       yield* Fiber.joinAll(contenders)
-      for (const { run } of [...idle, ...busy]) if (!(yield* run.isHeld)) lost += 1
+      for (const { run } of [...idle, ...busy]) if (!(yield* run.isHeld)) yield* recordLoss(run)
       const times = [from, ...grantTimes.filter((at) => at > from && at < to), to]
       return { lost, pauseMillis: Math.max(...times.slice(1).map((at, before) => at - times[before]!)) }
     })
