@@ -53,6 +53,8 @@ export class ConnectionManager {
   #activity = 0
   /** How long the active connection has left a request unanswered. */
   #stalledMillis = 0
+  /** The duration of the handshake with which the client last connected. */
+  #handshakeMillis = 0
   #raisedTimeoutMillis = 0
   #raisedAt = 0
   #switchedAt = -never
@@ -133,8 +135,11 @@ export class ConnectionManager {
     if (opened.kind === "probe") return
     opened.state = state
     opened.address.node = state.node
-    // A slow handshake predicts slow responses.
-    if (this.#active === null) this.#raiseTimeout(this.#now - opened.dialedAt)
+    if (this.#active === null) {
+      // A slow handshake predicts slow responses.
+      this.#handshakeMillis = this.#now - opened.dialedAt
+      this.#raiseTimeout(this.#handshakeMillis)
+    }
     const spare = this.#spare
     const isWorse = spare !== null && this.#faultsOf(opened) > this.#faultsOf(spare)
     if (isWorse || this.#isRedundant(opened)) return this.#discard(opened)
@@ -404,8 +409,10 @@ export class ConnectionManager {
     this.#upgrading.updateDeferred(now, needsSearch && active.kind === "http")
     if (active === null) {
       if (this.#hasWork) this.#dialUrgently(this.#connecting, this.#connectDelay)
-    } else if (needsReplacement) this.#dialUrgently(this.#replacing, this.#replaceDelay(active))
-    else if (!this.#dialLeader() && needsSearch) this.#search(active)
+    } else if (needsReplacement) {
+      this.#dialUrgently(this.#replacing, this.#replaceDelay(active))
+      if (needsSearch) this.#searchUrgently(active)
+    } else if (!this.#dialLeader() && needsSearch) this.#search(active)
   }
 
   #needsSearch(active: Connection): boolean {
@@ -488,11 +495,27 @@ export class ConnectionManager {
     this.#dialStream(backoff, this.#dialer.addresses.filter((address) => mayShare || address !== active.address))
   }
 
-  #dialStream(backoff: Backoff, candidates: ReadonlyArray<Address>): boolean {
+  /**
+   * A load balancer can send several dials in a row to the faulty node. A client without a spare therefore makes the
+   * first attempts of its search early. With three addresses, consecutive dials already reach different nodes.
+   */
+  #searchUrgently(active: Connection): void {
+    const [now, dialer, backoff] = [this.#now, this.#dialer, this.#searching]
+    const mayBeBalanced = dialer.addresses.length < 3 && active.kind === "stream" && active.state.node !== ""
+    if (!mayBeBalanced || this.#spare !== null) return
+    if (Math.max(backoff.attempts, dialer.pending.length) >= constants.urgentSearches) return
+    // If the node responds to pings, an unfinished handshake indicates load.
+    const isPongLate = active.awaitsPong && now - active.pingedAt >= constants.secondDialMillis
+    if (dialer.pending.length > 0 && !isPongLate) return
+    const millis = Math.max(constants.secondDialMillis, this.#scaled(never, 20), this.#handshakeMillis)
+    if (now - dialer.lastDialAt >= backoff.delay(0, millis, millis)) this.#dialStream(backoff, dialer.addresses, 0)
+  }
+
+  #dialStream(backoff: Backoff, candidates: ReadonlyArray<Address>, spacingMillisMax = never): boolean {
     const [now, dialer] = [this.#now, this.#dialer]
     const streams = [...this.#open, ...dialer.pending].filter(({ kind }) => kind === "stream")
     const address = dialer.select(now, candidates, streams)
-    if (address === null || !dialer.isSpaced(now, 0, never)) return false
+    if (address === null || !dialer.isSpaced(now, 0, spacingMillisMax)) return false
     backoff.record(now, dialer.random())
     dialer.dial(now, address, "stream")
     return true

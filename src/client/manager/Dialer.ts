@@ -13,6 +13,7 @@ export class Dialer {
   pending: ReadonlyArray<Connection> = []
   /** The address at which the current step has produced evidence about HTTP. Its next dial needs no delay. */
   followUp: Address | null = null
+  lastDialAt = 0
   readonly #options: Options
   readonly #actions: Array<Action>
   #seed: number
@@ -74,6 +75,7 @@ export class Dialer {
   dial(now: number, address: Address, kind: Kind): void {
     const id = ++this.#lastId
     this.pending = [...this.pending, new Connection(id, address, kind, now)]
+    this.lastDialAt = now
     this.#jitter = this.random()
     this.demote(address)
     address.wasProbedLast = kind === "probe"

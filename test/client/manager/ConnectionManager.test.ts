@@ -196,6 +196,71 @@ describe("a faulty node", () => {
     }))
 })
 
+describe("a client without a spare", () => {
+  /** Holds a lock for too short a time to search for a spare, and returns the active node. */
+  const connect = (world: World, ttlMillis: number) => {
+    world.hold(ttlMillis)
+    world.run(world.nodes[0]!.handshakeMillis + 100)
+    return world.active!.node
+  }
+
+  for (const [fault, change] of Object.entries({ frozen, slow: { responseMillis: never } })) {
+    it(`a holder keeps its lock if a load balancer selects the ${fault} node five times in a row`, () =>
+      scenario(`misrouted-holder-${fault}`, { isBalanced: true }, (world) => {
+        const node = connect(world, 5_000)
+        world.change([node], change)
+        world.routes.push(...Array.from({ length: 5 }, () => node))
+        world.run(5_000)
+        expect([world.isLost, world.active?.node === node, world.count("fallback")]).toEqual([false, false, 0])
+      }))
+
+    it(`a request completes within 2 s if a load balancer selects the ${fault} node four times in a row`, () =>
+      scenario(`misrouted-request-${fault}`, { isBalanced: true }, (world) => {
+        const node = connect(world, 5_000)
+        world.change([node], change)
+        world.routes.push(...Array.from({ length: 4 }, () => node))
+        world.request()
+        world.run(2_000)
+        expect([world.completed > 1, world.active?.node.id, world.count("dial")]).toEqual([true, "b", 5])
+      }))
+  }
+
+  const overloads = [
+    ["balanced", "all nodes behind a load balancer freeze", { isBalanced: true }, {}, frozen, 6],
+    ["two-addresses", "both of its addresses freeze", { nodes: 2 }, {}, frozen, 6],
+    ["three-addresses", "all three of its addresses freeze", {}, {}, frozen, 2],
+    ["pongs", "its node still responds to pings", { isBalanced: true }, {}, { ...frozen, pongMillis: 1 }, 2],
+    ["slow-start", "its first handshake was slow", { isBalanced: true }, { handshakeMillis: 3_000 }, frozen, 2]
+  ] as const
+  for (const [name, condition, setup, before, change, dials] of overloads) {
+    it(`a client dials ${dials} times in the first 4 s of a stall if ${condition}`, () =>
+      scenario(`no-spare-${name}`, setup, (world) => {
+        world.change(world.nodes, before)
+        connect(world, 12_000)
+        world.change(world.nodes, change)
+        world.request()
+        world.run(4_000)
+        expect(world.count("dial")).toBe(dials)
+      }))
+  }
+
+  it("repeated stalls of a single node cause early searches only once", () =>
+    scenario("single-node-stalls", { nodes: 1 }, (world) => {
+      connect(world, 12_000)
+      const [first, second] = [1, 2].map(() => {
+        world.change(world.nodes, { responseMillis: 5_000 })
+        world.request()
+        world.run(5_000)
+        const dials = world.count("dial")
+        world.change(world.nodes, healthy)
+        world.run(20_000)
+        return dials
+      })
+      expect(first).toBeGreaterThan(constants.urgentSearches)
+      expect(second).toBeLessThan(constants.urgentSearches)
+    }))
+})
+
 describe("a faulty cluster", () => {
   it("a holder that reconnects through a restarted load balancer waits for one slow handshake", () =>
     scenario("balancer-restart", { isBalanced: true }, (world) => {

@@ -48,6 +48,8 @@ export class World {
   readonly nodes: ReadonlyArray<Node>
   readonly transcript: Array<string> = []
   readonly sockets = new Map<number, Socket>()
+  /** The nodes that the load balancer selects next, as when other clients take the turns in between. */
+  readonly routes: Array<Node> = []
   /** The actions during the latest `run`, and since the one before. */
   actions: ReadonlyArray<Action> = []
   active: Socket | null = null
@@ -219,7 +221,8 @@ export class World {
   }
 
   #dial(id: number, address: string, kind: Kind): void {
-    const node = this.nodes.find((each) => each.id === address) ?? this.nodes[this.#turn++ % this.nodes.length]!
+    const node = this.nodes.find((each) => each.id === address) ?? this.routes.shift() ??
+      this.nodes[this.#turn++ % this.nodes.length]!
     const socket = { id, node, kind, isOpen: false, isDead: false, unanswered: 0 }
     const upgrades = kind === "stream" ? node.upgrades : "accept"
     this.sockets.set(id, socket)

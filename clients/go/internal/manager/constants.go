@@ -40,6 +40,7 @@ const (
 	leaderMillis            = 100
 	searchMillis            = 1_000
 	searchSpreadMillisMax   = 10_000
+	urgentSearches          = 6
 	backoffMillisMax        = 60_000
 	backoffResetMillis      = 15_000
 	stableMillis            = 1_000

@@ -4,14 +4,15 @@ package manager
 // dial of a client starts here.
 type dialer struct {
 	Options
-	emit      func(Action)
-	addresses []*address
-	pending   []*connection // The unfinished dials, oldest first.
-	followUp  *address      // Where the current step has produced evidence about HTTP. Its next dial needs no delay.
-	jitter    int64
-	lastID    int
-	uses      int
-	hasWarned bool
+	emit       func(Action)
+	addresses  []*address
+	pending    []*connection // The unfinished dials, oldest first.
+	followUp   *address      // Where the current step has produced evidence about HTTP. Its next dial needs no delay.
+	jitter     int64
+	lastDialAt int64
+	lastID     int
+	uses       int
+	hasWarned  bool
 }
 
 // random returns a number from 0 to 999, from the MINSTD generator.
@@ -81,6 +82,7 @@ func (d *dialer) dial(now int64, a *address, kind Kind) {
 		id: d.lastID, address: a, kind: kind, state: UnknownNode, isDrained: true,
 		dialedAt: now, openedAt: Never, respondedAt: -Never, measuredAt: -Never, pingedAt: -Never, failedAt: -Never,
 	})
+	d.lastDialAt = now
 	d.jitter = d.random()
 	d.demote(a)
 	a.wasProbedLast = kind == Probe

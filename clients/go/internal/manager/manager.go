@@ -22,6 +22,7 @@ type Manager struct {
 	now                 int64 // Excludes pauses of the process, which would otherwise look like a slow node.
 	activity            int64
 	stalledMillis       int64 // How long the active connection has left a request unanswered.
+	handshakeMillis     int64 // The duration of the handshake with which the client last connected.
 	raisedTimeoutMillis int64
 
 	steppedAt, tickedAt, usedAt, raisedAt, switchedAt, resentAt, newWaitAt, faultySince, unconfirmedSince int64
@@ -138,7 +139,8 @@ func (m *Manager) opened(c *connection, state NodeState) {
 	}
 	c.state, c.address.node = state, state.Node
 	if m.active == nil {
-		m.raiseTimeout(m.now - c.dialedAt) // A slow handshake predicts slow responses.
+		m.handshakeMillis = m.now - c.dialedAt
+		m.raiseTimeout(m.handshakeMillis) // A slow handshake predicts slow responses.
 	}
 	if (m.spare != nil && m.faultsOf(c) > m.faultsOf(m.spare)) || m.isRedundant(c) {
 		m.discard(c)
@@ -439,6 +441,9 @@ func (m *Manager) dial() {
 		if delay, wouldHelp := m.replaceDelay(); wouldHelp {
 			m.dialUrgently(&m.replacing, delay)
 		}
+		if needsSearch {
+			m.searchUrgently()
+		}
 	case !m.dialLeader() && needsSearch:
 		m.search()
 	}
@@ -512,7 +517,8 @@ func (m *Manager) dialLeader() bool {
 	if candidates == nil {
 		candidates = filter(m.dialer.addresses, func(a *address) bool { return a.node == "" })
 	}
-	return m.dialStream(&m.following, filter(candidates, func(a *address) bool { return !a.isUsedBy(m.connections()) }))
+	unused := filter(candidates, func(a *address) bool { return !a.isUsedBy(m.connections()) })
+	return m.dialStream(&m.following, unused, Never)
 }
 
 // search looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet.
@@ -527,13 +533,31 @@ func (m *Manager) search() {
 	}
 	// Without node IDs, only another address is known to reach another node.
 	mayShare := m.active.kind == HTTP || m.active.state.Node != ""
-	m.dialStream(b, filter(m.dialer.addresses, func(a *address) bool { return mayShare || a != m.active.address }))
+	m.dialStream(b, filter(m.dialer.addresses, func(a *address) bool { return mayShare || a != m.active.address }), Never)
 }
 
-func (m *Manager) dialStream(b *backoff, candidates []*address) bool {
+// searchUrgently makes the first attempts of the search for a spare early, because a load balancer can send several
+// dials in a row to the faulty node. With three addresses, consecutive dials already reach different nodes.
+func (m *Manager) searchUrgently() {
+	b, pending := &m.searching, int64(len(m.dialer.pending))
+	mayBeBalanced := len(m.dialer.addresses) < 3 && m.active.kind == Stream && m.active.state.Node != ""
+	if !mayBeBalanced || m.spare != nil || max(b.attempts, pending) >= urgentSearches {
+		return
+	}
+	isPongLate := m.active.awaitsPong && m.now-m.active.pingedAt >= secondDialMillis
+	if pending > 0 && !isPongLate {
+		return // If the node responds to pings, an unfinished handshake indicates load.
+	}
+	millis := max(secondDialMillis, max(m.scaled(Never, 20), m.handshakeMillis))
+	if m.now-m.dialer.lastDialAt >= b.delay(0, millis, millis) {
+		m.dialStream(b, m.dialer.addresses, 0)
+	}
+}
+
+func (m *Manager) dialStream(b *backoff, candidates []*address, spacingMillisMax int64) bool {
 	streams := filter(m.connections(), func(c *connection) bool { return c.kind == Stream })
 	a := m.dialer.selectAddress(m.now, candidates, streams)
-	if a == nil || !m.dialer.isSpaced(m.now, 0, Never) {
+	if a == nil || !m.dialer.isSpaced(m.now, 0, spacingMillisMax) {
 		return false
 	}
 	b.record(m.now, m.dialer.random())

@@ -14,6 +14,7 @@ class Dialer:
         """The unfinished dials, oldest first."""
         self.follow_up: Address | None = None
         """The address at which the current step has produced evidence about HTTP. Its next dial needs no delay."""
+        self.last_dial_at = 0
         self._options = options
         self._actions = actions
         self._seed = options.seed
@@ -59,6 +60,7 @@ class Dialer:
     def dial(self, now: int, address: Address, kind: Kind) -> None:
         self._last_id += 1
         self.pending.append(Connection(self._last_id, address, kind, now))
+        self.last_dial_at = now
         self._jitter = self.random()
         self.demote(address)
         address.was_probed_last = kind == "probe"

@@ -35,6 +35,8 @@ class ConnectionManager:
         """The manager's time excludes pauses of the process, which would otherwise look like a slow node."""
         self._stalled_millis = 0
         """How long the active connection has left a request unanswered."""
+        self._handshake_millis = 0
+        """The duration of the handshake with which the client last connected."""
         self._ticked_at = self._activity = self._raised_timeout_millis = self._raised_at = 0
         self._used_at = self._switched_at = self._resent_at = self._new_wait_at = -NEVER
         self._stepped_at = self._faulty_since = self._unconfirmed_since = NEVER
@@ -115,7 +117,8 @@ class ConnectionManager:
             return
         opened.state, opened.address.node = state, state.node
         if self._active is None:  # A slow handshake predicts slow responses.
-            self._raise_timeout(self._now - opened.dialed_at)
+            self._handshake_millis = self._now - opened.dialed_at
+            self._raise_timeout(self._handshake_millis)
         is_worse = self._spare is not None and self._faults_of(opened) > self._faults_of(self._spare)
         if is_worse or self._is_redundant(opened):
             self._discard(opened)
@@ -375,6 +378,8 @@ class ConnectionManager:
         elif needs_replacement:
             if (delay := self._replace_delay(active)) is not None:
                 self._dial_urgently(self._replacing, delay)
+            if searches_from == "stream":
+                self._search_urgently(active)
         elif not self._dial_leader() and searches_from is not None:
             self._search(active)
 
@@ -452,10 +457,28 @@ class ConnectionManager:
         may_share = is_upgrade or active.state.node != ""
         self._dial_stream(backoff, [each for each in self._dialer.addresses if may_share or each is not active.address])
 
-    def _dial_stream(self, backoff: Backoff, candidates: list[Address]) -> bool:
+    def _search_urgently(self, active: Connection) -> None:
+        """Makes the first attempts of the search for a spare early.
+
+        A load balancer can send several dials in a row to the faulty node. With three addresses, consecutive dials
+        already reach different nodes.
+        """
+        dialer, backoff = self._dialer, self._searching
+        may_be_balanced = len(dialer.addresses) < 3 and active.state.node != ""
+        is_exhausted = max(backoff.attempts, len(dialer.pending)) >= c.URGENT_SEARCHES
+        if not may_be_balanced or self._spare is not None or is_exhausted:
+            return
+        is_pong_late = active.awaits_pong and self._now - active.pinged_at >= c.SECOND_DIAL_MILLIS
+        if dialer.pending and not is_pong_late:
+            return  # If the node responds to pings, an unfinished handshake indicates load.
+        millis = max(c.SECOND_DIAL_MILLIS, self._scaled(NEVER, 20), self._handshake_millis)
+        if self._now - dialer.last_dial_at >= backoff.delay(0, millis, millis):
+            self._dial_stream(backoff, dialer.addresses, 0)
+
+    def _dial_stream(self, backoff: Backoff, candidates: list[Address], spacing_millis_max: int = NEVER) -> bool:
         now, dialer = self._now, self._dialer
         address = dialer.select(now, candidates, [each for each in self._all if each.kind == "stream"])
-        if address is None or not dialer.is_spaced(now, 0, NEVER):
+        if address is None or not dialer.is_spaced(now, 0, spacing_millis_max):
             return False
         backoff.record(now, dialer.random())
         dialer.dial(now, address, "stream")

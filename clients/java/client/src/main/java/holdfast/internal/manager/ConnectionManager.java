@@ -44,6 +44,9 @@ public final class ConnectionManager {
     /** How long the active connection has left a request unanswered. */
     private long stalledMillis;
 
+    /** The duration of the handshake with which the client last connected. */
+    private long handshakeMillis;
+
     private long steppedAt = NEVER;
     private long tickedAt;
     private long usedAt = -NEVER;
@@ -165,7 +168,8 @@ public final class ConnectionManager {
         opened.state = state;
         opened.address.node = state.node();
         if (active == null) {
-            raiseTimeout(now - opened.dialedAt); // A slow handshake predicts slow responses.
+            handshakeMillis = now - opened.dialedAt;
+            raiseTimeout(handshakeMillis); // A slow handshake predicts slow responses.
         }
         if ((spare != null && faultsOf(opened) > faultsOf(spare)) || isRedundant(opened)) {
             discard(opened);
@@ -452,6 +456,9 @@ public final class ConnectionManager {
             dialUrgently(connecting, hasWork() ? connectDelay() : NEVER);
         } else if (needsReplacement) {
             dialUrgently(replacing, replaceDelay(active));
+            if (needsSearch && !isHttp) {
+                searchUrgently(active);
+            }
         } else if (!dialLeader() && needsSearch) {
             search(active);
         }
@@ -519,7 +526,7 @@ public final class ConnectionManager {
         var known = dialer.addressesWhere(address -> address.name.equals(leader) || address.node.equals(leader));
         var candidates = new ArrayList<>(known.isEmpty() ? dialer.addressesWhere(each -> each.node.isEmpty()) : known);
         connections().forEach(connection -> candidates.remove(connection.address));
-        return dialStream(following, candidates);
+        return dialStream(following, candidates, NEVER);
     }
 
     /** Looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet. */
@@ -532,13 +539,34 @@ public final class ConnectionManager {
                 && dialer.pending.stream().allMatch(dial -> now - dial.dialedAt >= Constants.LATER_DIAL)) {
             // Without node IDs, only another address is known to reach another node.
             boolean mayShare = isUpgrade || !current.state.node().isEmpty();
-            dialStream(backoff, dialer.addressesWhere(address -> mayShare || address != current.address));
+            dialStream(backoff, dialer.addressesWhere(address -> mayShare || address != current.address), NEVER);
         }
     }
 
-    private boolean dialStream(Backoff backoff, List<Address> candidates) {
+    /**
+     * Makes the first attempts of the search for a spare early, because a load balancer can send several dials in a row
+     * to the faulty node. With three addresses, consecutive dials already reach different nodes.
+     */
+    private void searchUrgently(Connection current) {
+        int pending = dialer.pending.size();
+        boolean mayBeBalanced =
+                dialer.addresses.size() < 3 && !current.state.node().isEmpty();
+        if (!mayBeBalanced || spare != null || Math.max(searching.attempts, pending) >= Constants.URGENT_SEARCHES) {
+            return;
+        }
+        boolean isPongLate = current.awaitsPong && now - current.pingedAt >= Constants.SECOND_DIAL;
+        if (pending > 0 && !isPongLate) {
+            return; // If the node responds to pings, an unfinished handshake indicates load.
+        }
+        long millis = Math.max(Math.max(Constants.SECOND_DIAL, scaled(NEVER, 20)), handshakeMillis);
+        if (now - dialer.lastDialAt >= searching.delay(0, millis, millis)) {
+            dialStream(searching, dialer.addresses, 0);
+        }
+    }
+
+    private boolean dialStream(Backoff backoff, List<Address> candidates, long spacingMax) {
         var address = dialer.select(now, candidates, connections().filter(each -> each.kind == Kind.STREAM));
-        if (address.isEmpty() || !dialer.isSpaced(now, 0, NEVER)) {
+        if (address.isEmpty() || !dialer.isSpaced(now, 0, spacingMax)) {
             return false;
         }
         backoff.record(now, dialer.random());

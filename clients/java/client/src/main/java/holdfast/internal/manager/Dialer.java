@@ -21,6 +21,8 @@ final class Dialer {
     @Nullable
     Address followUp;
 
+    long lastDialAt;
+
     private final ConnectionManager.Options options;
     private final List<Action> actions;
     private long seed;
@@ -93,6 +95,7 @@ final class Dialer {
 
     void dial(long now, Address address, Kind kind) {
         pending.add(new Connection(++lastId, address, kind, now));
+        lastDialAt = now;
         jitter = random();
         demote(address);
         address.wasProbedLast = kind == Kind.PROBE;
