@@ -57,25 +57,21 @@ const outage = (event: string, runs: number, { max, p50 }: Distribution): Figure
 /** The parts that ignore `--runs`. */
 const fixedParts: ReadonlySet<Figures.Part> = new Set(["footprint", "failover", "gray", "routes"])
 
-/** The fleets and their arrival rate fit one core of a 2 GHz Xeon. */
-const rate = 75
-
 const standingFleet = (
   clients: number,
   clientNames: Standing.Options["clientNames"],
   scenarioNames: Standing.Options["scenarioNames"]
 ) => ({
-  command: `npm run bench -- standing --size ${clients} --rate ${rate} --client ${clientNames.join(" --client ")} ` +
+  command: `npm run bench -- standing --size ${clients} --client ${clientNames.join(" --client ")} ` +
     `--scenario ${scenarioNames.join(" --scenario ")}`,
   seconds: Standing.defaults.seconds,
-  measure: ({ runs }: Options) =>
-    Standing.measure({ ...Standing.defaults, clients, rate, clientNames, scenarioNames, runs })
+  measure: ({ runs }: Options) => Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, runs })
 })
 
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
-  standing: standingFleet(1_500, ["go", "etcd"], ["killed-leader"]),
-  restarts: standingFleet(1_500, ["go"], ["frozen-leader", "rolling-restart"]),
-  reconnects: standingFleet(500, ["go"], ["simultaneous", "balancer-restart"]),
+  standing: standingFleet(3_000, ["go", "etcd"], ["killed-leader"]),
+  restarts: standingFleet(3_000, ["go"], ["frozen-leader", "rolling-restart"]),
+  reconnects: standingFleet(1_000, ["go"], ["simultaneous", "balancer-restart"]),
   peers: {
     command: `npm run bench -- peers --standard --seconds ${peerSeconds} --load ${peerLoads.join(" --load ")}`,
     seconds: peerSeconds,
