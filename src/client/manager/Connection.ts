@@ -25,6 +25,8 @@ export class Connection {
   isDrained = true
   /** Whether the dial has hung for long enough to select HTTP. */
   isHung = false
+  /** An extra dial delays no other dial. */
+  isExtra = false
 
   constructor(id: number, address: Address, kind: Kind, now: number) {
     this.id = id

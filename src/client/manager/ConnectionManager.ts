@@ -36,6 +36,7 @@ export class ConnectionManager {
   readonly #dialer: Dialer
   readonly #connecting = new Backoff()
   readonly #replacing = new Backoff()
+  readonly #rerouting = new Backoff()
   readonly #following = new Backoff()
   readonly #searching = new Backoff()
   readonly #upgrading = new Backoff()
@@ -404,6 +405,7 @@ export class ConnectionManager {
     const needsSearch = active !== null && this.#needsSearch(active)
     this.#connecting.update(now, active === null && this.#hasWork, connectMillisMax)
     this.#replacing.update(now, needsReplacement, backoffResetMillis)
+    this.#rerouting.update(now, needsSearch, backoffResetMillis)
     this.#following.update(now, this.#needsLeader, backoffResetMillis)
     this.#searching.updateDeferred(now, needsSearch && active.kind === "stream")
     this.#upgrading.updateDeferred(now, needsSearch && active.kind === "http")
@@ -411,7 +413,7 @@ export class ConnectionManager {
       if (this.#hasWork) this.#dialUrgently(this.#connecting, this.#connectDelay)
     } else if (needsReplacement) {
       this.#dialUrgently(this.#replacing, this.#replaceDelay(active))
-      if (needsSearch) this.#searchUrgently(active)
+      if (needsSearch && active.kind === "stream") this.#dialExtra(active)
     } else if (!this.#dialLeader() && needsSearch) this.#search(active)
   }
 
@@ -496,26 +498,29 @@ export class ConnectionManager {
   }
 
   /**
-   * A load balancer can send several dials in a row to the faulty node. A client without a spare therefore makes the
-   * first attempts of its search early. With three addresses, consecutive dials already reach different nodes.
+   * A load balancer can send several dials in a row to the faulty node, so a client without a spare makes a few extra
+   * dials. With three addresses, consecutive dials already reach different nodes.
    */
-  #searchUrgently(active: Connection): void {
-    const [now, dialer, backoff] = [this.#now, this.#dialer, this.#searching]
-    const mayBeBalanced = dialer.addresses.length < 3 && active.kind === "stream" && active.state.node !== ""
-    if (!mayBeBalanced || this.#spare !== null) return
-    if (Math.max(backoff.attempts, dialer.pending.length) >= constants.urgentSearches) return
+  #dialExtra(active: Connection): void {
+    const [now, dialer, backoff] = [this.#now, this.#dialer, this.#rerouting]
+    const mayBeBalanced = dialer.addresses.length < 3 && active.state.node !== ""
+    if (!mayBeBalanced || this.#spare !== null || active.isOutdated || this.#faultsOf(active) === notReady) return
+    // After as many futile searches, there is probably no other node.
+    if (Math.max(backoff.attempts, this.#searching.attempts) >= constants.extraDials) return
     // If the node responds to pings, an unfinished handshake indicates load.
     const isPongLate = active.awaitsPong && now - active.pingedAt >= constants.secondDialMillis
     if (dialer.pending.length > 0 && !isPongLate) return
     const millis = Math.max(constants.secondDialMillis, this.#scaled(never, 20), this.#handshakeMillis)
-    if (now - dialer.lastDialAt >= backoff.delay(0, millis, millis)) this.#dialStream(backoff, dialer.addresses, 0)
+    if (now - dialer.lastDialAt < backoff.delay(0, millis, millis)) return
+    backoff.record(now, dialer.random())
+    dialer.dial(now, active.address, "stream").isExtra = true
   }
 
-  #dialStream(backoff: Backoff, candidates: ReadonlyArray<Address>, spacingMillisMax = never): boolean {
+  #dialStream(backoff: Backoff, candidates: ReadonlyArray<Address>): boolean {
     const [now, dialer] = [this.#now, this.#dialer]
     const streams = [...this.#open, ...dialer.pending].filter(({ kind }) => kind === "stream")
     const address = dialer.select(now, candidates, streams)
-    if (address === null || !dialer.isSpaced(now, 0, spacingMillisMax)) return false
+    if (address === null || !dialer.isSpaced(now, 0, never)) return false
     backoff.record(now, dialer.random())
     dialer.dial(now, address, "stream")
     return true

@@ -46,12 +46,13 @@ export class Dialer {
 
   /** Whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum. */
   isSpaced(now: number, millisMin: number, millisMax: number): boolean {
-    const count = this.pending.length
+    const regular = this.pending.filter(({ isExtra }) => !isExtra)
+    const count = regular.length
     if (count === 0) return true
     const { dialsMax, laterDialMillis, secondDialMillis, thirdDialMillis } = constants
     const usualMillis = count === 1 ? secondDialMillis : count === 2 ? thirdDialMillis : laterDialMillis
     const millis = clamp(usualMillis, millisMin, millisMax)
-    return count < dialsMax && now - this.pending.at(-1)!.dialedAt >= millis + divide(millis * this.#jitter, 2_000)
+    return count < dialsMax && now - regular.at(-1)!.dialedAt >= millis + divide(millis * this.#jitter, 2_000)
   }
 
   /** Selects the least recently used candidate, and prefers those without one of the avoided connections. */
@@ -72,14 +73,16 @@ export class Dialer {
     return isSuspect && mayProbe ? "probe" : "stream"
   }
 
-  dial(now: number, address: Address, kind: Kind): void {
+  dial(now: number, address: Address, kind: Kind): Connection {
     const id = ++this.#lastId
-    this.pending = [...this.pending, new Connection(id, address, kind, now)]
+    const dial = new Connection(id, address, kind, now)
+    this.pending = [...this.pending, dial]
     this.lastDialAt = now
     this.#jitter = this.random()
     this.demote(address)
     address.wasProbedLast = kind === "probe"
     this.#actions.push({ type: "dial", id, address: address.name, kind })
+    return dial
   }
 
   opened(now: number, dial: Connection): void {

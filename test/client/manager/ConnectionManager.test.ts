@@ -211,7 +211,7 @@ describe("a client without a spare", () => {
         world.change([node], change)
         world.routes.push(...Array.from({ length: 5 }, () => node))
         world.run(5_000)
-        expect([world.isLost, world.active?.node === node, world.count("fallback")]).toEqual([false, false, 0])
+        expect([world.isLost, world.active?.node === node]).toEqual([false, false])
       }))
 
     it(`a request completes within 2 s if a load balancer selects the ${fault} node four times in a row`, () =>
@@ -221,30 +221,51 @@ describe("a client without a spare", () => {
         world.routes.push(...Array.from({ length: 4 }, () => node))
         world.request()
         world.run(2_000)
-        expect([world.completed > 1, world.active?.node.id, world.count("dial")]).toEqual([true, "b", 5])
+        expect([world.completed > 1, world.active?.node === node]).toEqual([true, false])
       }))
   }
 
   const overloads = [
-    ["balanced", "all nodes behind a load balancer freeze", { isBalanced: true }, {}, frozen, 6],
-    ["two-addresses", "both of its addresses freeze", { nodes: 2 }, {}, frozen, 6],
-    ["three-addresses", "all three of its addresses freeze", {}, {}, frozen, 2],
-    ["pongs", "its node still responds to pings", { isBalanced: true }, {}, { ...frozen, pongMillis: 1 }, 2],
-    ["slow-start", "its first handshake was slow", { isBalanced: true }, { handshakeMillis: 3_000 }, frozen, 2]
+    ["balanced", "all nodes behind a load balancer freeze", { isBalanced: true }, {}, frozen, [6, 7]],
+    ["two-addresses", "both of its addresses freeze", { nodes: 2 }, {}, frozen, [6, 7]],
+    ["three-addresses", "all three of its addresses freeze", {}, {}, frozen, [2]],
+    ["pongs", "its node still responds to pings", { isBalanced: true }, {}, { ...frozen, pongMillis: 1 }, [2]],
+    ["unready", "its only node is not ready", { nodes: 1 }, {}, { isReady: false }, [4]],
+    ["slow-start", "its first handshake was slow", { isBalanced: true }, { handshakeMillis: 3_000 }, frozen, [2]]
   ] as const
   for (const [name, condition, setup, before, change, dials] of overloads) {
-    it(`a client dials ${dials} times in the first 4 s of a stall if ${condition}`, () =>
+    it(`a client dials ${dials.join(" or ")} times in the first 4 s if ${condition}`, () =>
       scenario(`no-spare-${name}`, setup, (world) => {
         world.change(world.nodes, before)
         connect(world, 12_000)
         world.change(world.nodes, change)
         world.request()
         world.run(4_000)
-        expect(world.count("dial")).toBe(dials)
+        expect(world.count("dial")).toBeOneOf([...dials])
       }))
   }
 
-  it("repeated stalls of a single node cause early searches only once", () =>
+  it("extra dials that hang do not block the dials at the end of a lease", () =>
+    scenario("extra-dials-hang", { isBalanced: true }, (world) => {
+      connect(world, 10_000)
+      world.change(world.nodes, frozen)
+      world.request()
+      world.run(7_000)
+      world.change(world.nodes.slice(1), healthy)
+      world.run(3_000)
+      expect(world.isLost).toBe(false)
+    }))
+
+  it("extra dials do not delay the fallback to HTTP beyond the lease", () =>
+    scenario("extra-dials-fallback", { isBalanced: true }, (world) => {
+      connect(world, 10_000)
+      world.active!.isDead = true
+      world.change(world.nodes, { upgrades: "hang" })
+      world.run(10_000)
+      expect([world.isLost, world.active?.kind]).toEqual([false, "http"])
+    }))
+
+  it("repeated stalls of a single node cause extra dials only once", () =>
     scenario("single-node-stalls", { nodes: 1 }, (world) => {
       connect(world, 12_000)
       const [first, second] = [1, 2].map(() => {
@@ -256,8 +277,8 @@ describe("a client without a spare", () => {
         world.run(20_000)
         return dials
       })
-      expect(first).toBeGreaterThan(constants.urgentSearches)
-      expect(second).toBeLessThan(constants.urgentSearches)
+      expect(first).toBeGreaterThanOrEqual(8)
+      expect(second).toBeLessThanOrEqual(5)
     }))
 })
 

@@ -16,6 +16,7 @@ type connection struct {
 	isOutdated bool
 	isDrained  bool
 	isHung     bool // Whether the dial has hung for long enough to select HTTP.
+	isExtra    bool // An extra dial delays no other dial.
 }
 
 func (c *connection) recordResponse(now, millis int64) {

@@ -36,11 +36,11 @@ const (
 	sessionConnectMillisMax = 1_000
 	connectMillisMax        = 2_000
 	replaceMillis           = 500
+	extraDials              = 5
 	httpReplaceMillis       = 3_000
 	leaderMillis            = 100
 	searchMillis            = 1_000
 	searchSpreadMillisMax   = 10_000
-	urgentSearches          = 6
 	backoffMillisMax        = 60_000
 	backoffResetMillis      = 15_000
 	stableMillis            = 1_000

@@ -41,13 +41,14 @@ func (d *dialer) demote(a *address) {
 
 // isSpaced reports whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum.
 func (d *dialer) isSpaced(now, millisMin, millisMax int64) bool {
-	count := len(d.pending)
+	regular := filter(d.pending, func(dial *connection) bool { return !dial.isExtra })
+	count := len(regular)
 	if count == 0 {
 		return true
 	}
 	usualMillis := choose(count == 1, secondDialMillis, choose(count == 2, thirdDialMillis, laterDialMillis))
 	millis := clamp(usualMillis, millisMin, millisMax)
-	return count < dialsMax && now-d.pending[count-1].dialedAt >= millis+millis*d.jitter/2_000
+	return count < dialsMax && now-regular[count-1].dialedAt >= millis+millis*d.jitter/2_000
 }
 
 // selectAddress returns the least recently used candidate, and prefers those without one of the avoided connections.
@@ -76,17 +77,19 @@ func (d *dialer) kindAt(now int64, a *address) Kind {
 	return Stream
 }
 
-func (d *dialer) dial(now int64, a *address, kind Kind) {
+func (d *dialer) dial(now int64, a *address, kind Kind) *connection {
 	d.lastID++
-	d.pending = append(d.pending, &connection{
+	dial := &connection{
 		id: d.lastID, address: a, kind: kind, state: UnknownNode, isDrained: true,
 		dialedAt: now, openedAt: Never, respondedAt: -Never, measuredAt: -Never, pingedAt: -Never, failedAt: -Never,
-	})
+	}
+	d.pending = append(d.pending, dial)
 	d.lastDialAt = now
 	d.jitter = d.random()
 	d.demote(a)
 	a.wasProbedLast = kind == Probe
 	d.emit(Action{Type: Dial, ID: d.lastID, Address: a.name, Kind: kind})
+	return dial
 }
 
 func (d *dialer) opened(now int64, dial *connection) {

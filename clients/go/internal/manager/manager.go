@@ -17,7 +17,7 @@ type Manager struct {
 	leader           string
 	isRenewingInBulk bool
 
-	connecting, replacing, following, searching, upgrading backoff
+	connecting, replacing, rerouting, following, searching, upgrading backoff
 
 	now                 int64 // Excludes pauses of the process, which would otherwise look like a slow node.
 	activity            int64
@@ -33,7 +33,7 @@ func New(options Options) *Manager {
 	unused := backoff{since: -Never, neededAt: -Never}
 	m := &Manager{
 		TickMillis: Never, options: options, load: Load{TTLMillis: Never, LeaseMillis: Never},
-		connecting: unused, replacing: unused, following: unused, searching: unused,
+		connecting: unused, replacing: unused, rerouting: unused, following: unused, searching: unused,
 		usedAt: -Never, switchedAt: -Never, resentAt: -Never, newWaitAt: -Never,
 		steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
 	}
@@ -431,6 +431,7 @@ func (m *Manager) dial() {
 	needsSearch := active != nil && m.needsSearch()
 	m.connecting.update(m.now, needsConnection, connectMillisMax)
 	m.replacing.update(m.now, needsReplacement, backoffResetMillis)
+	m.rerouting.update(m.now, needsSearch, backoffResetMillis)
 	m.following.update(m.now, m.needsLeader(), backoffResetMillis)
 	m.searching.updateDeferred(m.now, needsSearch && active.kind == Stream)
 	m.upgrading.updateDeferred(m.now, needsSearch && active.kind == HTTP)
@@ -441,8 +442,8 @@ func (m *Manager) dial() {
 		if delay, wouldHelp := m.replaceDelay(); wouldHelp {
 			m.dialUrgently(&m.replacing, delay)
 		}
-		if needsSearch {
-			m.searchUrgently()
+		if needsSearch && active.kind == Stream {
+			m.dialExtra()
 		}
 	case !m.dialLeader() && needsSearch:
 		m.search()
@@ -517,8 +518,7 @@ func (m *Manager) dialLeader() bool {
 	if candidates == nil {
 		candidates = filter(m.dialer.addresses, func(a *address) bool { return a.node == "" })
 	}
-	unused := filter(candidates, func(a *address) bool { return !a.isUsedBy(m.connections()) })
-	return m.dialStream(&m.following, unused, Never)
+	return m.dialStream(&m.following, filter(candidates, func(a *address) bool { return !a.isUsedBy(m.connections()) }))
 }
 
 // search looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet.
@@ -533,31 +533,35 @@ func (m *Manager) search() {
 	}
 	// Without node IDs, only another address is known to reach another node.
 	mayShare := m.active.kind == HTTP || m.active.state.Node != ""
-	m.dialStream(b, filter(m.dialer.addresses, func(a *address) bool { return mayShare || a != m.active.address }), Never)
+	m.dialStream(b, filter(m.dialer.addresses, func(a *address) bool { return mayShare || a != m.active.address }))
 }
 
-// searchUrgently makes the first attempts of the search for a spare early, because a load balancer can send several
-// dials in a row to the faulty node. With three addresses, consecutive dials already reach different nodes.
-func (m *Manager) searchUrgently() {
-	b, pending := &m.searching, int64(len(m.dialer.pending))
-	mayBeBalanced := len(m.dialer.addresses) < 3 && m.active.kind == Stream && m.active.state.Node != ""
-	if !mayBeBalanced || m.spare != nil || max(b.attempts, pending) >= urgentSearches {
+// dialExtra makes a few extra dials for a client without a spare, because a load balancer can send several dials in a
+// row to the faulty node. With three addresses, consecutive dials already reach different nodes.
+func (m *Manager) dialExtra() {
+	active, b := m.active, &m.rerouting
+	mayBeBalanced := len(m.dialer.addresses) < 3 && active.state.Node != ""
+	if !mayBeBalanced || m.spare != nil || active.isOutdated || m.faultsOf(active) == notReady {
 		return
 	}
-	isPongLate := m.active.awaitsPong && m.now-m.active.pingedAt >= secondDialMillis
-	if pending > 0 && !isPongLate {
+	if max(b.attempts, m.searching.attempts) >= extraDials {
+		return // After as many futile searches, there is probably no other node.
+	}
+	isPongLate := active.awaitsPong && m.now-active.pingedAt >= secondDialMillis
+	if len(m.dialer.pending) > 0 && !isPongLate {
 		return // If the node responds to pings, an unfinished handshake indicates load.
 	}
 	millis := max(secondDialMillis, max(m.scaled(Never, 20), m.handshakeMillis))
 	if m.now-m.dialer.lastDialAt >= b.delay(0, millis, millis) {
-		m.dialStream(b, m.dialer.addresses, 0)
+		b.record(m.now, m.dialer.random())
+		m.dialer.dial(m.now, active.address, Stream).isExtra = true
 	}
 }
 
-func (m *Manager) dialStream(b *backoff, candidates []*address, spacingMillisMax int64) bool {
+func (m *Manager) dialStream(b *backoff, candidates []*address) bool {
 	streams := filter(m.connections(), func(c *connection) bool { return c.kind == Stream })
 	a := m.dialer.selectAddress(m.now, candidates, streams)
-	if a == nil || !m.dialer.isSpaced(m.now, 0, spacingMillisMax) {
+	if a == nil || !m.dialer.isSpaced(m.now, 0, Never) {
 		return false
 	}
 	b.record(m.now, m.dialer.random())

@@ -36,11 +36,12 @@ class Dialer:
 
     def is_spaced(self, now: int, millis_min: int, millis_max: int) -> bool:
         """Whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum."""
-        if (count := len(self.pending)) == 0:
+        regular = [dial for dial in self.pending if not dial.is_extra]
+        if (count := len(regular)) == 0:
             return True
         usual_millis = {1: c.SECOND_DIAL_MILLIS, 2: c.THIRD_DIAL_MILLIS}.get(count, c.LATER_DIAL_MILLIS)
         millis = c.clamp(usual_millis, millis_min, millis_max)
-        return count < c.DIALS_MAX and now - self.pending[-1].dialed_at >= millis + millis * self._jitter // 2_000
+        return count < c.DIALS_MAX and now - regular[-1].dialed_at >= millis + millis * self._jitter // 2_000
 
     def select(self, now: int, candidates: list[Address], avoided: list[Connection]) -> Address | None:
         """Selects the least recently used candidate, and prefers those without one of the avoided connections."""
@@ -57,9 +58,9 @@ class Dialer:
         may_probe = self._options.can_fall_back and address.probe_id == 0 and not address.was_probed_last
         return "probe" if is_suspect and may_probe else "stream"
 
-    def dial(self, now: int, address: Address, kind: Kind) -> None:
+    def dial(self, now: int, address: Address, kind: Kind, *, is_extra: bool = False) -> None:
         self._last_id += 1
-        self.pending.append(Connection(self._last_id, address, kind, now))
+        self.pending.append(Connection(self._last_id, address, kind, now, is_extra=is_extra))
         self.last_dial_at = now
         self._jitter = self.random()
         self.demote(address)

@@ -23,7 +23,7 @@ class ConnectionManager:
         self._options = options
         self._actions: list[Action] = []
         self._dialer = Dialer(options, self._actions)
-        self._connecting, self._replacing, self._following = Backoff(), Backoff(), Backoff()
+        self._connecting, self._replacing, self._rerouting, self._following = Backoff(), Backoff(), Backoff(), Backoff()
         self._searching, self._upgrading = Backoff(), Backoff()
         self._searching.jitter = self._upgrading.jitter = self._dialer.random()
         self._active: Connection | None = None
@@ -369,6 +369,7 @@ class ConnectionManager:
         searches_from = active.kind if active is not None and self._needs_search(active) else None
         self._connecting.update(now, active is None and has_work, c.CONNECT_MILLIS_MAX)
         self._replacing.update(now, needs_replacement)
+        self._rerouting.update(now, searches_from is not None)
         self._following.update(now, self._needs_leader)
         self._searching.update_deferred(now, searches_from == "stream")
         self._upgrading.update_deferred(now, searches_from == "http")
@@ -379,7 +380,7 @@ class ConnectionManager:
             if (delay := self._replace_delay(active)) is not None:
                 self._dial_urgently(self._replacing, delay)
             if searches_from == "stream":
-                self._search_urgently(active)
+                self._dial_extra(active)
         elif not self._dial_leader() and searches_from is not None:
             self._search(active)
 
@@ -457,28 +458,35 @@ class ConnectionManager:
         may_share = is_upgrade or active.state.node != ""
         self._dial_stream(backoff, [each for each in self._dialer.addresses if may_share or each is not active.address])
 
-    def _search_urgently(self, active: Connection) -> None:
-        """Makes the first attempts of the search for a spare early.
+    def _dial_extra(self, active: Connection) -> None:
+        """Makes a few extra dials for a client without a spare.
 
         A load balancer can send several dials in a row to the faulty node. With three addresses, consecutive dials
         already reach different nodes.
         """
-        dialer, backoff = self._dialer, self._searching
+        now, dialer, backoff = self._now, self._dialer, self._rerouting
         may_be_balanced = len(dialer.addresses) < 3 and active.state.node != ""
-        is_exhausted = max(backoff.attempts, len(dialer.pending)) >= c.URGENT_SEARCHES
-        if not may_be_balanced or self._spare is not None or is_exhausted:
+        if (
+            not may_be_balanced
+            or self._spare is not None
+            or active.is_outdated
+            or self._faults_of(active) == _NOT_READY
+        ):
             return
-        is_pong_late = active.awaits_pong and self._now - active.pinged_at >= c.SECOND_DIAL_MILLIS
+        if max(backoff.attempts, self._searching.attempts) >= c.EXTRA_DIALS:
+            return  # After as many futile searches, there is probably no other node.
+        is_pong_late = active.awaits_pong and now - active.pinged_at >= c.SECOND_DIAL_MILLIS
         if dialer.pending and not is_pong_late:
             return  # If the node responds to pings, an unfinished handshake indicates load.
         millis = max(c.SECOND_DIAL_MILLIS, self._scaled(NEVER, 20), self._handshake_millis)
-        if self._now - dialer.last_dial_at >= backoff.delay(0, millis, millis):
-            self._dial_stream(backoff, dialer.addresses, 0)
+        if now - dialer.last_dial_at >= backoff.delay(0, millis, millis):
+            backoff.record(now, dialer.random())
+            dialer.dial(now, active.address, "stream", is_extra=True)
 
-    def _dial_stream(self, backoff: Backoff, candidates: list[Address], spacing_millis_max: int = NEVER) -> bool:
+    def _dial_stream(self, backoff: Backoff, candidates: list[Address]) -> bool:
         now, dialer = self._now, self._dialer
         address = dialer.select(now, candidates, [each for each in self._all if each.kind == "stream"])
-        if address is None or not dialer.is_spaced(now, 0, spacing_millis_max):
+        if address is None or not dialer.is_spaced(now, 0, NEVER):
             return False
         backoff.record(now, dialer.random())
         dialer.dial(now, address, "stream")

@@ -78,6 +78,8 @@ class Connection:
     is_drained: bool = True
     is_hung: bool = False
     """Whether the dial has hung for long enough to select HTTP."""
+    is_extra: bool = False
+    """An extra dial delays no other dial."""
 
     def record_response(self, now: int, millis: int) -> None:
         # A single stall must not dominate the average.

@@ -27,6 +27,8 @@ final class Connection {
     boolean isStable;
     /** Whether the dial has hung for long enough to select HTTP. */
     boolean isHung;
+    /** An extra dial delays no other dial. */
+    boolean isExtra;
 
     Connection(long id, Address address, Kind kind, long dialedAt) {
         this.id = id;

@@ -31,6 +31,7 @@ public final class ConnectionManager {
     private final Dialer dialer;
     private final Backoff connecting = new Backoff();
     private final Backoff replacing = new Backoff();
+    private final Backoff rerouting = new Backoff();
     private final Backoff following = new Backoff();
     private final Backoff searching = new Backoff();
     private final Backoff upgrading = new Backoff();
@@ -449,6 +450,7 @@ public final class ConnectionManager {
         boolean isHttp = active != null && active.kind == Kind.HTTP;
         connecting.update(now, active == null && hasWork(), Constants.CONNECT_MAX);
         replacing.update(now, needsReplacement, Constants.BACKOFF_RESET);
+        rerouting.update(now, needsSearch, Constants.BACKOFF_RESET);
         following.update(now, needsLeader(), Constants.BACKOFF_RESET);
         searching.updateDeferred(now, needsSearch && !isHttp);
         upgrading.updateDeferred(now, needsSearch && isHttp);
@@ -457,7 +459,7 @@ public final class ConnectionManager {
         } else if (needsReplacement) {
             dialUrgently(replacing, replaceDelay(active));
             if (needsSearch && !isHttp) {
-                searchUrgently(active);
+                dialExtra(active);
             }
         } else if (!dialLeader() && needsSearch) {
             search(active);
@@ -526,7 +528,7 @@ public final class ConnectionManager {
         var known = dialer.addressesWhere(address -> address.name.equals(leader) || address.node.equals(leader));
         var candidates = new ArrayList<>(known.isEmpty() ? dialer.addressesWhere(each -> each.node.isEmpty()) : known);
         connections().forEach(connection -> candidates.remove(connection.address));
-        return dialStream(following, candidates, NEVER);
+        return dialStream(following, candidates);
     }
 
     /** Looks for a spare, or for a stream to replace plain HTTP. The random delay spreads the dials of a fleet. */
@@ -539,34 +541,37 @@ public final class ConnectionManager {
                 && dialer.pending.stream().allMatch(dial -> now - dial.dialedAt >= Constants.LATER_DIAL)) {
             // Without node IDs, only another address is known to reach another node.
             boolean mayShare = isUpgrade || !current.state.node().isEmpty();
-            dialStream(backoff, dialer.addressesWhere(address -> mayShare || address != current.address), NEVER);
+            dialStream(backoff, dialer.addressesWhere(address -> mayShare || address != current.address));
         }
     }
 
     /**
-     * Makes the first attempts of the search for a spare early, because a load balancer can send several dials in a row
-     * to the faulty node. With three addresses, consecutive dials already reach different nodes.
+     * Makes a few extra dials for a client without a spare, because a load balancer can send several dials in a row to
+     * the faulty node. With three addresses, consecutive dials already reach different nodes.
      */
-    private void searchUrgently(Connection current) {
-        int pending = dialer.pending.size();
+    private void dialExtra(Connection current) {
         boolean mayBeBalanced =
                 dialer.addresses.size() < 3 && !current.state.node().isEmpty();
-        if (!mayBeBalanced || spare != null || Math.max(searching.attempts, pending) >= Constants.URGENT_SEARCHES) {
+        if (!mayBeBalanced || spare != null || current.isOutdated || faultsOf(current) == NOT_READY) {
             return;
         }
+        if (Math.max(rerouting.attempts, searching.attempts) >= Constants.EXTRA_DIALS) {
+            return; // After as many futile searches, there is probably no other node.
+        }
         boolean isPongLate = current.awaitsPong && now - current.pingedAt >= Constants.SECOND_DIAL;
-        if (pending > 0 && !isPongLate) {
+        if (!dialer.pending.isEmpty() && !isPongLate) {
             return; // If the node responds to pings, an unfinished handshake indicates load.
         }
         long millis = Math.max(Math.max(Constants.SECOND_DIAL, scaled(NEVER, 20)), handshakeMillis);
-        if (now - dialer.lastDialAt >= searching.delay(0, millis, millis)) {
-            dialStream(searching, dialer.addresses, 0);
+        if (now - dialer.lastDialAt >= rerouting.delay(0, millis, millis)) {
+            rerouting.record(now, dialer.random());
+            dialer.dial(now, current.address, Kind.STREAM).isExtra = true;
         }
     }
 
-    private boolean dialStream(Backoff backoff, List<Address> candidates, long spacingMax) {
+    private boolean dialStream(Backoff backoff, List<Address> candidates) {
         var address = dialer.select(now, candidates, connections().filter(each -> each.kind == Kind.STREAM));
-        if (address.isEmpty() || !dialer.isSpaced(now, 0, spacingMax)) {
+        if (address.isEmpty() || !dialer.isSpaced(now, 0, NEVER)) {
             return false;
         }
         backoff.record(now, dialer.random());

@@ -36,11 +36,11 @@ public final class Constants {
     static final long SESSION_CONNECT_MAX = 1_000;
     static final long CONNECT_MAX = 2_000;
     static final long REPLACE = 500;
+    static final int EXTRA_DIALS = 5;
     static final long HTTP_REPLACE = 3_000;
     static final long LEADER = 100;
     static final long SEARCH = 1_000;
     static final long SEARCH_SPREAD_MAX = 10_000;
-    static final int URGENT_SEARCHES = 6;
     static final long BACKOFF_MAX = 60_000;
     static final long BACKOFF_RESET = 15_000;
     static final long STABLE = 1_000;

@@ -63,13 +63,14 @@ final class Dialer {
 
     /** Returns whether the latest unfinished dial has had its time. The minimum outranks the maximum. */
     boolean isSpaced(long now, long millisMin, long millisMax) {
-        int count = pending.size();
+        var regular = pending.stream().filter(dial -> !dial.isExtra).toList();
+        int count = regular.size();
         if (count == 0) {
             return true;
         }
         long spacing = count == 1 ? Constants.SECOND_DIAL : count == 2 ? Constants.THIRD_DIAL : Constants.LATER_DIAL;
         long millis = clamp(spacing, millisMin, millisMax);
-        return count < Constants.DIALS_MAX && now - pending.get(count - 1).dialedAt >= millis + millis * jitter / 2_000;
+        return count < Constants.DIALS_MAX && now - regular.get(count - 1).dialedAt >= millis + millis * jitter / 2_000;
     }
 
     /** Selects the least recently used candidate, and prefers those without one of the avoided connections. */
@@ -93,13 +94,15 @@ final class Dialer {
         return isSuspect && mayProbe ? Kind.PROBE : Kind.STREAM;
     }
 
-    void dial(long now, Address address, Kind kind) {
-        pending.add(new Connection(++lastId, address, kind, now));
+    Connection dial(long now, Address address, Kind kind) {
+        var dial = new Connection(++lastId, address, kind, now);
+        pending.add(dial);
         lastDialAt = now;
         jitter = random();
         demote(address);
         address.wasProbedLast = kind == Kind.PROBE;
         actions.add(new Action.Dial(lastId, address.name, kind));
+        return dial;
     }
 
     void opened(long now, Connection dial) {
