@@ -18,6 +18,12 @@ const pollMillis = 250
 const batchMillis = 10
 export const batchSize = 32
 
+/**
+ * The fraction of a drain over which the notifications are spread. Each notified client dials another node, and a
+ * faster pace can saturate the cluster. A client switches at once, so the end of the drain closes only spares.
+ */
+const drainShare = 0.8
+
 export const make = Effect.fnUntraced(function*<State>(read: Effect.Effect<State>) {
   const drain = yield* ClientDrain
   const subscribers = new Set<Subscriber<State>>()
@@ -44,8 +50,7 @@ export const make = Effect.fnUntraced(function*<State>(read: Effect.Effect<State
   const pause = Effect.suspend(() => {
     if (outdated.size === 0) return CoalescedTimers.pause(pollMillis)
     if (!drain.isActive()) return Effect.sleep(batchMillis)
-    // Each notified client dials another node, so the notifications are spread over half of the drain.
-    return Effect.sleep(Math.min(pollMillis, Math.ceil(drain.millisMax / 2 / batches)))
+    return Effect.sleep(Math.min(pollMillis, Math.ceil(drainShare * drain.millisMax / batches)))
   })
   yield* Effect.forkScoped(Effect.forever(hasSubscribers.whenOpen(Effect.andThen(pause, publishBatch))))
 

@@ -50,10 +50,10 @@ it.effect("a client that disconnects before its batch is not notified", () =>
     expect([disconnected, connected]).toEqual(["a", "ab"])
   }))
 
-it.effect("during a drain, the notifications are spread over half of its duration", () =>
+it.effect("during a drain, the notifications are spread over 80% of its duration", () =>
   Effect.gen(function*() {
     const { after, node } = yield* setUp(4)
     node.leader = "b"
     expect(yield* after(250 + 299)).toEqual(["ab", "ab", "ab", "a"])
     expect(yield* after(1)).toEqual(["ab", "ab", "ab", "ab"])
-  }).pipe(Effect.provideService(ClientDrain, { isActive: () => true, millisMax: 800, run: Effect.void })))
+  }).pipe(Effect.provideService(ClientDrain, { isActive: () => true, millisMax: 500, run: Effect.void })))
