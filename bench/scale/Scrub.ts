@@ -3,7 +3,7 @@
  * The CPU time includes the node's idle work.
  */
 import { Effect } from "effect"
-import { statSync, writeFileSync } from "node:fs"
+import { closeSync, openSync, statSync, writeSync } from "node:fs"
 import { join } from "node:path"
 import { settings } from "../../src/config/Settings.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
@@ -28,6 +28,14 @@ export interface Results {
 const intervalMillis = 40_000
 const pollMillis = 250
 
+/** A checkpoint can restore the header before the next scrub. The descriptor keeps referring to the old file. */
+const keepHeaderCorrupt = (path: string) =>
+  Effect.acquireUseRelease(
+    Effect.sync(() => openSync(path, "r+")),
+    (fd) => Effect.forever(Effect.delay(Effect.sync(() => writeSync(fd, "corrupt", 0)), pollMillis)),
+    (fd) => Effect.sync(() => closeSync(fd))
+  )
+
 export const measure = Effect.fnUntraced(function*(locks: number, sessions: number) {
   const [probe] = yield* Probe.make(1)
   const { leader: node } = yield* Cluster.caughtUp(yield* Cluster.make([probe!.site]))
@@ -49,7 +57,7 @@ export const measure = Effect.fnUntraced(function*(locks: number, sessions: numb
   const log = join(node.dataDir, "log.sqlite")
   const [logBytes, writeSeconds] = [statSync(log).size, NodeProbe.metric(node, "log_append_duration_seconds_sum")]
   const writtenBefore = yield* writeSeconds
-  writeFileSync(log, "corrupt", { flag: "r+" })
+  yield* Effect.forkScoped(keepHeaderCorrupt(log))
   yield* Effect.andThen(probe!.pauses, logs("rewrote the corrupt log"))
   const rewritePauseMillisMax = (yield* probe!.pauses).maxMs
   const rewriteSeconds = (yield* writeSeconds) - writtenBefore
