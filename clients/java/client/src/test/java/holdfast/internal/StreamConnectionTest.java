@@ -141,7 +141,8 @@ class StreamConnectionTest {
         nodes.slow.add("a");
         lock.releaseAsync();
         sim.advance(60_000);
-        assertThat(nodes.dials).hasSizeBetween(2, 25);
+        // The backoff allows 25 dials, and a client with one address makes up to five extra dials.
+        assertThat(nodes.dials).hasSizeBetween(2, 25 + 5);
         assertThat(nodes.connectedNodes()).hasSizeLessThanOrEqualTo(2);
     }
 
