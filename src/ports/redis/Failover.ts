@@ -5,7 +5,7 @@
  * A node without a quorum presents a peer as the master instead, and so does a node that is too slow. When a node loses
  * its quorum or its connection to a peer, it publishes the same messages as Redis Sentinel after a failover.
  */
-import { Effect, Option, Schedule } from "effect"
+import { Effect, Option, Schedule, type Scope } from "effect"
 import { hash } from "node:crypto"
 import { parseAddress } from "../../config/PeerList.ts"
 import type { LocalNode } from "../../server/LocalNodeState.ts"
@@ -66,10 +66,9 @@ export class Failover {
     this.#node = node
   }
 
-  readonly monitor: Effect.Effect<unknown> = Effect.repeat(
-    Effect.suspend(() => Effect.map(this.#node.status, (status) => this.#update(status))),
-    Schedule.spaced(checkMillis)
-  )
+  readonly #refresh = Effect.suspend(() => Effect.map(this.#node.status, (status) => this.#update(status)))
+
+  readonly monitor: Effect.Effect<unknown> = Effect.repeat(this.#refresh, Schedule.spaced(checkMillis))
 
   layout(local: Address): Layout {
     const [hasQuorum, peers] = [this.#hasQuorum, this.#peers]
@@ -81,10 +80,15 @@ export class Failover {
     return { hasQuorum, self, master: candidates[this.#rotation % candidates.length] ?? null, peers }
   }
 
-  /** Registers a failover listener, and returns a function that removes it. */
-  listen(listener: FailoverListener): () => void {
-    this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
+  /**
+   * Registers a new connection's listener until the scope closes. Refreshes the layout first, because a client may
+   * discover the other nodes only once, as go-redis does.
+   */
+  listen(listener: FailoverListener): Effect.Effect<void, never, Scope.Scope> {
+    return Effect.acquireRelease(
+      Effect.map(this.#refresh, () => void this.#listeners.add(listener)),
+      () => Effect.sync(() => this.#listeners.delete(listener))
+    )
   }
 
   noteMasterName(name: string): void {
@@ -114,10 +118,12 @@ export class Failover {
     // Without a quorum, this node may have sent clients to a peer that is down, so it announces every such peer again.
     const lost = (hadQuorum ? before.filter(({ isReachable }) => isReachable) : this.#peers)
       .filter(({ id }) => !this.#peers.some((peer) => peer.id === id && peer.isReachable))
-    for (const listener of this.#listeners) {
-      if (this.#hasQuorum) {
-        for (const peer of lost) this.#announce(listener, peer)
-      } else if (hadQuorum) {
+    if (this.#hasQuorum) {
+      for (const peer of lost) {
+        for (const listener of this.#listeners) this.#announce(listener, peer)
+      }
+    } else if (hadQuorum) {
+      for (const listener of this.#listeners) {
         this.#announce(listener, listener.local)
         listener.onQuorumLost()
       }

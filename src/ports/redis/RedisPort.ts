@@ -84,7 +84,7 @@ const serve = Effect.fnUntraced(
     yield* guard.catchUpFor(client.caller)
     const first = yield* limiter.idle.during(socket, pull)
     const { connection, dispatcher: { subscriptions } } = makeConnection(shared, limiter, socket, client)
-    const unlisten = failover.listen({
+    yield* failover.listen({
       local,
       publish: (channel, message) => connection.push(subscriptions.messagesFor(channel, message)),
       onQuorumLost: () => subscriptions.count === 0 ? connection.stop() : undefined
@@ -95,7 +95,6 @@ const serve = Effect.fnUntraced(
       Effect.sync(() => {
         traffic.redisConnections -= 1
         registration?.close()
-        unlisten()
       })
     )
     yield* connection.serve(first, pull)

@@ -5,6 +5,7 @@ import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../src/api/Limits.ts"
+import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import * as RedisPort from "../../../src/ports/redis/RedisPort.ts"
 import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
@@ -38,7 +39,10 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Redis a
 })
 
 /** The port reads the node's status, which an in-memory node does not have. */
-const withStatus = Layer.effect(LocalNode, Effect.map(LocalNode, (node) => ({ ...node, status: Effect.never })))
+const status = Effect.succeed(
+  { nodeId: "n1", leaderlessMillis: 0, upMillis: 0, stalled: null, tooSlow: null } as NodeStatus
+)
+const withStatus = Layer.effect(LocalNode, Effect.map(LocalNode, (node) => ({ ...node, status })))
 
 const full = Effect.fnUntraced(function*(port: number) {
   const served = RedisPort.layer({ host: "127.0.0.1", port, connectionsMax: 4 }).pipe(

@@ -18,6 +18,7 @@ const setUp = Effect.gen(function*() {
     leaderlessMillis: 0,
     upMillis: 0,
     down: [] as ReadonlyArray<number>,
+    neverConnected: [] as ReadonlyArray<number>,
     stalled: null as string | null,
     tooSlow: null as string | null
   }
@@ -28,20 +29,23 @@ const setUp = Effect.gen(function*() {
         nodeId: NodeId.make(`n${number}`),
         isSelf: number === 1,
         isConnected: !state.down.includes(number),
-        redis: `10.0.0.${number}:6379`,
+        redis: state.neverConnected.includes(number) ? undefined : `10.0.0.${number}:6379`,
         etcd: undefined
       }))
   })
   const events: Array<string> = []
-  failover.listen({
-    local: { host: "10.0.0.1", port: 6379 },
-    publish: (channel, message) => channel === "+switch-master" && events.push(message),
-    onQuorumLost: () => events.push("close")
-  })
+  const listen = Effect.suspend(() =>
+    failover.listen({
+      local: { host: "10.0.0.1", port: 6379 },
+      publish: (channel, message) => channel === "+switch-master" && events.push(message),
+      onQuorumLost: () => events.push("close")
+    })
+  )
+  yield* listen
   yield* Effect.forkScoped(failover.monitor, { startImmediately: true })
   const change = (next: Partial<typeof state>) =>
     Effect.andThen(Effect.sync(() => Object.assign(state, next)), TestClock.adjust(500))
-  return { ...yield* connect({ failover }), failover, events, change }
+  return { ...yield* connect({ failover }), failover, events, change, listen, state }
 })
 
 const hostsIn = (reply: unknown) => JSON.stringify(reply).match(/10\.0\.0\.\d(?=[":])/g)
@@ -56,6 +60,16 @@ describe("A node with a quorum", () => {
       }
       assert.deepStrictEqual(hostsIn(yield* ask("SENTINEL SENTINELS any")), ["10.0.0.2", "10.0.0.3"])
       assert.deepStrictEqual([yield* ask("SENTINEL CKQUORUM any"), yield* ask("ROLE")], ["OK", ["master", 0, []]])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("a node that has just become ready reports its quorum and its peers to a new connection", () =>
+    Effect.gen(function*() {
+      const { ask, change, listen, state } = yield* setUp
+      yield* change({ leaderlessMillis: 2_000, down: [2, 3], neverConnected: [2, 3] })
+      Object.assign(state, { leaderlessMillis: 0, down: [], neverConnected: [] })
+      yield* listen
+      assert.deepStrictEqual(hostsIn(yield* ask("SENTINEL SENTINELS any")), ["10.0.0.2", "10.0.0.3"])
+      assert.strictEqual(yield* ask("SENTINEL CKQUORUM any"), "OK")
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a node that loses a peer publishes +switch-master once for each requested master name", () =>
