@@ -34,7 +34,9 @@ func (d *driver) dial(id int, n *node, kind manager.Kind) {
 	case manager.Stream:
 		d.running.spawn(conn.runStream)
 	case manager.HTTP:
-		d.running.spawn(conn.openHTTP)
+		isSameAddress := d.active != nil && d.active.stream == nil && d.active.node == n
+		isLargeResend := isSameAddress && d.pendingExceptRenewals() > resendBurst
+		d.running.spawn(func() { conn.openHTTP(isLargeResend) })
 	case manager.Probe:
 		d.running.spawn(conn.probe)
 	}

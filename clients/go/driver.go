@@ -94,6 +94,16 @@ func (d *driver) uptime() time.Duration { return time.Since(d.epoch) }
 
 func (d *driver) pending() int { return len(d.requests) + len(d.waits) }
 
+func (d *driver) pendingExceptRenewals() int {
+	count := len(d.waits)
+	for c := range d.requests {
+		if !c.isWait && !c.isScheduled {
+			count++
+		}
+	}
+	return count
+}
+
 func (d *driver) reportAddresses() {
 	d.step(manager.Event{Type: manager.Addresses, Addresses: d.nodes.names()})
 	for _, conn := range d.connections {

@@ -70,6 +70,25 @@ func TestHolderStaysWithinItsBudgetOfDialsAndResendsDuringAMinuteOfOutage(t *tes
 	})
 }
 
+func TestManyHTTPWaitsAreResentToTheSameAddressOnlyAfterItHasResponded(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.cluster.driver.nodes.groups = s.cluster.driver.nodes.groups[:1]
+		s.cluster.driver.locked(s.cluster.driver.reportAddresses)
+		s.startWaiters(40, WithTTL(time.Minute))
+		s.freeze("a")
+		s.runTo(10 * time.Second)
+		wantEqual(s.T, "waits without a response", len(s.sent("acquire")), 40)
+		s.setNetwork(func(o *operation, apply func() fields) fields {
+			if o.op == "readyz" {
+				return fields{"status": 404}
+			}
+			return s.partitioned(o, apply)
+		})
+		s.runTo(20 * time.Second)
+		wantEqual(s.T, "all waits were resent", len(s.sent("acquire")) >= 80, true)
+	})
+}
+
 func TestSwitchToTheSpareNeedsNoDialAndRenewsEverySessionAndKeepsTheSequenceNumber(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()

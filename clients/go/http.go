@@ -35,9 +35,14 @@ type httpSender struct {
 	isFlushing bool
 }
 
-func (c *connection) openHTTP() {
+// openHTTP starts without idle sockets. A large resend to the same address first waits for one request, because more
+// sockets would sustain the backlog of a server that accepts them slowly.
+func (c *connection) openHTTP(isLargeResend bool) {
 	if c.node.wasUsed.Load() {
 		c.driver.transport.discardConnections(c.ctx, c.node, time.Now())
+	}
+	if isLargeResend {
+		_, _ = c.driver.transport.send(c.ctx, c.node, request{method: opReady}) // A gateway might block this route.
 	}
 	c.driver.locked(func() { c.report(manager.Event{Type: manager.Opened, NodeState: manager.UnknownNode}) })
 }

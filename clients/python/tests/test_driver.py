@@ -117,6 +117,21 @@ async def test_switch_resends_the_unanswered_requests_ahead_of_the_backlog(net: 
 
 
 @simulated
+async def test_many_http_waits_are_resent_to_the_same_address_only_after_it_has_responded() -> None:
+    sim = Simulation("a")
+    await sim.acquire(ttl=60)
+    waiters = [asyncio.create_task(sim.acquire(ttl=60)) for _ in range(40)]
+    await asyncio.sleep(0.001)
+    sim.sent.clear()
+    sim.frozen = {"a"}
+    await asyncio.sleep(10)
+    assert sim.requests(ACQUIRE) == []
+    sim.gateway = {"/readyz": Response(404, {})}
+    await asyncio.sleep(10)
+    assert len(set(sim.values(ACQUIRE, "session"))) == len(waiters)
+
+
+@simulated
 async def test_idle_watch_stays_if_a_gateway_does_not_forward_the_readiness_check(sim: Simulation) -> None:
     sim.gateway = {"/readyz": Response(404, {})}
     watch = sim.engine.watch("x")

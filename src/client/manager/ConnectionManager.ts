@@ -349,7 +349,7 @@ export class ConnectionManager {
     this.#spare = old
     this.#stalledMillis = 0
     this.#actions.push({ type, id: next.id })
-    // An HTTP connection opens without a response from its node.
+    // An HTTP connection can open without a response from its node.
     if (next.kind === "http" && this.#load.waits > 0) this.#unconfirmedSince = this.#now
     if (old === null) return
     old.isDrained = false

@@ -357,7 +357,7 @@ func (m *Manager) activate(next *connection, how ActionType) {
 	m.active, m.spare, m.stalledMillis = next, old, 0
 	m.emit(Action{Type: how, ID: next.id})
 	if next.kind == HTTP && m.load.Waits > 0 {
-		m.unconfirmedSince = m.now // An HTTP connection opens without a response from its node.
+		m.unconfirmedSince = m.now // An HTTP connection can open without a response from its node.
 	}
 	if old == nil {
 		return

@@ -120,6 +120,10 @@ class Dispatcher:
     def is_idle(self) -> bool:
         return not (self._requests or self._waits or self._late_attempts)
 
+    @property
+    def pending_except_renewals(self) -> int:
+        return len(self._waits) + sum(call.lane in (Lane.REQUEST, Lane.OPEN) for call in self._requests)
+
     def tick(self, sessions: int, session_ttl: float, undrained: list[int]) -> Load:
         """Summarizes the pending operations. The cost does not depend on the number of waits."""
         time, requests = now(), self._requests

@@ -6,12 +6,13 @@
 import asyncio
 import secrets
 from collections import deque
+from contextlib import suppress
 from typing import Protocol
 
 from ._channel import Channel
 from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
 from ._dispatcher import Dispatcher
-from ._http_channel import HttpChannel
+from ._http_channel import RESEND_BURST, HttpChannel
 from ._manager.constants import NEVER
 from ._manager.events import Action, Addresses, ConnectionEvent, Event, Failure, Options
 from ._manager.manager import ConnectionManager
@@ -187,14 +188,27 @@ class Driver:
     def _dial(self, action: Action, node: Node) -> None:
         if action.kind != "stream":  # Through a load balancer, only a new socket can reach another node.
             self.transport.reset(node)
-        if action.kind == "http":
-            self.channels[action.id] = HttpChannel(self, action.id, node)
-            self.report(ConnectionEvent("opened", action.id))
-        else:
+        is_same_address = isinstance(self.active, HttpChannel) and self.active.node == node
+        if action.kind != "http":
             self.failures.setdefault(node, "no response")
-            request = UPGRADE if action.kind == "stream" else _PROBE
-            dial = self._dials[action.id] = self.tasks.spawn(self._handshake(action.id, node, request))
-            dial.add_done_callback(lambda _: self._dials.pop(action.id))
+            opening = self._handshake(action.id, node, UPGRADE if action.kind == "stream" else _PROBE)
+        elif is_same_address and self.dispatcher.pending_except_renewals > RESEND_BURST:
+            opening = self._open_http_for_large_resend(action.id, node)
+        else:
+            self._open_http(action.id, node)
+            return
+        dial = self._dials[action.id] = self.tasks.spawn(opening)
+        dial.add_done_callback(lambda _: self._dials.pop(action.id))
+
+    def _open_http(self, id: int, node: Node) -> None:
+        self.channels[id] = HttpChannel(self, id, node)
+        self.report(ConnectionEvent("opened", id))
+
+    async def _open_http_for_large_resend(self, id: int, node: Node) -> None:
+        """Waits for one request, because more sockets would sustain the backlog of a server that is slow to accept."""
+        with suppress(NoResponse):  # A gateway might block this route.
+            await self.transport.send(node, _PROBE)
+        self._open_http(id, node)
 
     async def _handshake(self, id: int, node: Node, request: Request) -> None:
         try:

@@ -19,7 +19,7 @@ _MAX_SOCKETS = 64
 _MAX_BATCH = 500
 """Keeps the request and its response below 32 KiB."""
 _MAX_FALLBACK_DELAY = 5.0
-_RESEND_INTERVAL, _RESEND_BURST = HTTP_WAIT_MILLIS / 1000, 16
+_RESEND_INTERVAL, RESEND_BURST = HTTP_WAIT_MILLIS / 1000, 16
 
 
 class HttpChannel(Channel):
@@ -83,7 +83,7 @@ class HttpChannel(Channel):
 
     async def _resend_wait(self, attempt: Attempt, wait_until: float) -> None:
         """Each wait needs a socket, so all at once would overload the node."""
-        turn = max(self._resend_at, now() - _RESEND_BURST * _RESEND_INTERVAL) + _RESEND_INTERVAL
+        turn = max(self._resend_at, now() - RESEND_BURST * _RESEND_INTERVAL) + _RESEND_INTERVAL
         if turn <= wait_until:
             self._resend_at = turn
         await asyncio.sleep(min(turn, wait_until) - now())

@@ -41,6 +41,10 @@ final class Dispatcher {
         return pending.isEmpty();
     }
 
+    long pendingExceptRenewals() {
+        return pending.stream().filter(call -> call.lane != Lane.RENEWAL).count();
+    }
+
     void submit(Call call) {
         pending.add(call);
         window(call.lane).queued.add(call);

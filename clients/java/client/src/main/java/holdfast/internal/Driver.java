@@ -247,7 +247,11 @@ final class Driver {
         } else {
             var connection = new HttpConnection(cluster, dial.id(), node);
             connections.put(dial.id(), connection);
-            connection.open(dial.kind() == Kind.PROBE);
+            if (dial.kind() == Kind.PROBE) {
+                connection.probe();
+            } else {
+                connection.open();
+            }
         }
     }
 }

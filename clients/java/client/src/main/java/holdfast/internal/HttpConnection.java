@@ -46,14 +46,32 @@ final class HttpConnection extends Connection {
         super(cluster, id, node);
     }
 
-    /** Starts without idle sockets. A probe closes after its only request. */
-    void open(boolean isProbe) {
+    /**
+     * Starts without idle sockets. A large resend to the same address first waits for one request, because more
+     * sockets would sustain the backlog of a server that accepts them slowly.
+     */
+    void open() {
         cluster.transport.disconnect(node);
-        if (!isProbe) {
+        if (cluster.driver.active() instanceof HttpConnection active
+                && active.node.equals(node)
+                && cluster.dispatcher.pendingExceptRenewals() > WAIT_BURST) {
+            probe = cluster.transport.send(node, Request.READY);
+            scheduler.whenOnLoop(probe, (response, error) -> reportOpened()); // A gateway might block this route.
+        } else {
+            reportOpened();
+        }
+    }
+
+    private void reportOpened() {
+        if (!isClosed) {
             hasOpened = true;
             cluster.driver.report(new Event.Opened(id, state));
-            return;
         }
+    }
+
+    /** Tests HTTP on a new socket, and then closes. */
+    void probe() {
+        cluster.transport.disconnect(node);
         probe = cluster.transport.send(node, Request.READY);
         scheduler.whenOnLoop(probe, (response, error) -> {
             if (error != null || Response.isTransient(response.status())) {

@@ -65,6 +65,38 @@ class FailoverTest {
     }
 
     @Test
+    void manyWaitsAreResentToTheSameAddressOnlyAfterItHasResponded() {
+        var single = sim.client("a");
+        var options = LockOptions.builder().ttl(ofMillis(60_000)).build();
+        sim.hold(sim.rival, "x");
+        IntStream.range(0, 40).forEach(i -> single.acquireAsync("x", options));
+        sim.advance(1);
+        sim.freeze("a");
+        sim.advance(10_000);
+        assertThat(sim.sent(Op.ACQUIRE)).hasSize(40);
+        var gateway = sim.responding(null, 404, 0, 0, "{}");
+        sim.faults.put(
+                "a",
+                (node, request) -> request.op() == Op.READY ? gateway.send(node, request) : new CompletableFuture<>());
+        sim.advance(10_000);
+        assertThat(sim.sent(Op.ACQUIRE)).hasSizeGreaterThanOrEqualTo(80);
+    }
+
+    @Test
+    void holderWithManyWaitsKeepsItsLockIfItsSocketsAndTheReadinessCheckHang() {
+        var single = sim.client("a");
+        var lock = sim.hold(single, "x");
+        IntStream.range(0, 40).forEach(i -> single.acquireAsync("x"));
+        sim.advance(1_000);
+        sim.freeze("a");
+        sim.advance(7_000);
+        assertThat(sim.sent(Op.READY)).isNotEmpty();
+        sim.drop(Op.READY);
+        sim.advance(2 * Simulation.TTL);
+        assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
     void nestedAcquireThatIsRetriedInItsFirstSecondIsStillValid() {
         var outer = sim.hold(client, "outer");
         sim.hold(sim.rival, "x");

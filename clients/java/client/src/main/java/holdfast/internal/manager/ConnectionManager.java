@@ -382,7 +382,7 @@ public final class ConnectionManager {
         stalledMillis = 0;
         actions.add(new Action.Command(type, next.id));
         if (next.kind == Kind.HTTP && load.waits() > 0) {
-            unconfirmedSince = now; // An HTTP connection opens without a response from its node.
+            unconfirmedSince = now; // An HTTP connection can open without a response from its node.
         }
         if (spare != null) {
             spare.isDrained = false;
