@@ -86,6 +86,9 @@ final class HttpConnection extends Connection {
     @Override
     void enqueue(Attempt attempt) {
         Call call = attempt.call;
+        if (call.lane != Lane.RENEWAL && call.firstSentAt < Millis.FOREVER) {
+            sendRenewals(); // Otherwise the server would accept their sockets after those of all resends.
+        }
         if (call.lane == Lane.RENEWAL) {
             if (unbatched.isEmpty()) {
                 scheduler.execute(this::sendRenewals); // The tasks that are already due can join the batch.
@@ -224,7 +227,7 @@ final class HttpConnection extends Connection {
         Timer fallback = scheduler.schedule(areBatchesSuspect ? 0 : singlyAt - now, () -> {
             overdue.set(true);
             areBatchesSuspect = true;
-            renewSingly(batch);
+            testRoute(batch);
         });
         var sessions = batch.stream().map(each -> each.call.request.get().fields());
         var request = new Request(Op.RENEW_MANY, new Json().with("sessions", sessions.toList()));
@@ -253,6 +256,18 @@ final class HttpConnection extends Connection {
             unbatched.addAll(batch);
         } else {
             renewSingly(batch);
+        }
+    }
+
+    /** Sends one renewal singly, and the others after its end, so that a slow server gets no socket per session. */
+    private void testRoute(List<Attempt> batch) {
+        var pending = batch.stream()
+                .filter(each -> each.call.isLatest(each) && !each.isOver)
+                .toList();
+        if (!pending.isEmpty()) {
+            Attempt first = pending.get(0);
+            first.onEnd(() -> scheduler.execute(() -> renewSingly(pending)));
+            renewalSockets.add(first);
         }
     }
 

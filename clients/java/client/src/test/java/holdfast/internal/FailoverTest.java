@@ -83,6 +83,19 @@ class FailoverTest {
     }
 
     @Test
+    void switchResendsRenewalsBeforeWaits() {
+        sim.hold(sim.rival, "x");
+        client.acquireAsync("x");
+        sim.advance(1_000);
+        sim.freeze("a");
+        sim.advance(5_500);
+        assertThat(sim.sent)
+                .filteredOn(each -> each.host().equals("b"))
+                .extracting(each -> each.request().op())
+                .startsWith(Op.RENEW, Op.ACQUIRE);
+    }
+
+    @Test
     void holderWithManyWaitsKeepsItsLockIfItsSocketsAndTheReadinessCheckHang() {
         var single = sim.client("a");
         var lock = sim.hold(single, "x");

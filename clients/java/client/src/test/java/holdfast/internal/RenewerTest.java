@@ -217,15 +217,15 @@ class RenewerTest {
         sim.freeze("a");
         sim.advance(1_750);
         assertThat(sim.sendTimes(Op.RENEW_MANY)).containsExactly(1_000L, 1_600L);
-        assertThat(sim.sendTimes(Op.RENEW)).containsExactly(1_750L, 1_750L);
+        assertThat(sim.sendTimes(Op.RENEW)).containsExactly(1_750L);
     }
 
     @Test
-    void batchThatSucceedsLateCancelsTheSingleRenewalsWithoutStartingQueuedOnes() {
+    void batchThatSucceedsLateCausesOneSingleRenewalAndCancelsIt() {
         hold(HttpConnection.SOCKETS + 6);
         sim.faults.put("a", sim.slow(3_800));
         sim.advance(8_800);
-        assertThat(sim.sent(Op.RENEW)).hasSize(HttpConnection.SOCKETS - 1); // The batch has one socket.
+        assertThat(sim.sent(Op.RENEW)).hasSize(1);
         assertThat(sim.inFlight()).isEmpty();
     }
 
