@@ -351,6 +351,10 @@ export class ConnectionManager {
     this.#actions.push({ type, id: next.id })
     // An HTTP connection can open without a response from its node.
     if (next.kind === "http" && this.#load.waits > 0) this.#unconfirmedSince = this.#now
+    for (const dial of this.#dialer.pending) {
+      // Each of these dials would cause another resend to the same server.
+      if (dial.kind === "http" && dial.address === next.address) this.#dialer.cancel(dial)
+    }
     if (old === null) return
     old.isDrained = false
     this.#dialer.demote(old.address)

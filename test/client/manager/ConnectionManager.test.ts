@@ -516,6 +516,17 @@ describe("plain HTTP", () => {
       expect(world.actions).not.toContainEqual(expect.objectContaining({ kind: "http" }))
     }))
 
+  it("overlapping HTTP dials to one address cause a single switch", () =>
+    scenario("http-overlapping-dials", { nodes: 1, canStream: false }, (world) => {
+      world.change(world.nodes, { httpDialMillis: 3_000, responseMillis: 2_000 })
+      world.request()
+      world.run(6_000)
+      world.change(world.nodes, { responseMillis: 20_000 })
+      world.request()
+      world.run(8_000)
+      expect([world.count("dial"), world.count("switch")]).toEqual([2, 1])
+    }))
+
   it("a waiter that has switched to a frozen address switches again", () =>
     scenario("http-wait", { canStream: false }, (world) => {
       establish(world, 600_000)

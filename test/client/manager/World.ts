@@ -14,6 +14,7 @@ export const healthy = {
   /** `drop` closes a stream at its first request. */
   upgrades: "accept" as "accept" | "hang" | "drop" | Failure,
   handshakeMillis: 10,
+  httpDialMillis: 0,
   responseMillis: 5,
   pongMillis: 1
 }
@@ -228,7 +229,7 @@ export class World {
     this.sockets.set(id, socket)
     if (!node.isUp && kind !== "http") return this.#after(1, () => this.#close(socket, "unreachable"))
     if (upgrades === "hang") return
-    this.#after(kind === "http" ? 0 : node.handshakeMillis, () => {
+    this.#after(kind === "http" ? node.httpDialMillis : node.handshakeMillis, () => {
       if (!this.sockets.has(id)) return
       if (upgrades !== "accept" && upgrades !== "drop") return this.#close(socket, upgrades)
       socket.isOpen = true

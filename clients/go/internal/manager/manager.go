@@ -359,6 +359,11 @@ func (m *Manager) activate(next *connection, how ActionType) {
 	if next.kind == HTTP && m.load.Waits > 0 {
 		m.unconfirmedSince = m.now // An HTTP connection can open without a response from its node.
 	}
+	for _, dial := range m.dialer.pending {
+		if dial.kind == HTTP && dial.address == next.address {
+			m.dialer.cancel(dial) // Each of these dials would cause another resend to the same server.
+		}
+	}
 	if old == nil {
 		return
 	}

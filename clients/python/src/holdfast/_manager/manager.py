@@ -314,8 +314,11 @@ class ConnectionManager:
         old = self._spare = self._active
         self._active, self._stalled_millis = connection, 0
         self._actions.append(Action(action, connection.id))
-        if connection.kind == "http" and self._load.waits > 0:  # It has opened without a response from its node.
+        if connection.kind == "http" and self._load.waits > 0:  # It can open without a response from its node.
             self._unconfirmed_since = self._now
+        for dial in self._dialer.pending:
+            if dial.kind == "http" and dial.address is connection.address:
+                self._dialer.cancel(dial)  # Each of these dials would cause another resend to the same server.
         if old is not None:
             old.is_drained = False
             self._dialer.demote(old.address)

@@ -384,6 +384,11 @@ public final class ConnectionManager {
         if (next.kind == Kind.HTTP && load.waits() > 0) {
             unconfirmedSince = now; // An HTTP connection can open without a response from its node.
         }
+        for (Connection dial : dialer.pending) {
+            if (dial.kind == Kind.HTTP && dial.address == next.address) {
+                dialer.cancel(dial); // Each of these dials would cause another resend to the same server.
+            }
+        }
         if (spare != null) {
             spare.isDrained = false;
             dialer.demote(spare.address);
