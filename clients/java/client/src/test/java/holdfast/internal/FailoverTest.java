@@ -1,6 +1,7 @@
 package holdfast.internal;
 
 import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.HoldfastLock;
@@ -67,7 +68,7 @@ class FailoverTest {
     @Test
     void manyWaitsAreResentToTheSameAddressOnlyAfterItHasResponded() {
         var single = sim.client("a");
-        var options = LockOptions.builder().ttl(ofMillis(60_000)).build();
+        var options = LockOptions.builder().ttl(ofMinutes(1)).build();
         sim.hold(sim.rival, "x");
         IntStream.range(0, 40).forEach(i -> single.acquireAsync("x", options));
         sim.advance(1);
