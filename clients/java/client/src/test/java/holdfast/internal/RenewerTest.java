@@ -221,6 +221,19 @@ class RenewerTest {
     }
 
     @Test
+    void batchThatSucceedsLateCancelsTheSingleRenewalsWithoutStartingQueuedOnes() {
+        hold(HttpConnection.SOCKETS + 6);
+        sim.faults.put(
+                "a",
+                (node, request) ->
+                        sim.slow(request.op() == Op.RENEW ? 40 : 3_800).send(node, request));
+        sim.advance(8_800);
+        // The first single renewal tests the route, and the batch has one socket.
+        assertThat(sim.sent(Op.RENEW).stream().skip(1)).hasSize(HttpConnection.SOCKETS - 1);
+        assertThat(sim.inFlight()).isEmpty();
+    }
+
+    @Test
     void batchThatSucceedsLateCausesOneSingleRenewalAndCancelsIt() {
         hold(HttpConnection.SOCKETS + 6);
         sim.faults.put("a", sim.slow(3_800));
