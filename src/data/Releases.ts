@@ -68,7 +68,15 @@ export const releases = [
     peerProtocol: 6,
     httpApi: 5
   },
-  { name: "0.5.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 7, httpApi: 6 }
+  {
+    name: "0.5.0",
+    commit: "4f0c60c35f7ed496081581a81e5e7cf1cac408aa",
+    lockSnapshot: 6,
+    entries: [9],
+    peerProtocol: 7,
+    httpApi: 6
+  },
+  { name: "0.6.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 7, httpApi: 6 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!
