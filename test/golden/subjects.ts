@@ -85,6 +85,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
   "peer-4": peerFrames(4),
   "peer-5": peerFrames(5),
   "peer-6": peerFrames(6),
+  "peer-7": peerFrames(7),
   "forwarded-commands": Codec.command,
   "forwarded-queries": Codec.query,
   "forwarded-outcomes": Codec.outcome,
