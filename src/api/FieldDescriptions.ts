@@ -224,6 +224,7 @@ const descriptions: Readonly<Record<string, string>> = {
   members: "The cluster's members, according to the node.",
   uptimeMs: "The node's uptime in milliseconds.",
   version: "The Holdfast version that the node runs.",
+  clusterId: "The ID of the node's cluster. Absent until the node has bootstrapped or joined a cluster.",
   memory: "The memory for locks and sessions. Every node stores all of them.",
   usedBytes: "The estimated size of all locks and sessions.",
   maxBytes: "The quota of the node with the least memory. Beyond it, new locks and sessions are rejected.",

@@ -4,10 +4,11 @@
 import { ownAddresses, ownCompatAddresses } from "../config/AdvertisedAddresses.ts"
 import { formatAddress } from "../config/PeerList.ts"
 import { LogIndex, type Term } from "../raft/Entry.ts"
-import type { Member, NodeId } from "../raft/Membership.ts"
+import type { ClusterId, Member, NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../raft/RaftState.ts"
 import type { Diagnosis } from "./health/Diagnosis.ts"
 import type { MemoryUsage } from "./MemoryQuota.ts"
+import { confirmedClusterId } from "./peers/Admission.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import type { Replica } from "./ReplicaAssembly.ts"
 
@@ -23,6 +24,8 @@ export interface MemberStatus {
 
 export interface NodeStatus {
   readonly nodeId: NodeId
+  /** Null until the node has bootstrapped or joined a cluster. */
+  readonly clusterId: ClusterId | null
   readonly role: "Leader" | "Follower" | "Candidate" | "PreCandidate" | "Learner"
   readonly term: Term
   readonly leaderId: NodeId | null
@@ -64,6 +67,7 @@ export const statusOf = (replica: Replica): NodeStatus => {
   const millisSince = (at: number) => Math.max(0, Math.floor(env.now() - at))
   return {
     nodeId: state.self,
+    clusterId: confirmedClusterId(state),
     role: roleOf(state),
     term: state.term,
     leaderId: leaderOf(state),

@@ -157,8 +157,12 @@ export const Outcome = Schema.TaggedUnion({
   Checked: { id, valid: Schema.Boolean },
   Freed: { id, endsInMs: Schema.Natural, alsoEnds: Schema.Array(Schema.NullOr(Schema.String)) },
   Failed: { id, problem: Problem },
-  /** Unsolicited: the RPC address of the current leader, as far as the node knows, and whether the node is stopping. */
-  Leader: { address: Schema.NullOr(Schema.String), isDraining: Schema.optionalKey(Schema.Literal(true)) },
+  /** Unsolicited: the RPC address of the current leader, as far as the node knows, and the node's own state. */
+  Leader: {
+    address: Schema.NullOr(Schema.String),
+    isDraining: Schema.optionalKey(Schema.Literal(true)),
+    clusterId: Schema.optionalKey(Schema.String)
+  },
   /** Unsolicited: the next renewal will return a revocation notice, so the client should renew now. */
   RenewNow: {}
 })

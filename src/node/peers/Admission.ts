@@ -121,7 +121,7 @@ const committedMember = (state: RaftState, nodeId: NodeId): Member | undefined =
  * Returns this node's cluster ID. Returns null if the node has no cluster, or if its only entry is from a bootstrap
  * that may have been abandoned.
  */
-const confirmedClusterId = (state: RaftState): ClusterId | null =>
+export const confirmedClusterId = (state: RaftState): ClusterId | null =>
   state.commitIndex === 0 && state.log.lastIndex === 1 &&
     mayBeAbandonedBootstrap(RaftLog.slice(state.log, firstIndex, firstIndex))
     ? null

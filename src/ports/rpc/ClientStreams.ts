@@ -50,11 +50,13 @@ const make = Effect.gen(function*() {
   const { add, end, flush } = yield* StreamSet.make<Outcome>("rpc", limits.waitMillisMax)
   const { status } = yield* ClusterStatus
   const drain = yield* ClientDrain
+  const ownStatus = Effect.provideService(status, CurrentCaller, internalCaller)
   const onState = yield* StatePublisher.make(
-    Effect.map(Effect.provideService(status, CurrentCaller, internalCaller), ({ leaderId, members }): Outcome => ({
+    Effect.map(ownStatus, ({ clusterId, leaderId, members }): Outcome => ({
       _tag: "Leader",
       address: members.find(({ nodeId }) => nodeId === leaderId)?.rpc ?? null,
-      ...drain.isActive() && { isDraining: true }
+      ...drain.isActive() && { isDraining: true },
+      ...clusterId !== undefined && { clusterId }
     }))
   )
 

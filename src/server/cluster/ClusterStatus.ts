@@ -58,6 +58,7 @@ const statusOf = ({ heldBackMillis, members, role, upMillis, waitsFor, ...status
   members: members.map((member) => ({ ...member, self: member.nodeId === status.nodeId })),
   uptimeMs: upMillis,
   version,
+  ...(status.clusterId === null ? undefined : { clusterId: status.clusterId }),
   ...(waitsFor === null ? undefined : { waitsFor }),
   ...diagnosesOf(status),
   ...(heldBackMillis === 0 ? undefined : { grantsInMs: heldBackMillis }),

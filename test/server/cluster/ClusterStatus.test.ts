@@ -5,6 +5,7 @@ import { earlierReleases } from "../../../src/data/Releases.ts"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
+import { stub } from "../../support/Stub.ts"
 
 const healthy = { leaderId: "node1", isCaughtUp: true, stalled: null, tooSlow: null, waitsFor: null }
 const notReady = "This node has no leader, or has not caught up with it."
@@ -24,6 +25,17 @@ it.effect.each([
       const status = Effect.succeed({ ...healthy, ...faults } as NodeStatus)
       const layer = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, { status } as RaftNode["Service"]))
       assert.strictEqual(yield* Effect.provide(Effect.flatMap(ClusterStatus, ({ unready }) => unready), layer), reason)
+    })
+)
+
+it.effect.each([[null, []], ["c1", ["c1"]]] as const)(
+  "a node whose cluster ID is %j has the IDs %j in its status",
+  ([clusterId, expected]) =>
+    Effect.gen(function*() {
+      const own = { ...healthy, clusterId, members: [], diagnoses: [], memory: { maxBytes: null } }
+      const layer = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, stub({ status: Effect.succeed(own) })))
+      const status = yield* Effect.provide(Effect.flatMap(ClusterStatus, ({ status }) => status), layer)
+      assert.deepStrictEqual("clusterId" in status ? [status.clusterId] : [], [...expected])
     })
 )
 

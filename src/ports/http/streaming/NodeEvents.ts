@@ -12,22 +12,23 @@ export type Subscribe = (caller: Caller, send: (event: string) => void) => Effec
 export const make = Effect.fnUntraced(function*(limits: Readonly<Record<string, number>>) {
   const [node, drain] = [yield* LocalNode, yield* ClientDrain]
   // Unlike the readiness probe, `ready` ignores an election, during which no other node could serve the client either.
-  const onState = yield* StatePublisher.make(Effect.map(node.status, ({ leaderId, nodeId, stalled, tooSlow }) => ({
-    nodeId,
-    leaderId,
-    ready: (node.freshness.staleness ?? stalled ?? tooSlow) === null && !drain.isActive(),
+  const onState = yield* StatePublisher.make(Effect.map(node.status, (status) => ({
+    nodeId: status.nodeId,
+    clusterId: status.clusterId ?? undefined,
+    leaderId: status.leaderId,
+    ready: (node.freshness.staleness ?? status.stalled ?? status.tooSlow) === null && !drain.isActive(),
     accessChanges: node.accessChanges()
   })))
 
   const subscribe: Subscribe = (caller, send) => {
     let sent = ""
-    return onState(({ leaderId, nodeId, ready }) => {
+    return onState(({ clusterId, leaderId, nodeId, ready }) => {
       const sessions = node.sessionLimit(caller)
       // Most changes to accounts do not affect this caller.
-      const version = `${leaderId} ${ready} ${sessions}`
+      const version = `${clusterId} ${leaderId} ${ready} ${sessions}`
       if (version === sent) return
       sent = version
-      send(JSON.stringify({ event: "node", nodeId, leaderId, ready, limits: { ...limits, sessions } }))
+      send(JSON.stringify({ event: "node", nodeId, clusterId, leaderId, ready, limits: { ...limits, sessions } }))
     })
   }
   return subscribe

@@ -69,6 +69,7 @@ describe("The node event", () => {
   it.effect.each(
     [
       [{ leaderId: "n2" }, { leaderId: "n2", ready: true }],
+      [{ clusterId: "c1" }, { clusterId: "c1" }],
       [{ staleness: "behind" }, { ready: false }],
       [{ stalled: "full" }, { ready: false }],
       [{ tooSlow: "slow" }, { ready: false }],
@@ -78,6 +79,7 @@ describe("The node event", () => {
     Effect.gen(function*() {
       const { first, itemsIn, node } = yield* setUp
       expect([first, yield* itemsIn(500)]).toMatchObject([[{ event: "node", ready: true }], []])
+      expect(first[0]).not.toHaveProperty("clusterId")
       Object.assign(node, change)
       expect([yield* itemsIn(250), yield* itemsIn(500)]).toMatchObject([[event], []])
     }))

@@ -28,7 +28,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/s
     Effect.gen(function*() {
       const [hello, ...exchanges] = [...page.matchAll(/^[<>] (.*)$/gm)].map(([, text]): Item => JSON.parse(text!)[0])
       const { call, first } = yield* connected
-      assert.deepStrictEqual(first, { ...hello, nodeId: "solo", leaderId: "solo" })
+      const { clusterId } = first
+      assert.match(String(clusterId), /^[0-9a-f]{32}$/)
+      assert.deepStrictEqual(first, { ...hello, nodeId: "solo", clusterId, leaderId: "solo" })
       assert.lengthOf(exchanges, 6)
       let session: unknown
       for (let at = 0; at < exchanges.length; at += 2) {
