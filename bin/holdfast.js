@@ -31,7 +31,7 @@ const rerunUnder = (/** @type {string} */ node) => {
     // A terminal sends Ctrl-C to the whole foreground group, so forwarding it would deliver it twice.
     if (signal !== "SIGINT" || !process.stdin.isTTY) child.kill(signal)
   }
-  process.on("SIGINT", forward).on("SIGTERM", forward).on("SIGHUP", forward)
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"]) process.on(signal, forward)
   child.on(
     "error",
     (error) =>
@@ -97,6 +97,10 @@ const privateCache = () => {
 }
 
 const supported = "Node 22 (22.19 or later) or Node 24 or later"
+
+// Log rotation often sends these signals. Without a listener, SIGUSR1 opens Node's debugger, which has no
+// authentication, and SIGUSR2 ends the process.
+process.on("SIGUSR1", () => {}).on("SIGUSR2", () => {})
 
 if (isSupported()) {
   if (process.argv[2] === "start") {

@@ -118,6 +118,35 @@ describe("the launcher", () => {
   })
 })
 
+describe("SIGUSR1 and SIGUSR2", () => {
+  const outputOf = async (...args: ReadonlyArray<string>) =>
+    (await runCommand(process.execPath, ["--inspect-port=0", ...args])).output
+
+  beforeEach(() => {
+    writeStub(
+      "src/cli/main.ts",
+      `import { url } from "node:inspector"
+      process.kill(process.pid, process.argv[3])
+      setTimeout(() => console.log(url() === undefined ? "no debugger" : "debugger"), 500)`
+    )
+  })
+
+  it.each([["watch", "SIGUSR1"], ["watch", "SIGUSR2"], ["start", "SIGUSR1"]])(
+    "the command %s ignores %s",
+    async (command, signal) => {
+      assert.deepStrictEqual(await outputOf(launcher, command, signal), "no debugger\n")
+    }
+  )
+
+  it("without the launcher, SIGUSR1 opens the debugger", async () => {
+    assert.match(await outputOf("src/cli/main.ts", "watch", "SIGUSR1"), /Debugger listening/)
+  })
+
+  it("an explicit --inspect opens the debugger", async () => {
+    assert.match(await outputOf("--inspect=0", launcher, "start", "SIGUSR1"), /^debugger$/m)
+  })
+})
+
 describe("the launcher under an unsupported Node", () => {
   it("the launcher has no named imports from node:module, which would fail to load", () => {
     assert.notMatch(readFileSync(launcher, "utf8"), /import \{[^}]*\} from "node:module"/)
@@ -170,14 +199,17 @@ describe("the launcher under an unsupported Node", () => {
     assert.strictEqual((await run(["kill"], { old: true })).code, 128 + 9)
   })
 
-  it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("the launcher forwards %s", async (signal) => {
-    install()
-    writeStub(
-      "src/cli/main.ts",
-      `process.on("${signal}", () => process.exit(7))\nsetTimeout(() => process.exit(0), 5_000)\n${printer("up")}`
-    )
-    assert.strictEqual((await run([], { old: true, signal })).code, 7)
-  })
+  it.each(["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const)(
+    "the launcher forwards %s",
+    async (signal) => {
+      install()
+      writeStub(
+        "src/cli/main.ts",
+        `process.on("${signal}", () => process.exit(7))\nsetTimeout(() => process.exit(0), 5_000)\n${printer("up")}`
+      )
+      assert.strictEqual((await run([], { old: true, signal })).code, 7)
+    }
+  )
 })
 
 describe("a node's heap limit", () => {

@@ -12,6 +12,7 @@ import { appendingStderrTo, runToEnd } from "../support/Holdfast.ts"
 import { acquire } from "../support/Locks.ts"
 import { makeNodes, settled, tempDir } from "../support/TestCluster.ts"
 import { argsOf, make } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 import { makeCollector, treeOf } from "../tracing/Collector.ts"
 
 /** Preloaded into a node: on SIGUSR2, writes three lines and throws. */
@@ -56,6 +57,18 @@ describe("A running node", { concurrent: true }, () => {
         }),
       { concurrency: "unbounded", discard: true }
     ))
+
+  it.live("a node logs and ignores SIGUSR1 and SIGUSR2", () =>
+    Effect.gen(function*() {
+      const [node] = yield* makeNodes(1, [], () => ["env", "NODE_OPTIONS=--inspect-port=0"])
+      const { kill } = yield* node.start
+      for (const signal of ["SIGUSR1", "SIGUSR2"] as const) {
+        yield* kill(signal)
+        yield* until(`the node logs ${signal}`, Effect.sync(() => node.said().includes(`ignoring ${signal}`) || null))
+      }
+      yield* node.ready
+      assert.notInclude(node.said(), "Debugger")
+    }))
 
   it.live("a node stops at the end of standard input only with --until-stdin-ends", () =>
     Effect.gen(function*() {

@@ -35,6 +35,7 @@ import { readyLine } from "../daemon/ReadyLine.ts"
 import * as ReloadSignal from "../daemon/ReloadSignal.ts"
 import * as RuntimeMetrics from "../daemon/RuntimeMetrics.ts"
 import * as Systemd from "../daemon/Systemd.ts"
+import * as UserSignals from "../daemon/UserSignals.ts"
 import * as YoungGeneration from "../daemon/YoungGeneration.ts"
 import { controlIn } from "../dev/DevEnvVariables.ts"
 import * as LogOutput from "../output/LogOutput.ts"
@@ -94,7 +95,8 @@ export const start = Command.make(
         ...Option.toArray(Option.map(profileName, profile))
       ]
       const variable = JoinVariable.read(process.env)
-      const configLayer = NodeConfig.layer(sources, { joins: join || rejoin || variable.joins, listenHost })
+      const joins = join || rejoin || variable.joins
+      const configLayer = NodeConfig.layer(sources, { joins, listenHost })
       yield* Effect.provide(startNode(rejoin, untilStdinEnds, variable.warnings), configLayer)
     })
 ).pipe(Command.withDescription("Start one node"))
@@ -123,6 +125,7 @@ const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
   Effect.gen(function*() {
     const { clusterKeyFile, tls } = yield* NodeConfig
     const reload = ReloadSignal.make(clusterKeyFile !== null || tls.certificate !== null)
+    yield* UserSignals.log
     const drain = yield* Ref.make(Effect.void)
     const stopSignal = yield* StopSignal.watch(stopMillisMax, reload.handles, Effect.flatten(Ref.get(drain)))
     const stdinEnd = untilStdinEnds ? awaitStdinEnd : Effect.never
