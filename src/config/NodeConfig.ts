@@ -14,7 +14,7 @@ import { timings, type Values } from "./Settings.ts"
 import { SettingsError } from "./SettingsError.ts"
 import { read } from "./SettingsReader.ts"
 import { checkTls, type Tls, tlsOf } from "./TlsSettings.ts"
-import { joinedLines, unknownNames, warningsOf } from "./Warnings.ts"
+import { joinedLines, listenAddressOf, type Resolve, unknownNames, warningsOf } from "./Warnings.ts"
 
 /** The values of the timing settings. */
 export type Timings = { readonly [Key in keyof typeof timings]: number }
@@ -50,6 +50,8 @@ interface LayerOptions {
   readonly joins?: boolean
   /** Maps the `host` setting to an address that this system can listen on. Default: the setting itself. */
   readonly listenHost?: (host: string) => string
+  /** Resolves the `host` setting, for the warnings. Default: no lookup. */
+  readonly resolve?: Resolve
 }
 
 export class NodeConfig extends Context.Service<NodeConfig, {
@@ -102,9 +104,10 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   /** Reads the sources, with earlier ones taking precedence. Fails with all errors at once. */
   static readonly load: (
     sources: ReadonlyArray<ConfigSource>,
-    joins?: boolean
+    joins?: boolean,
+    resolve?: Resolve
   ) => Effect.Effect<Loaded, SettingsError> = Effect
-    .fnUntraced(function*(sources, joins = false) {
+    .fnUntraced(function*(sources, joins = false, resolve = (host) => Effect.succeed([host])) {
       const parsed = yield* read(sources)
       const cluster = clusterOf(parsed, joins)
       const derived = {
@@ -126,17 +129,17 @@ export class NodeConfig extends Context.Service<NodeConfig, {
       return {
         config: complete(values, cluster.success, joins),
         logging: { level: values.logLevel, format: values.logFormat },
-        warnings: warningsOf(sources, parsed, cluster.success, joins)
+        warnings: warningsOf(sources, parsed, cluster.success, joins, yield* listenAddressOf(values.host, resolve))
       }
     })
 
   /** A layer that loads the configuration from the sources. */
   static readonly layer = (
     sources: ReadonlyArray<ConfigSource>,
-    { joins = false, listenHost = identity }: LayerOptions = {}
+    { joins = false, listenHost = identity, resolve }: LayerOptions = {}
   ): Layer.Layer<NodeConfig | ProcessConfig, SettingsError> =>
     Layer.effectContext(
-      Effect.map(NodeConfig.load(sources, joins), ({ config, ...forProcess }) =>
+      Effect.map(NodeConfig.load(sources, joins, resolve), ({ config, ...forProcess }) =>
         Context.make(NodeConfig, { ...config, host: listenHost(config.host) }).pipe(
           Context.add(ProcessConfig, forProcess)
         ))

@@ -1,6 +1,7 @@
 /**
  * Warnings about settings that are valid but probably a mistake.
  */
+import { Effect } from "effect"
 import type { Cluster } from "./ClusterSettings.ts"
 import type { ConfigSource } from "./ConfigSource.ts"
 import { formatAddress } from "./PeerList.ts"
@@ -13,7 +14,8 @@ export const warningsOf = (
   sources: ReadonlyArray<ConfigSource>,
   { describe, values }: ParsedSettings,
   { peers, self }: Cluster,
-  joins: boolean
+  joins: boolean,
+  listenAddress: string
 ): ReadonlyArray<string> => {
   const { clusterKeyFile, host, httpPort, raftPort, tlsCaFile } = values
   // Only a warning, because curl and proxies can use such a port.
@@ -41,10 +43,11 @@ export const warningsOf = (
       `raftPort ${describe("raftPort", raftPort)}, but peers connect to ${formatAddress(self)}: this ` +
       "works only if that address is forwarded here"
     ]
-  const unreachable = !isLoopback(host ?? "") || isLoopback(self.host)
+  const resolved = describe("host", host) + (listenAddress === host ? "" : ` and resolves to ${listenAddress}`)
+  const unreachable = !isLoopback(listenAddress) || isLoopback(self.host)
     ? []
     : [
-      `host ${describe("host", host)}, which other machines cannot reach, but peers connect to ` +
+      `host ${resolved}, which other machines cannot reach, but peers connect to ` +
       `${formatAddress(self)}: this works only if that address is forwarded here. To accept remote ` +
       "connections, use --host ::"
     ]
@@ -64,6 +67,18 @@ export const joinedLines = (sources: ReadonlyArray<ConfigSource>): ReadonlyArray
       `${place(key)} contains other variables: if they are from a file, save it with LF line endings instead of CR`
     )
   )
+
+/** Resolves a host name or an IP address to a list of addresses. */
+export type Resolve = (host: string) => Effect.Effect<ReadonlyArray<string>, Error>
+
+/**
+ * The address on which a listener on this host binds. Debian resolves a machine's own name to 127.0.1.1. A failed
+ * lookup is reported when the node listens.
+ */
+export const listenAddressOf = (host: string, resolve: Resolve): Effect.Effect<string> =>
+  isLoopback(host)
+    ? Effect.succeed(host)
+    : Effect.match(resolve(host), { onSuccess: ([first = host]) => first, onFailure: () => host })
 
 /** Whether a listener on this host is reachable only from this machine. */
 export const isLoopback = (host: string): boolean =>

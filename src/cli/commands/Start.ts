@@ -12,6 +12,7 @@ import { flagName, type Setting } from "../../config/SettingDefinition.ts"
 import { settings } from "../../config/Settings.ts"
 import * as TraceSettings from "../../config/TraceSettings.ts"
 import { DefaultConnectionsMax } from "../../net/ConnectionLimiter.ts"
+import * as HostNames from "../../net/HostNames.ts"
 import * as NextTick from "../../net/NextTick.ts"
 import { MemoryLimit } from "../../node/MemoryQuota.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
@@ -96,7 +97,7 @@ export const start = Command.make(
       ]
       const variable = JoinVariable.read(process.env)
       const joins = join || rejoin || variable.joins
-      const configLayer = NodeConfig.layer(sources, { joins, listenHost })
+      const configLayer = NodeConfig.layer(sources, { joins, listenHost, resolve: HostNames.find })
       yield* Effect.provide(startNode(rejoin, untilStdinEnds, variable.warnings), configLayer)
     })
 ).pipe(Command.withDescription("Start one node"))
