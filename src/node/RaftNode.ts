@@ -181,7 +181,12 @@ const start = Effect.gen(function*() {
   yield* env.fibers.forkScoped(NoLeaderReason.monitor(replica, state))
   yield* env.fibers.forkScoped(HealthMonitor.run(replica))
   yield* env.fibers.forkScoped(Scrubber.run(replica))
-  yield* env.fibers.forkScoped(replica.lostFiles.monitor(() => replica.logWriter.wake()))
+  const wakeWriter = () => replica.logWriter.wake()
+  yield* env.fibers.forkScoped(replica.lostFiles.monitor(wakeWriter))
+  // A node that has failed can neither repair its files nor transfer its leadership.
+  const unlessFailed = (step: Effect.Effect<void>) =>
+    Effect.suspend(() => roles.pollUnsafe() === undefined ? step : Effect.void)
+  yield* Effect.addFinalizer(() => unlessFailed(replica.lostFiles.beforeShutdown(wakeWriter)))
   const submitter = yield* Submitter.make(env, requests, lockStore, inbox)
   const operations = makeOperations(replica, submitter, processId)
   const accessTable = yield* LatestAccessTable.make(
@@ -189,8 +194,7 @@ const start = Effect.gen(function*() {
     (query) =>
       Effect.flatMap(operations.nextRequest, (request) => submitter.run<AccessQueryResult>(request, { query }, 0))
   )
-  // A node that has failed cannot transfer its leadership.
-  const handOver = Effect.suspend(() => roles.pollUnsafe() === undefined ? operations.handOver : Effect.void)
+  const handOver = unlessFailed(operations.handOver)
   return RaftNode.of({ ...operations, ...accessTable, handOver, needsKey, join: Fiber.join(roles) })
 })
 

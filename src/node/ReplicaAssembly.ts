@@ -126,7 +126,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const repair = new Repair({ ...common, applier, snapshotFetcher, snapshotStore })
   const electionTimer = new ElectionTimer(env, initial.arming, health)
   const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
-  const lostFiles = new LostFiles({ corruptions, logStore, snapshotter, writes })
+  const lostFiles = new LostFiles({ corruptions, logStore, snapshotStore, snapshotter, writes })
   const forWriter = { corruptions, electionTimer, env, inbox, logStore, outbox, snapshotFetcher, staleStores }
   const replica: Replica = {
     ...options,

@@ -16,3 +16,6 @@ export const tryFile = <A>(run: () => Promise<A>): Effect.Effect<A, FileError> =
       return new FileError({ code: cause.code, message: cause.message, cause })
     }
   })
+
+/** Whether the error shows that the file does not exist. */
+export const isMissing = ({ code }: FileError): boolean => code === "ENOENT" || code === "ENOTDIR" || code === "ESTALE"

@@ -80,6 +80,8 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
   ) => Effect.Effect<Uint8Array, SnapshotStoreError>
   /** Verifies the latest snapshot on the disk. Writing another snapshot repairs the store, even at the same index. */
   readonly scrub: Scrub
+  /** The path of the latest snapshot if another program has deleted that file, and otherwise null. */
+  readonly findMissing: Effect.Effect<string | null>
   /** Starts receiving a snapshot, or resumes a partial transfer of the same file. Only one transfer runs at a time. */
   readonly receive: (stored: StoredSnapshot) => Effect.Effect<IncomingSnapshot, SnapshotStoreError>
   readonly divergence: DivergenceStore

@@ -93,6 +93,22 @@ describe("A running node whose data is deleted", { concurrent: true }, () => {
       assert.deepStrictEqual([yield* show(node, "before"), yield* show(node, "after")].map(tokensOf), [[1], [2]])
     }))
 
+  it.live("rewrites a deleted snapshot while it runs, and again before it stops", () =>
+    Effect.gen(function*() {
+      const { logs, node, save } = yield* startWithLock
+      yield* save
+      const snapshots = join(node.dataDir, "snapshots")
+      rmSync(join(snapshots, readdirSync(snapshots)[0]!))
+      yield* logs("rewrote the corrupt snapshot")
+      assert.lengthOf(readdirSync(snapshots), 1)
+      rmSync(snapshots, { recursive: true })
+      yield* node.kill("SIGTERM")
+      assert.deepStrictEqual([(yield* node.process().ended).code, readdirSync(snapshots).length], [0, 1])
+      yield* node.start
+      yield* settled([node])
+      assert.deepStrictEqual(tokensOf(yield* show(node, "before")), [1])
+    }))
+
   it.live("grants nothing without its directory, reports why, and still provides a backup", () =>
     Effect.gen(function*() {
       const { backup, logs, node, save } = yield* startWithLock

@@ -3,6 +3,7 @@ import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { Clock, Effect, Exit, Queue } from "effect"
 import { TestClock } from "effect/testing"
 import type { Environment } from "../../src/node/Environment.ts"
+import type { Corruptions } from "../../src/node/integrity/Corruptions.ts"
 import { LostFiles } from "../../src/node/integrity/LostFiles.ts"
 import { LogWriter } from "../../src/node/LogWriter.ts"
 import { WriteQueue } from "../../src/node/WriteQueue.ts"
@@ -44,16 +45,28 @@ const setUp = Effect.fnUntraced(function*(
     })
   )
   const writes = new WriteQueue(env, { takeUnwritten: () => new Map() })
-  const files = { isLost: false, install: step("persist snapshot") as Effect.Effect<void, SnapshotStoreError> }
+  const files = {
+    isLost: false,
+    missingSnapshot: null as string | null,
+    install: step("persist snapshot") as Effect.Effect<void, SnapshotStoreError>,
+    rewriteSnapshot: Effect.void as Effect.Effect<void, SnapshotStoreError>
+  }
+  const repair: Corruptions["repair"] = (store, reason, rewrite) => Effect.tap(step(`${reason} ${store}`), rewrite)
+  const rewrite = Effect.gen(function*() {
+    yield* Effect.andThen(step("rewrite snapshot"), files.rewriteSnapshot)
+    files.missingSnapshot = null
+    return stub<StoredSnapshot>({})
+  })
   const findLostFile = Effect.sync(() => files.isLost ? { isReplaced: false, message: "the log is missing" } : null)
   const lostFiles = new LostFiles({
-    corruptions: { add: vi.fn(), resolve: () => void (files.isLost = false) },
+    corruptions: { add: vi.fn(), repair, resolve: () => void (files.isLost = false) },
     logStore: { findLostFile, write },
-    snapshotter: { rewrite: () => Effect.as(step("rewrite snapshot"), stub<StoredSnapshot>({})) },
+    snapshotStore: { findMissing: Effect.sync(() => files.missingSnapshot) },
+    snapshotter: { rewrite: () => rewrite },
     writes
   })
   const writer = new LogWriter({
-    corruptions: { repair: (store, reason, repair) => Effect.tap(step(`${reason} ${store}`), repair) },
+    corruptions: { repair },
     electionTimer: { reset },
     env,
     inbox,
@@ -72,7 +85,8 @@ const setUp = Effect.fnUntraced(function*(
     writer.wake()
   }
   const stepsIn = (millis: number) => Effect.map(TestClock.adjust(millis), () => steps.splice(0))
-  return { add, fiber, files, inbox, logs, observe, persisted, reset, state, stepsIn, write, writer, writes }
+  const shutDown = Effect.forkChild(logs.keep(lostFiles.beforeShutdown(() => writer.wake())))
+  return { add, fiber, files, inbox, logs, observe, persisted, reset, shutDown, state, stepsIn, write, writer, writes }
 })
 
 const sent = ["Raft to n2", "flush"]
@@ -114,6 +128,61 @@ describe("A lost log file", () => {
       )
       add(Action.InstallSnapshot({ snapshot: snapshotOf(1, 1), keepsLog: true }), acknowledge)
       expect(yield* stepsIn(1)).toEqual(["rewrite snapshot", "write", ...repair, "release snapshot", ...sent, "write"])
+    }))
+})
+
+describe("A missing snapshot", () => {
+  const repair = ["file is missing snapshot", "rewrite snapshot"]
+
+  it.effect("is rewritten within a second, while writes continue", () =>
+    Effect.gen(function*() {
+      const { add, files, stepsIn } = yield* setUp([])
+      Object.assign(files, { missingSnapshot: "file", rewriteSnapshot: Effect.sleep(100) })
+      expect([yield* stepsIn(999), yield* stepsIn(1)]).toEqual([[], repair])
+      add(persist, acknowledge)
+      expect([yield* stepsIn(1), yield* stepsIn(60_000)]).toEqual([["write", ...sent], []])
+    }))
+
+  it.effect("is rewritten again 31 s after a failure", () =>
+    Effect.gen(function*() {
+      const { files, stepsIn } = yield* setUp([])
+      const full = new SnapshotStoreError({ reason: "full", message: "" })
+      Object.assign(files, { missingSnapshot: "file", rewriteSnapshot: Effect.fail(full) })
+      expect([yield* stepsIn(1_000), yield* stepsIn(30_999), yield* stepsIn(1)]).toEqual([repair, [], repair])
+    }))
+
+  it.effect("is not rewritten before a lost log", () =>
+    Effect.gen(function*() {
+      const { files, stepsIn } = yield* setUp([0, "not-rewritten"])
+      Object.assign(files, { isLost: true, missingSnapshot: "file" })
+      expect(yield* stepsIn(4_000)).toEqual(["write", "rewrite"])
+    }))
+})
+
+describe("A shutdown", () => {
+  it.effect.each([
+    { subject: "intact files", lost: {}, steps: [] },
+    { subject: "a lost log", lost: { isLost: true }, steps: ["write", "rewrite"] },
+    { subject: "a lost snapshot", lost: { missingSnapshot: "a" }, steps: ["a is missing snapshot", "rewrite snapshot"] }
+  ])("with $subject ends after the steps $steps", ({ lost, steps }) =>
+    Effect.gen(function*() {
+      const { files, logs, shutDown, stepsIn } = yield* setUp([])
+      Object.assign(files, lost)
+      const shutdown = yield* shutDown
+      expect([yield* stepsIn(100), shutdown.pollUnsafe()]).toEqual([steps, Exit.void])
+      assert.notInclude(logs.lines.map(({ message }) => message).join(), "incomplete")
+    }))
+
+  it.effect("waits 5 s for a repair that fails, and then logs an error", () =>
+    Effect.gen(function*() {
+      const { files, logs, shutDown, stepsIn } = yield* setUp([0, "not-rewritten", "not-rewritten"])
+      files.isLost = true
+      const shutdown = yield* shutDown
+      yield* stepsIn(4_999)
+      assert.isUndefined(shutdown.pollUnsafe())
+      yield* stepsIn(1)
+      assert.isDefined(shutdown.pollUnsafe())
+      expect(logs.lines.at(-1)).toMatchObject({ message: "stopping with data files that may be incomplete" })
     }))
 })
 

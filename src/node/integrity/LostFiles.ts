@@ -2,25 +2,33 @@
  * Handles a log that another program has deleted or replaced. The log writer holds its current batch until the log and
  * the snapshot are rewritten from memory, so the node neither acknowledges nor votes (figure 2).
  *
+ * If only the snapshot is deleted, it is rewritten like a corrupt one, and writes continue.
+ *
  * The node never exits for this reason. Its memory may have the last copy of the data, and nodes that all restart on
  * empty directories would form a new cluster, whose tokens start at 1.
  */
 import { Effect, Predicate, Schedule } from "effect"
 import type { LogStore, LogWrite } from "../../storage/LogStore.ts"
-import type { SnapshotStoreError } from "../../storage/SnapshotStore.ts"
+import type { SnapshotStore, SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import type { Snapshotter } from "../snapshots/Snapshotter.ts"
 import type { WriteQueue } from "../WriteQueue.ts"
 import type { Corruptions } from "./Corruptions.ts"
 
 interface Dependencies {
-  readonly corruptions: Pick<Corruptions, "add" | "resolve">
+  readonly corruptions: Pick<Corruptions, "add" | "repair" | "resolve">
   readonly logStore: Pick<LogStore["Service"], "findLostFile" | "write">
+  readonly snapshotStore: Pick<SnapshotStore["Service"], "findMissing">
   readonly snapshotter: Pick<Snapshotter, "rewrite">
   readonly writes: Pick<WriteQueue, "lossReason" | "requestBatch">
 }
 
 const checkMillis = 1_000
 const retryMillis = 5_000
+/** A snapshot may be large, and a full disk is the likely cause of a failure. */
+const snapshotRetryMillis = 30_000
+/** How long a repair may delay a shutdown. */
+const shutdownMillisMax = 5_000
+const shutdownPollMillis = 20
 
 export class LostFiles {
   readonly #deps: Dependencies
@@ -31,7 +39,26 @@ export class LostFiles {
 
   monitor(wakeWriter: () => void): Effect.Effect<void> {
     if (this.#deps.logStore.findLostFile === undefined) return Effect.void
-    return this.check().pipe(Effect.map((isLost) => isLost && wakeWriter()), Effect.delay(checkMillis), Effect.forever)
+    const checks = [
+      Effect.map(this.check(), (isLost) => isLost && wakeWriter()),
+      this.#repairSnapshot().pipe(Effect.catch(() => Effect.sleep(snapshotRetryMillis)))
+    ]
+    const repeat = (check: Effect.Effect<unknown>) => Effect.forever(Effect.delay(check, checkMillis))
+    return Effect.forEach(checks, repeat, { concurrency: "unbounded", discard: true })
+  }
+
+  /** Repairs a loss since the last check, which would otherwise keep the node from starting again. */
+  beforeShutdown(wakeWriter: () => void): Effect.Effect<void> {
+    const { logStore, writes } = this.#deps
+    if (logStore.findLostFile === undefined) return Effect.void
+    return Effect.gen({ self: this }, function*() {
+      if (yield* this.check()) wakeWriter()
+      while (writes.lossReason !== null) yield* Effect.sleep(shutdownPollMillis)
+      yield* this.#repairSnapshot()
+    }).pipe(
+      Effect.timeout(shutdownMillisMax),
+      Effect.catch(() => Effect.logError("stopping with data files that may be incomplete"))
+    )
   }
 
   /** Suspends writes if a file is lost. Returns whether they are suspended for that reason. */
@@ -77,6 +104,17 @@ export class LostFiles {
       corruptions.resolve("log")
       yield* Effect.logWarning("rewrote the lost files from memory; writes have resumed")
     }).pipe(Effect.tapError(report), Effect.retry(Schedule.spaced(retryMillis)), Effect.orDie)
+  }
+
+  #repairSnapshot(): Effect.Effect<void, Error> {
+    const { corruptions, logStore: { findLostFile = Effect.succeed(null) }, snapshotStore, snapshotter, writes } =
+      this.#deps
+    return Effect.gen(function*() {
+      const path = yield* snapshotStore.findMissing
+      // The repair of a lost log includes the snapshot, and first makes sure that the directory is still this node's.
+      if (path === null || (yield* findLostFile) !== null || writes.lossReason !== null) return
+      yield* corruptions.repair("snapshot", `${path} is missing`, snapshotter.rewrite())
+    })
   }
 
   #suspend(reason: string): Effect.Effect<void> {

@@ -9,7 +9,7 @@ import { Effect, Exit, Scope, Semaphore } from "effect"
 import { type BigIntStats, closeSync, existsSync, openSync, readdirSync, statSync } from "node:fs"
 import { stat } from "node:fs/promises"
 import { join } from "node:path"
-import { tryFile } from "../FileError.ts"
+import { isMissing, tryFile } from "../FileError.ts"
 import { isRecoverable, type LogStoreError, type LostFile } from "../LogStore.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
@@ -86,7 +86,7 @@ class FileOwnership {
         identityOf(stats) === this.#identities.get(path)
           ? null
           : { isReplaced: true, message: `${path} was replaced by another file` },
-      onFailure: ({ code = "" }) => missingCodes.has(code) ? { isReplaced: false, message: `${path} is missing` } : null
+      onFailure: (error) => isMissing(error) ? { isReplaced: false, message: `${path} is missing` } : null
     })
   }
 
@@ -130,8 +130,6 @@ class FileOwnership {
 }
 
 const logPathsIn = (dataDir: string) => [pathIn(dataDir), walPathIn(dataDir), Watermark.pathIn(dataDir)]
-
-const missingCodes = new Set(["ENOENT", "ENOTDIR", "ESTALE"])
 
 const identityOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`
 

@@ -31,6 +31,8 @@ export interface SnapshotDisk {
   /** The directory's path, for error messages. */
   readonly path: string
   readonly names: Effect.Effect<ReadonlyArray<string>, SnapshotStoreError>
+  /** Whether a file is known not to exist. An error such as EACCES is no evidence of that. */
+  readonly isMissing: (name: string) => Effect.Effect<boolean>
   /** Opens a file, and creates it if it is missing. */
   readonly open: (name: string) => Effect.Effect<DiskFile, SnapshotStoreError>
   /** Opens a file for a scrub. `pause` runs after each megabyte that is read. */

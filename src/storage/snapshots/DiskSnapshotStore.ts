@@ -35,6 +35,7 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
     }),
     read: catalog.read,
     scrub: (pause) => scrub(disk, catalog, pause),
+    findMissing: catalog.findMissing,
     receive: (stored) =>
       receiving.withPermit(Effect.gen(function*() {
         yield* closeReceiving

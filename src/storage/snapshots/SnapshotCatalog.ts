@@ -112,11 +112,18 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     return yield* readExactly(entry, offset, length)
   })
 
+  const findMissing = Effect.gen(function*() {
+    const name = latest === null ? null : nameOf(latest.stored)
+    return name !== null && (yield* disk.isMissing(name)) ? `${disk.path}/${name}` : null
+  })
+
   return {
     latest: () => latest,
     /** Renames a complete, synced file to become the latest snapshot, unless there is a newer one. */
     put: (stored: StoredSnapshot, file: DiskFile, name: string) => mutex.withPermit(put(stored, file, name)),
     removeOlder: mutex.withPermit(Effect.suspend(removeOlder)),
+    // `put` may delete the latest file before it records the replacement.
+    findMissing: mutex.withPermit(findMissing),
     read,
     close: Effect.suspend(() => Effect.forEach(all(), ({ file }) => file.close))
   }

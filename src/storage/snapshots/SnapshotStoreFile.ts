@@ -4,10 +4,11 @@
  */
 import { Effect, Layer } from "effect"
 import { constants } from "node:fs"
-import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises"
+import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises"
 import { dirname, join } from "node:path"
 import { isUnsyncable } from "../../config/FileErrors.ts"
 import { corruptionOf, DirectFile, windowBytes } from "../DirectFile.ts"
+import { isMissing, tryFile } from "../FileError.ts"
 import { LogStore, type LostFile } from "../LogStore.ts"
 import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
 import type { DiskFile, SnapshotDisk, StoredFile } from "./Disk.ts"
@@ -59,6 +60,8 @@ export const makeDisk = Effect.fnUntraced(function*(path: string) {
   return {
     path,
     names: attempt(path, () => readdir(path)),
+    isMissing: (name) =>
+      Effect.match(tryFile(() => stat(join(path, name))), { onSuccess: () => false, onFailure: isMissing }),
     open: (name) => openFile(join(path, name), constants.O_RDWR | constants.O_CREAT),
     openStored: (name, pause) => openStored(join(path, name), pause),
     rename: (from, to) => attempt(path, () => rename(join(path, from), join(path, to))),

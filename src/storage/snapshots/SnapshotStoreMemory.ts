@@ -47,6 +47,7 @@ const view = (disk: MemoryDisk): SnapshotDisk => {
   return {
     path,
     names: Effect.sync(() => [...disk.files.keys()]),
+    isMissing: (name) => Effect.sync(() => !disk.files.has(name)),
     open: (name) => attempt(() => viewFile(`${path}/${name}`, fileOf(disk, name), attempt)),
     openStored: (name, pause) =>
       Effect.map(pause, () => {
