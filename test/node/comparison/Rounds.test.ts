@@ -139,6 +139,17 @@ describe("The result of a round", () => {
       })
   )
 
+  it.effect("a diverged node learns the majority of a later round, in which it takes no part", () =>
+    Effect.gen(function*() {
+      const { join, metrics, repair, report } = yield* setUp(follower(5))
+      yield* join("a")
+      expect(report("a", { n1: "x", n2: "y", n3: "y", n4: "y" })).toEqual([{ index, majority: ["n2", "n3", "n4"] }])
+      repair.isDiverged = true
+      yield* join("b")
+      expect([report("b", { n2: "z", n4: "z", n5: "z" }), metrics.comparisons]).toEqual([[], 1])
+      expect(repair.updateMajority.mock.calls).toEqual([[["n2", "n3", "n4"]], [["n2", "n4", "n5"]]])
+    }))
+
   it.effect("the peers' hashes of an earlier round form no majority in the current round", () =>
     Effect.gen(function*() {
       const { join, metrics, report } = yield* setUp(follower())
