@@ -20,13 +20,13 @@ from holdfast._credential_cache import CredentialCache
 from holdfast._credentials import Credentials, Trust
 from holdfast._driver import Driver
 from holdfast._engine import Engine
-from holdfast._http import Address, Connection
+from holdfast._http import Connection
 from holdfast._http_transport import HttpTransport
 from holdfast._memory import MemoryServer
 from holdfast._runtime import now, spawn
 from holdfast._session import Session
 from holdfast._stream_transport import StreamTransport
-from holdfast._transport import RENEW_MANY, Node, Request
+from holdfast._transport import RENEW_MANY, Address, Node, Request
 from holdfast._types import Json
 
 PATHS = {operation: path for operation, (_, path) in ROUTES.items()}
@@ -48,6 +48,8 @@ class Network:
         self.limits: Json = {"messageBytes": 2**20, "messageRequests": 1024, "idleMs": 30_000, "sessions": None}
         self.api = 5
         self.leader = "a"
+        self.clusters: dict[str, str] = {}
+        """The cluster ID that each node states, if any."""
         self.backends: Iterator[str] = itertools.cycle("abc")
         self.frozen: set[str] = set()
         self.unready: set[str] = set()
@@ -76,9 +78,9 @@ class Network:
         monkeypatch.setattr("holdfast._credential_cache.in_thread", load)
         self.connect("a", "b", "c")
 
-    def connect(self, *hosts: str, transport: type[HttpTransport] = StreamTransport) -> None:
+    def connect(self, *hosts: str, transport: type[HttpTransport] = StreamTransport, spare: bool = True) -> None:
         cache = CredentialCache(self.credentials, Credentials, now)
-        self.engine = Engine(Driver([f"https://{host}" for host in hosts], transport(cache), SEED), "test")
+        self.engine = Engine(Driver([f"https://{host}" for host in hosts], transport(cache), SEED, spare=spare), "test")
 
     async def acquire(self, name: str = "lock", *held: Session, **options: Unpack[LockOptions]) -> Session:
         return (await self.engine.acquire(Claim.parse([name], 30, options), Caller(holding=held)))[0]
@@ -157,7 +159,8 @@ class Peer(asyncio.Protocol):
 
     def announce(self) -> None:
         state = {"nodeId": self.node, "leaderId": self._net.leader, "ready": self.node not in self._net.unready}
-        self.push({"event": "node", **state, "limits": self._net.limits})
+        cluster = {"clusterId": self._net.clusters[self.node]} if self.node in self._net.clusters else {}
+        self.push({"event": "node", **state, **cluster, "limits": self._net.limits})
 
     def push(self, item: object) -> None:
         assert self._websocket is not None

@@ -13,10 +13,9 @@ from holdfast._acquisition import Caller
 from holdfast._claim import Claim
 from holdfast._driver import Driver
 from holdfast._engine import Engine
-from holdfast._http import Address
 from holdfast._memory import MemoryServer
 from holdfast._session import Session
-from holdfast._transport import RENEW_MANY, Node, NoResponse, Request, Response, Unreachable
+from holdfast._transport import RENEW_MANY, Address, Node, NoResponse, Request, Response, Unreachable
 
 OPEN, ACQUIRE, END = "/v1/sessions", "/v1/locks/acquire", "/v1/sessions/end"
 

@@ -48,6 +48,29 @@ async def test_cancelled_wait_returns_when_it_has_left_the_queue_or_after_half_a
     assert net.server.waiters("lock") == 0
 
 
+@simulated
+async def test_timeout_at_a_node_that_has_sent_nothing_returns_100_ms_later_and_close_awaits_the_withdrawal(
+    net: Network,
+) -> None:
+    await net.release(await net.acquire())
+    net.delays = dict.fromkeys("abc", 2)
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(net.acquire(), 0.1)
+    assert now() == pytest.approx(0.2)
+    assert net.server._sessions
+    await net.engine.close()
+    assert not net.server._sessions
+
+
+@simulated
+async def test_response_within_100_ms_of_a_cancellation_extends_the_wait_for_the_withdrawal(net: Network) -> None:
+    await net.release(await net.acquire())
+    net.delays = dict.fromkeys("abc", 0.15)
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(net.acquire(), 0.1)
+    assert (now(), net.server.holders("lock")) == (pytest.approx(0.25), [])
+
+
 @pytest.mark.parametrize("error", [Cancelled, KeyboardInterrupt])
 def test_blocking_wait_has_ended_its_session_when_it_raises(
     cluster: FakeCluster, ends: list[Request], error: type[BaseException]

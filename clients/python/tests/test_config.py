@@ -175,3 +175,15 @@ def test_streaming_argument_overrides_the_variable_and_an_unknown_value_warns(
     monkeypatch.setenv("HOLDFAST_STREAMING", variable)
     assert (Client(["http://a"], streaming=argument)._engine._driver.streams is not None) == streams
     assert ("HOLDFAST_STREAMING" in caplog.text) == (variable == "no")
+
+
+@pytest.mark.parametrize(
+    ("variable", "argument", "spare"),
+    [("", None, True), (" False", None, False), ("0", True, True), ("1", False, False), ("no", None, True)],
+)
+def test_spare_argument_overrides_the_variable_and_an_unknown_value_warns(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, variable: str, argument: bool | None, spare: bool
+) -> None:
+    monkeypatch.setenv("HOLDFAST_SPARE", variable)
+    assert Client(["http://a"], spare=argument)._engine._driver._spare == spare
+    assert ("HOLDFAST_SPARE" in caplog.text) == (variable == "no")

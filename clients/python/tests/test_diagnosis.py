@@ -4,18 +4,20 @@ import asyncio
 import pickle
 import tomllib
 from pathlib import Path
+from unittest.mock import patch
 from urllib.parse import parse_qsl
 
 import pytest
 
 from holdfast import Diagnosis, LossReason
 from holdfast._diagnosis import Failure, Loss, Observations, Window, diagnose
-from holdfast._http import Address
+from holdfast._http import Connection
 from holdfast._http_transport import HttpTransport, _identity
 from holdfast._manager.events import NodeState
+from holdfast._runtime import now
 from holdfast._session import Session
 from holdfast._stream_transport import StreamTransport
-from holdfast._transport import Node, Response
+from holdfast._transport import Address, Node, Response
 
 from network import Network, problem
 from simulation import Simulation, simulated
@@ -42,7 +44,7 @@ def diagnosis_of(session: Session) -> Diagnosis:
     [
         (Loss(LossReason.FREED, 15), window(9), "force-released: force-released"),
         (Loss(LossReason.MAX_HOLD, 15, max_hold=4), window(9), "max-hold: it reached its maximum hold of 4 s"),
-        (EXPIRED, window(7.5, a=REFUSED), "paused: this process did not run for 7.5 s, and the TTL is 15 s"),
+        (EXPIRED, window(7.5, a=REFUSED), "paused: this process was paused or blocked for 7.5 s, and the TTL is 15 s"),
         (
             Loss(LossReason.NO_PROGRESS, 15, progress=0.5),
             window(),
@@ -93,7 +95,40 @@ async def test_failure_before_the_last_renewal_is_not_blamed(net: Network) -> No
     await asyncio.sleep(1.5)
     net.frozen = {"a", "b", "c"}
     await session.stopped.wait_async()
+    assert set(diagnosis_of(session).failures.values()) == {"no response"}
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@pytest.mark.parametrize("ttl", [3, 15, 40])
+@simulated
+async def test_network_that_drops_every_packet_is_unreachable_and_lists_the_silent_addresses(
+    net: Network, transport: type[HttpTransport], ttl: float
+) -> None:
+    net.connect("a", "b", transport=transport)
+    session = await net.acquire(ttl=ttl)
+    await asyncio.sleep(ttl)
+    net.frozen = {"a", "b"}
+    await session.stopped.wait_async()
+    assert diagnosis_of(session).cause == "unreachable"
+    assert diagnosis_of(session).detail.endswith("reachable ([https://a], [https://b]: no response)")
+
+
+@simulated
+async def test_node_that_responds_to_pings_but_not_to_renewals_is_slow(net: Network) -> None:
+    session = await net.acquire(ttl=15)
+    net.delays = dict.fromkeys("abc", 60)
+    await session.stopped.wait_async()
     assert (diagnosis_of(session).cause, diagnosis_of(session).failures) == ("slow", {})
+
+
+@simulated
+async def test_failed_dial_is_named_by_its_address_and_not_by_the_node_that_it_once_reached(net: Network) -> None:
+    net.connect("balancer")
+    session = await net.acquire(ttl=3)
+    with patch.object(Connection, "open", side_effect=ConnectionRefusedError("refused")):
+        net.peers[0].transport.close()
+        await session.stopped.wait_async()
+    assert diagnosis_of(session).failures == {"[https://balancer]": "refused"}
 
 
 @simulated
@@ -123,18 +158,62 @@ async def test_losses_up_to_the_limit_are_reported_once_in_batches_if_the_node_a
     assert [len(each["losses"]) for each in net.received if each["op"] == "report"] == batches
 
 
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
 @simulated
-async def test_close_writes_a_report_that_a_closed_stream_left_unanswered_and_does_not_wait(net: Network) -> None:
-    net.limits["losses"] = 16
+async def test_loss_is_reported_at_once_without_another_request(net: Network, transport: type[HttpTransport]) -> None:
+    net.api, net.limits["losses"] = 6, 16
+    net.connect("a", transport=transport)
     (await net.acquire()).stop(LossReason.EXPIRED)
-    net.peers[0].is_silent = True
-    net.engine._dispatcher.losses.send(net.engine._driver.active)
-    net.peers[0].transport.close()
-    await asyncio.sleep(0.05)
-    assert net.values("report", "node") == []
-    await net.engine.close(timeout=0)
+    await asyncio.sleep(0.001)
+    assert [each["op"] for each in net.received] == ["open", "acquire", "report"]
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@pytest.mark.parametrize(("status", "reports"), [(400, 1), (401, 2), (429, 2), (503, 2)])
+@simulated
+async def test_report_that_meets_a_fault_is_resent_only_after_the_next_successful_request(
+    net: Network, transport: type[HttpTransport], status: int, reports: int
+) -> None:
+    net.api, net.limits["losses"] = 6, 16
+    net.connect("a", transport=transport)
+    net.reject_once("report", problem(status, "fault"))
+    (await net.acquire()).stop(LossReason.EXPIRED)
+    await asyncio.sleep(5)
+    assert len(net.values("report", "node")) == 1
+    await net.acquire("next")
+    await asyncio.sleep(0.001)
+    assert len(net.values("report", "node")) == reports
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@pytest.mark.parametrize("fault", ["closed", "silent"])
+@simulated
+async def test_unanswered_report_is_resent_on_the_next_connection(
+    net: Network, transport: type[HttpTransport], fault: str
+) -> None:
+    net.api, net.limits["losses"] = 6, 16
+    net.connect("a", "b", transport=transport)
+    session = await net.acquire()
+    net.frozen = {"a"}
+    session.stop(LossReason.EXPIRED)
+    await asyncio.sleep(0.001)
+    if fault == "closed":
+        net.peers[0].transport.close()
+    await net.acquire("next")
     await asyncio.sleep(0.001)
     assert net.values("report", "node") == ["b"]
+
+
+@simulated
+async def test_close_writes_a_queued_report_and_does_not_wait_for_the_response(net: Network) -> None:
+    net.limits["losses"] = 16
+    net.reject_once("report", problem(503, "fault"))
+    (await net.acquire()).stop(LossReason.EXPIRED)
+    await asyncio.sleep(1)
+    await net.engine.close(timeout=0)
+    assert now() == 1
+    await asyncio.sleep(0.001)
+    assert net.values("report", "node") == ["a", "a"]
 
 
 @pytest.mark.parametrize(("label", "expected"), [("é&\n", "é&\n"), ("x" * 1000, None)])

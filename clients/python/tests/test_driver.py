@@ -7,11 +7,11 @@ from unittest.mock import patch
 import pytest
 
 from holdfast import Unavailable
-from holdfast._http import Address, Connection
+from holdfast._http import Connection
 from holdfast._operation import Operation
 from holdfast._runtime import now
 from holdfast._session import Session
-from holdfast._transport import RENEW, Node, Request, Response
+from holdfast._transport import RENEW, Address, Node, Request, Response
 
 from network import Network, problem
 from simulation import ACQUIRE, Simulation, rejected, simulated
@@ -65,6 +65,45 @@ async def test_failover_to_the_spare_needs_no_handshake_and_renews_before_it_res
     await asyncio.sleep(0.001)
     assert [(each["op"], each["node"]) for each in net.received] == [("renew", "b")] * 2 + [("acquire", "b")]
     assert net.handshakes == 0
+
+
+@simulated
+async def test_holder_without_a_spare_keeps_one_connection_also_after_a_failover(net: Network) -> None:
+    net.connect("a", "b", "c", spare=False)
+    holder = await net.acquire()
+    await asyncio.sleep(60)
+    assert net.handshakes == 1
+    net.frozen = {"a"}
+    await asyncio.sleep(60)
+    assert (holder.loss, len(net.peers)) == (None, 1)
+
+
+@pytest.mark.parametrize(
+    ("clusters", "count"), [({"a": "x", "b": "y", "c": "z"}, 1), ({"a": "x", "b": "x"}, 0), ({"a": "x"}, 0)]
+)
+@simulated
+async def test_connections_to_different_clusters_cause_one_warning(
+    net: Network, warnings: list[str], clusters: dict[str, str], count: int
+) -> None:
+    net.clusters = clusters
+    holder = await hold_with_a_spare(net)
+    net.peers[1].transport.close()
+    await asyncio.sleep(60)
+    assert (holder.loss, net.handshakes) == (None, 1)
+    assert [each.partition(": ")[2] for each in warnings] == [
+        "https://a is in cluster x, and https://b is in cluster y"
+    ] * count
+
+
+@simulated
+async def test_cluster_id_that_changes_between_connections_causes_no_warning(net: Network, warnings: list[str]) -> None:
+    net.clusters = dict.fromkeys("abc", "x")
+    await hold_with_a_spare(net)
+    net.clusters = dict.fromkeys("abc", "restored")
+    for peer in net.peers:
+        peer.transport.close()
+    await asyncio.sleep(30)
+    assert (len(net.peers), warnings) == (2, [])
 
 
 @pytest.mark.parametrize(("interval", "node"), [(1, "a"), (0.05, "c")])

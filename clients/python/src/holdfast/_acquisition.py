@@ -33,6 +33,8 @@ from ._types import millis
 
 _WAIT_GRACE = 2.0
 """How long to wait for the response after the `wait` limit has passed."""
+_SILENT_GRACE = 0.1
+"""Replaces `CANCEL_GRACE` if the node has sent nothing since the acquire began. It is then probably frozen."""
 _REFRESH_AFTER = 0.02
 """The fraction of its TTL after which a reused session is renewed together with the acquire."""
 _MAX_HOLDING = 64
@@ -64,6 +66,7 @@ class Acquisition:
 
     async def run(self) -> list[Session]:
         """Returns a session for each lock. After a failure or a cancellation, it holds none."""
+        messages = self._dispatcher.messages
         try:
             for name in self._claim.names:
                 self._held.append(await self._acquire(name))
@@ -74,7 +77,9 @@ class Acquisition:
             if type(error) not in (Unavailable, GeneratorExit):
                 deadline = now() + (RELEASE_TIMEOUT if isinstance(error, Exception) else CANCEL_GRACE)
                 if self._latest is not None and not isinstance(error, Rejected):
-                    await self._latest.ended.wait_async(CANCEL_GRACE)
+                    await self._latest.ended.wait_async(_SILENT_GRACE)
+                    if self._dispatcher.messages != messages:
+                        await self._latest.ended.wait_async(CANCEL_GRACE - _SILENT_GRACE)
                 for session in self._held:
                     await session.ended.wait_async(deadline - now())
             raise

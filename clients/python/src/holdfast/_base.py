@@ -42,6 +42,7 @@ class BaseClient:
         key: KeySource | None = None,
         ca_file: StrPath | None = None,
         streaming: bool | None = None,
+        spare: bool | None = None,
         _transport: Transport | None = None,
     ) -> None:
         """Creates a client. It connects when it is first used.
@@ -57,12 +58,15 @@ class BaseClient:
                 the file can contain the cluster's certificate instead. Default: `HOLDFAST_CA_FILE`.
             streaming: Whether to send all requests over one WebSocket where the nodes support that. False forces HTTP.
                 Default: `HOLDFAST_STREAMING`, or True.
+            spare: Whether to keep a second connection, for a faster failover, while the client holds or awaits a lock.
+                Default: `HOLDFAST_SPARE`, or True.
         """
         self._urls = _parse_nodes(nodes)
         self._ttl = seconds("ttl", ttl)
         self._label = label
         self._transport = _transport
-        self._streaming = _streaming_default() if streaming is None else streaming
+        self._streaming = _is_enabled("HOLDFAST_STREAMING") if streaming is None else streaming
+        self._spare = _is_enabled("HOLDFAST_SPARE") if spare is None else spare
         self._engines: dict[int, Engine] = {}
         encrypted = [url.startswith("https:") for url in self._urls]
         if key is not None and not all(encrypted):
@@ -85,7 +89,7 @@ class BaseClient:
             label = _default_label() if self._label is None else self._label
             kind = StreamTransport if self._streaming else HttpTransport
             transport = self._transport or kind(CredentialCache(self._credentials, self._reload, lease_clock), label)
-            self._engines.setdefault(pid, Engine(Driver(self._urls, transport), label))
+            self._engines.setdefault(pid, Engine(Driver(self._urls, transport, spare=self._spare), label))
         return self._engines[pid]
 
     def _acquisition(
@@ -178,10 +182,10 @@ def _is_node_url(url: str) -> bool:
         return False
 
 
-def _streaming_default() -> bool:
-    value = os.environ.get("HOLDFAST_STREAMING", "").strip().lower()
+def _is_enabled(variable: str) -> bool:
+    value = os.environ.get(variable, "").strip().lower()
     if value not in ("", "true", "1", "false", "0"):
-        log.warning("ignoring HOLDFAST_STREAMING=%r: expected true or false", value)
+        log.warning("ignoring %s=%r: expected true or false", variable, value)
     return value not in ("false", "0")
 
 

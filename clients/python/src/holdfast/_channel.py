@@ -41,7 +41,8 @@ class Channel(ABC):
         self.id = id
         self.node = node
         self.is_closed = False
-        self.accepts_reports = False
+        self.accepts_reports: bool | None = None
+        """None until a node has responded."""
         self._driver = driver
         self._dispatcher = driver.dispatcher
         self._loop = asyncio.get_running_loop()
@@ -129,17 +130,24 @@ class Channel(ABC):
     def _respond(self, attempt: Attempt, response: Response) -> None:
         self.remove(attempt)
         self._dispatcher.received(attempt, response)
-        if self._dispatcher.losses.queue:
-            self._report_losses_after(response)
+        if self._dispatcher.losses.queue and response.api and _is_served(response):
+            self._report_losses()
 
     def _report_answered(self, response: Response) -> None:
-        self._dispatcher.losses.answered(self)
-        self._report_losses_after(response)
+        if _is_served(response):
+            self._dispatcher.losses.answered(self)
+            self._report_losses()
+        else:  # The fault that caused the loss may still last.
+            self._dispatcher.losses.requeue(self)
 
-    def _report_losses_after(self, response: Response) -> None:
-        """Losses are reported only to a node that works, and after the requests that are ready."""
-        if self._driver.active is self and response.api and response.status < 500 and response.status not in (401, 429):
-            self._loop.call_soon(self._dispatcher.losses.send, self)
+    def _report_losses(self) -> None:
+        if self._driver.active is self:
+            self._loop.call_soon(self._dispatcher.losses.send, self)  # The requests that are ready go first.
+
+    def _record_message(self) -> None:
+        self._dispatcher.observations.record_message()
+        if self._driver.active is self:
+            self._dispatcher.messages += 1
 
     def _fail(self, attempts: list[Attempt], error: NoResponse) -> None:
         self._dispatcher.observations.record(self.node, error)
@@ -175,6 +183,7 @@ class Channel(ABC):
     async def _exchange(self, attempts: list[Attempt], request: Request) -> Response | None:
         """Returns the response, or fails the attempts."""
         transport = self._driver.transport
+        self._dispatcher.observations.record_sent(self.node)
         try:
             response = await transport.send(self.node, request)
         except NoResponse as error:
@@ -185,11 +194,16 @@ class Channel(ABC):
                 self.remove(attempt)
                 self._dispatcher.abort(attempt.call, error)
         else:
+            self._record_message()
             # Through a load balancer, only a new socket can reach another node. A replaced wait always gets 504.
             if response.status >= 500 and (not request.blocks or attempts[0] is attempts[0].call.latest):
                 transport.reset(self.node)
             return response
         return None
+
+
+def _is_served(response: Response) -> bool:
+    return response.status < 500 and response.status not in (401, 429)
 
 
 def _encode(attempt: Attempt) -> Request:

@@ -1,7 +1,7 @@
 """Explains a lost lock from what the client has observed. It needs no I/O and no mutex, so any thread can do it."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
@@ -19,6 +19,9 @@ class Failure(NamedTuple):
     text: str
 
 
+_NO_RESPONSE = Failure("unreachable", "no response")
+
+
 class Window(NamedTuple):
     """The observations since the start of a lease."""
 
@@ -26,6 +29,10 @@ class Window(NamedTuple):
     pause: float
     failures: Mapping[str, Failure]
     has_stream: bool
+    silence: float = 0
+    """For how long the client has run without a message from any node."""
+    silent: Sequence[str] = ()
+    """The addresses that it has dialed or sent to since the last message, unless they have a failure."""
 
 
 class Observations:
@@ -37,6 +44,8 @@ class Observations:
         self.node_ids: dict[Node, str] = {}
         self._pauses: list[tuple[float, float]] = []
         self._failures: dict[Node, tuple[float, Failure]] = {}
+        self._message_at = -math.inf
+        self._unanswered: set[Node] = set()
 
     def record_tick(self) -> None:
         if now() - self.tick_due_at >= _MIN_PAUSE:
@@ -46,20 +55,30 @@ class Observations:
     def record(self, node: Node, error: Response | NoResponse) -> None:
         self._failures[node] = now(), _classify(error)
 
+    def record_sent(self, node: Node) -> None:
+        self._unanswered.add(node)
+
+    def record_message(self) -> None:
+        self._message_at = now()
+        self._unanswered.clear()
+
     def retain(self, nodes: list[Node]) -> None:
         self.node_ids = {node: name for node, name in self.node_ids.items() if node in nodes}
+        self._unanswered.intersection_update(nodes)
         self._failures = {node: failure for node, failure in self._failures.items() if node in nodes}
 
     def window(self, start: float, end: float) -> Window:
         # After a pause, the holder may notice the loss before the I/O loop has recorded its late tick.
         overdue = {due_at: end} if end - (due_at := self.tick_due_at) >= _MIN_PAUSE else {}
         pause = sum(max(0, to - max(since, start)) for since, to in (overdue | dict(self._pauses)).items())
-        failures = {self._name(node): failure for node, (at, failure) in self._failures.copy().items() if at >= start}
+        failed = {node: failure for node, (at, failure) in self._failures.copy().items() if at >= start}
+        failures = {self._name(node): failure for node, failure in failed.items()}
         streams = self.streams.copy().values()
         for node in [state.node for state in streams if not state.leader]:
             if node not in failures or failures[node].kind != "credentials":
                 failures[node] = Failure("no-leader", "no-leader")
-        return Window(end - start, pause, failures, has_stream=bool(streams))
+        silent = [str(node.address) for node in self._unanswered.copy() if node not in failed]
+        return Window(end - start, pause, failures, bool(streams), end - self._message_at - pause, silent)
 
     def _name(self, node: Node) -> str:
         return self.node_ids.get(node) or str(node.address)
@@ -90,6 +109,10 @@ class Loss:
 
 
 def diagnose(loss: Loss, window: Window) -> Diagnosis:
+    if loss.reason is LossReason.EXPIRED and window.silence >= loss.ttl / 2:  # A silent stream counts as closed.
+        window = window._replace(
+            failures={**dict.fromkeys(window.silent, _NO_RESPONSE), **window.failures}, has_stream=False
+        )
     failures = {name: failure.text for name, failure in sorted(window.failures.items())}
     by, reason = loss.force_release.get("by") or None, loss.force_release.get("reason") or None
     if loss.reason is LossReason.FREED or loss.force_release:
@@ -106,7 +129,8 @@ def _explain(loss: Loss, window: Window, listed: str) -> tuple[str, str]:
     if loss.reason is LossReason.MAX_HOLD:
         return "max-hold", f"it reached its maximum hold of {_duration(loss.max_hold)}"
     if window.pause >= loss.ttl / 2:
-        return "paused", f"this process did not run for {_duration(window.pause)}, and the TTL is {_duration(loss.ttl)}"
+        pause, ttl = _duration(window.pause), _duration(loss.ttl)
+        return "paused", f"this process was paused or blocked for {pause}, and the TTL is {ttl}"
     if loss.reason is LossReason.NO_PROGRESS:
         return "no-progress", f"its work reported no progress within {_duration(loss.progress)}"
     if "credentials" in kinds:

@@ -1,4 +1,4 @@
-"""Expands the configured URLs into nodes. Each address of a host name is a node."""
+"""Expands the configured URLs into nodes. Each address of a host name, or pair of IPv4 and IPv6, is a node."""
 
 import asyncio
 import itertools

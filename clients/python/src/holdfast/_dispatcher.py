@@ -22,6 +22,7 @@ from ._manager.events import Load
 from ._operation import LANES, Attempt, Call, Lane, Operation, Reply
 from ._runtime import now, unless, warn
 from ._transport import Response
+from ._types import Diagnosis
 
 if TYPE_CHECKING:
     from ._channel import Channel
@@ -51,6 +52,8 @@ class Dispatcher:
         """Set, and replaced, when another connection becomes active."""
         self.has_batches = False
         """Whether the node that responded last can renew many sessions at once."""
+        self.messages = 0
+        """How many messages have arrived on the connection that was active at the time."""
         self.undo_calls = asyncio.Semaphore(_MAX_UNDO_CALLS)
         """Duplicates arise when the nodes are slow, so undoing them must add little load."""
         self._driver = driver
@@ -93,6 +96,11 @@ class Dispatcher:
             raise self._error(call)
         reply.raise_if_rejected()
         return reply
+
+    def report_loss(self, name: str, token: int, diagnosis: Diagnosis) -> None:
+        """Losses that are noticed together share a report."""
+        self.losses.add(name, token, diagnosis)
+        asyncio.get_running_loop().call_soon(lambda: self.losses.send(self._driver.active))
 
     def submit(self, call: Call) -> None:
         self._driver.tick_soon()

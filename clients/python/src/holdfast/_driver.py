@@ -40,7 +40,7 @@ class Sessions(Protocol):
 class Driver:
     sessions: Sessions
 
-    def __init__(self, urls: list[str], transport: Transport, seed: int | None = None) -> None:
+    def __init__(self, urls: list[str], transport: Transport, seed: int | None = None, *, spare: bool = True) -> None:
         self.transport = transport
         self.streams = transport if isinstance(transport, StreamTransport) else None
         self.dispatcher = Dispatcher(self)
@@ -51,6 +51,7 @@ class Driver:
         """The latest failure at each address that has not worked since."""
         self._observations = self.dispatcher.observations
         self._seed = seed or 1 + secrets.randbelow(2**31 - 2)  # The application may have seeded `random`.
+        self._spare = spare
         self._manager = self._new_manager(can_stream=self.streams is not None)
         self._directory = Directory(urls, transport, self.tasks, self._set_addresses)
         self._nodes: dict[str, Node] = {}
@@ -58,7 +59,7 @@ class Driver:
         self._dials: dict[int, asyncio.Task[None]] = {}
         self._events: deque[Event] = deque()
         self._timer: asyncio.TimerHandle | None = None
-        self._is_closed = self._is_stepping = False
+        self._is_closed = self._is_stepping = self._has_warned_of_clusters = False
 
     @property
     def stream(self) -> NodeStream | None:
@@ -90,6 +91,15 @@ class Driver:
         self.failures[node] = error
         self._directory.refresh(MAX_AGE_AFTER_FAILURE)
 
+    def compare_clusters(self) -> None:
+        """Compares only open streams, because a restore changes the ID of a cluster."""
+        streams = [channel for channel in self.channels.values() if isinstance(channel, NodeStream)]
+        clusters = {stream.cluster_id: stream.node for stream in streams if stream.cluster_id}
+        if len(clusters) > 1 and not self._has_warned_of_clusters:
+            self._has_warned_of_clusters = True
+            listed = ", and ".join(f"{node} is in cluster {cluster_id}" for cluster_id, node in clusters.items())
+            warn("the addresses reach different clusters, which grant the same lock independently: %s", listed)
+
     def tick_soon(self) -> None:
         """Must be called before each new operation."""
         self._tick_within(0 if self.active is None and self.dispatcher.is_idle else self._manager.request_tick_millis)
@@ -117,7 +127,8 @@ class Driver:
         self.report(Addresses(list(self._nodes)))
 
     def _new_manager(self, can_stream: bool) -> ConnectionManager:
-        return ConnectionManager(Options(can_stream, can_fall_back=True, keeps_spare=can_stream, seed=self._seed))
+        options = Options(can_stream, can_fall_back=True, keeps_spare=can_stream and self._spare, seed=self._seed)
+        return ConnectionManager(options)
 
     def _set_addresses(self, nodes: list[Node], errors: dict[Node, str]) -> None:
         self.failures = {node: error for node, error in self.failures.items() if node in nodes} | errors
@@ -180,12 +191,15 @@ class Driver:
     def _activate(self, channel: Channel, has_failed: bool) -> None:
         if has_failed and self.active is not None:
             self.record_failure(self.active.node, self.failures.get(self.active.node, "no response"))
+            self.dispatcher.losses.requeue(self.active)
         self.active = channel
         self.dispatcher.switched(resends_unanswered=has_failed)
         if self.stream is not None:  # A stream receives notices only for the sessions that it has used.
             self.sessions.renew_in_use(skips_pending=has_failed)
+        asyncio.get_running_loop().call_soon(self.dispatcher.losses.send, channel)
 
     def _dial(self, action: Action, node: Node) -> None:
+        self._observations.node_ids.pop(node, None)  # A failed dial says nothing about the node that was there before.
         if action.kind != "stream":  # Through a load balancer, only a new socket can reach another node.
             self.transport.reset(node)
         is_same_address = isinstance(self.active, HttpChannel) and self.active.node == node
@@ -211,11 +225,13 @@ class Driver:
         self._open_http(id, node)
 
     async def _handshake(self, id: int, node: Node, request: Request) -> None:
+        self._observations.record_sent(node)
         try:
             response = await self.transport.send(node, request)
         except NoResponse as error:
             self.report_closed(id, node, "unreachable" if isinstance(error, Unreachable) else "failed", error)
             return
+        self._observations.record_message()
         if isinstance(response, Upgraded):
             self.channels[id] = NodeStream(self, id, node, response)
         elif response.is_unavailable:

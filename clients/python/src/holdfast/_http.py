@@ -8,25 +8,22 @@ import ssl
 import weakref
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, NamedTuple, Self, TypeVar, cast
+from typing import Self, TypeVar, cast
 
 import h11
+
+from ._runtime import has_result, spawn
+from ._transport import Address
 
 T = TypeVar("T")
 
 _READ_SIZE = 65536
 MAX_MESSAGE_BYTES = 64 << 20
+_FALLBACK_DELAY = 0.2
+"""The head start of the preferred IP version. It ends before the manager would dial another node."""
 
 ERRORS = (OSError, h11.ProtocolError)
 """The exceptions that mean that a connection has failed."""
-
-
-class Address(NamedTuple):
-    family: int
-    sockaddr: tuple[Any, ...]
-
-    def __str__(self) -> str:
-        return ":".join(f"[{part}]" if ":" in part else part for part in map(str, self.sockaddr[:2]))
 
 
 class Connection:
@@ -43,11 +40,8 @@ class Connection:
 
     @classmethod
     async def open(cls, address: Address, host: str, context: ssl.SSLContext | None) -> Self:
-        self = cls(address.family)
+        self = await (cls._connect(address) if address.fallback is None else cls._race(address, address.fallback))
         try:
-            self.socket.setblocking(False)
-            self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            await self._loop.sock_connect(self.socket, address.sockaddr)
             if context is not None:
                 self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
                 await self._complete(self._tls.do_handshake)
@@ -55,6 +49,37 @@ class Connection:
             self.close()
             raise
         return self
+
+    @classmethod
+    async def _connect(cls, address: Address) -> Self:
+        self = cls(address.family)
+        try:
+            self.socket.setblocking(False)
+            self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            await self._loop.sock_connect(self.socket, address.sockaddr)
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    @classmethod
+    async def _race(cls, preferred: Address, fallback: Address) -> Self:
+        """Returns the first TCP connection to either address (RFC 8305, section 5), or raises the last error."""
+        attempts, winner = [spawn(cls._connect(preferred))], None
+        try:
+            done, _ = await asyncio.wait(attempts, timeout=_FALLBACK_DELAY)
+            if not done or attempts[0].exception() is not None:
+                attempts.append(spawn(cls._connect(fallback)))
+            completions = asyncio.as_completed(attempts)
+            try:
+                winner = await next(completions)
+            except OSError:
+                winner = await next(completions)
+            return winner
+        finally:
+            for attempt in attempts:
+                if not attempt.cancel() and has_result(attempt) and attempt.result() is not winner:
+                    attempt.result().close()
 
     async def request(
         self, method: str, target: str, headers: list[tuple[str, str]], body: bytes

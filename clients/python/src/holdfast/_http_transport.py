@@ -2,6 +2,7 @@
 
 import asyncio
 import ipaddress
+import itertools
 import json
 import math
 import os
@@ -20,9 +21,9 @@ from urllib.parse import quote, urlencode, urlsplit
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials, Trust
 from ._host import original
-from ._http import ERRORS, MAX_MESSAGE_BYTES, Address, Connection
+from ._http import ERRORS, MAX_MESSAGE_BYTES, Connection
 from ._runtime import in_thread, now
-from ._transport import MIN_POLL, Node, NoResponse, Request, Response, Unreachable, poll_fields
+from ._transport import MIN_POLL, Address, Node, NoResponse, Request, Response, Unreachable, poll_fields
 from ._types import Json, LockEvent
 
 VERSION = "0.6.0"
@@ -65,7 +66,7 @@ class _Pool:
         self.short_polls = asyncio.Semaphore(_files(_NODE_SHARE))
         self.opens = asyncio.Semaphore(_files(_NODE_SHARE))
         self.max_idle = min(_MAX_IDLE_CONNECTIONS, _files(_NODE_SHARE))
-        self._node = node
+        self._address = node.address
         self._origin = _parse_url(node.url)
         self._contexts = contexts
         self._handshakes = asyncio.Semaphore(_MAX_HANDSHAKES)
@@ -83,16 +84,18 @@ class _Pool:
             self.idle.pop().close()
 
     async def connect(self) -> Connection:
-        """Tries each way of verifying the node, starting with the last one that worked."""
-        assert self._node.address is not None
-        errors = []
+        """Tries each IP version and each way of verifying the node, starting with the last one that worked."""
+        address, errors = self._address, []
+        assert address is not None
         for context in self._contexts:
             try:
-                connection = await Connection.open(self._node.address, self._origin.host, context)
+                connection = await Connection.open(address, self._origin.host, context)
             except OSError as error:
                 errors.append(error)
             else:
                 self._contexts = [context, *(other for other in self._contexts if other is not context)]
+                if address.fallback is not None and connection.socket.family == address.fallback.family:
+                    self._address = address.fallback._replace(fallback=address._replace(fallback=None))
                 return connection
         raise Unreachable(str(errors[0]) or type(errors[0]).__name__) from errors[0]
 
@@ -116,7 +119,7 @@ class HttpTransport:
             found = lookup() if _is_ip_address(origin.host) else await in_thread(lookup)
         except (OSError, UnicodeError, RuntimeError) as error:  # `RuntimeError` means that no thread can start.
             raise NoResponse(f"cannot resolve {origin.host}: {error}") from error
-        return list(dict.fromkeys(Address(family, sockaddr) for family, _, _, _, sockaddr in found))
+        return _pair_versions(list(dict.fromkeys(Address(family, sockaddr) for family, _, _, _, sockaddr in found)))
 
     async def send(self, node: Node, request: Request) -> Response:
         if not _parse_url(node.url).is_tls:
@@ -245,6 +248,19 @@ def _with_poll(request: Request, poll: float) -> Request:
 def _files(share: float) -> int:
     limit = 512 if sys.platform == "win32" else os.sysconf("SC_OPEN_MAX")  # On Windows, `select` sets the limit.
     return sys.maxsize if limit < 0 else math.ceil(limit * share)
+
+
+def _pair_versions(addresses: list[Address]) -> list[Address]:
+    """Gives each address a fallback in the other IP version, so that a version that drops packets silences none.
+
+    DNS does not say which addresses belong to one host. Pairing in sorted order is stable when the records rotate.
+    """
+    preferred = [address for address in addresses if address.family == addresses[0].family]
+    others = [address for address in addresses if address.family != addresses[0].family]
+    if len(others) > len(preferred):  # Otherwise, one frozen host could accept the dials to several addresses.
+        preferred, others = others, preferred
+    fallbacks = dict(zip(sorted(preferred), itertools.cycle(sorted(others))))
+    return [address._replace(fallback=fallbacks.get(address)) for address in preferred]
 
 
 def _is_ip_address(host: str) -> bool:

@@ -1,4 +1,7 @@
-"""Reports lost locks to the cluster, for its operators. A report causes no dial, timer, retry or warning."""
+"""Reports lost locks to the cluster, for its operators. A report causes no dial, timer or warning.
+
+A report is sent as soon as a connection is active. If it fails, it is resent after the next response of a working node.
+"""
 
 from collections import deque
 from typing import TYPE_CHECKING
@@ -19,12 +22,11 @@ class LossReports:
 
     def add(self, name: str, token: int, diagnosis: Diagnosis) -> None:
         if len(self.queue) < _MAX_QUEUED:
-            # Nodes count UTF-16 code units.
-            detail = diagnosis.detail.encode("utf-16-le", "replace")[: 2 * _MAX_DETAIL].decode("utf-16-le", "ignore")
+            detail = diagnosis.detail[:_MAX_DETAIL].encode(errors="replace").decode()  # Replaces lone surrogates.
             self.queue.append(({"name": name, "token": token, "cause": diagnosis.cause, "detail": detail}, now()))
 
     def send(self, channel: "Channel | None") -> None:
-        if channel is None or channel.is_closed or channel in self._in_flight:
+        if channel is None or channel.is_closed or channel.accepts_reports is None or channel in self._in_flight:
             return
         if not channel.accepts_reports:
             self.queue.clear()

@@ -7,10 +7,9 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._http import Address
 from ._latch import Latch
 from ._runtime import now
-from ._transport import RENEW, RENEW_MANY, Node, Request, Response
+from ._transport import RENEW, RENEW_MANY, Address, Node, Request, Response
 from ._types import Json, LockEvent
 
 _API = 4

@@ -171,7 +171,7 @@ class Job(Generic[T]):
 
     @property
     def has_failed(self) -> bool:
-        return (task := self.done.value) is not None and not _has_result(task)
+        return (task := self.done.value) is not None and not has_result(task)
 
     def cancel(self, discard: Callable[[T], Awaitable[object]] | None = None) -> Latch[bool]:
         """Cancels the coroutine, and passes a late result to `discard`. The latch is set when both have finished."""
@@ -179,7 +179,7 @@ class Job(Generic[T]):
 
         async def clean_up(task: asyncio.Task[T]) -> None:
             await asyncio.wait([task])
-            if _has_result(task) and discard is not None:
+            if has_result(task) and discard is not None:
                 await discard(task.result())
             finished.set(True)
 
@@ -200,7 +200,7 @@ class Job(Generic[T]):
         return self.done.value.result()
 
 
-def _has_result(task: asyncio.Task[T]) -> bool:
+def has_result(task: asyncio.Task[T]) -> bool:
     return not task.cancelled() and task.exception() is None
 
 

@@ -120,7 +120,7 @@ class Session:
         self.lose(reason, force_release)
         reason, diagnosis = self._loss[None]
         if diagnosis is not None and self.stopped.value is None:
-            self._dispatcher.losses.add(self.name, self.token, diagnosis)
+            self._dispatcher.report_loss(self.name, self.token, diagnosis)
         self.stopped.set(reason)
 
     def error(self, reason: LossReason) -> LockLost:

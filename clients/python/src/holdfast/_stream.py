@@ -39,6 +39,7 @@ class NodeStream(Channel):
     def __init__(self, driver: "Driver", id: int, node: Node, upgraded: Upgraded) -> None:
         super().__init__(driver, id, node)
         self.has_session_limit = True
+        self.cluster_id: str | None = None
         self._state: NodeState | None = None
         self._max_bytes = self._max_requests = self._last_id = 0
         self._handlers: dict[int, Callable[[Response], None]] = {}
@@ -57,6 +58,7 @@ class NodeStream(Channel):
     def flush(self) -> None:
         items, self._message, self._message_bytes = self._message, [], 0
         if items and not self.is_closed:
+            self._dispatcher.observations.record_sent(self.node)
             self._socket.send(f"[{b','.join(items).decode()}]")
 
     def ping(self, on_pong: Callable[[], None]) -> None:
@@ -142,6 +144,7 @@ class NodeStream(Channel):
             self._respond(attempt, _STILL_QUEUED)
 
     def _receive(self, message: str) -> None:
+        self._record_message()
         for item in json.loads(message):
             if "id" not in item:
                 self._handle_event(item)
@@ -163,6 +166,8 @@ class NodeStream(Channel):
                 self._max_bytes, self._max_requests = limits["messageBytes"], limits["messageRequests"]
                 self.has_session_limit = limits["sessions"] is not None
                 self.accepts_reports = bool(limits.get("losses"))
+                self.cluster_id = event.get("clusterId")
+                self._driver.compare_clusters()
                 state = NodeState(event["nodeId"], event["leaderId"] or "", event["ready"], limits["idleMs"])
                 self._state = self._dispatcher.observations.streams[self.id] = state
                 self._dispatcher.observations.node_ids[self.node] = state.node

@@ -2,14 +2,24 @@
 
 import math
 from dataclasses import dataclass
-from typing import NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
-from ._http import Address
 from ._types import Json, LockEvent, millis
 
 RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 MIN_POLL = 1.0
 _FOREVER_MS = 10**12
+
+
+class Address(NamedTuple):
+    family: int
+    sockaddr: tuple[Any, ...]
+    fallback: "Address | None" = None
+    """An address of the same name in the other IP version. Each dial tries both."""
+
+    def __str__(self) -> str:
+        text = ":".join(f"[{part}]" if ":" in part else part for part in map(str, self.sockaddr[:2]))
+        return text if self.fallback is None else f"{text} or {self.fallback}"
 
 
 class Node(NamedTuple):
@@ -20,8 +30,8 @@ class Node(NamedTuple):
     """None if the host name cannot be resolved."""
 
     def __str__(self) -> str:
-        host = "" if self.address is None else self.address.sockaddr[0]
-        return self.url if host in self.url else f"{self.url} at {host}"
+        hosts = " or ".join(each.sockaddr[0] for each in (self.address, self.address and self.address.fallback) if each)
+        return self.url if hosts in self.url else f"{self.url} at {hosts}"
 
 
 @dataclass(slots=True)

@@ -97,7 +97,7 @@ class Diagnosis:
     since_renewal: float
     """Seconds since the last successful renewal was sent."""
     pause: float
-    """For how many of those seconds the client did not run."""
+    """For how many of those seconds the process was paused or blocked."""
     failures: Mapping[str, str]
     """The latest failure of each node in that time, by node ID or address."""
     by: str | None = None
