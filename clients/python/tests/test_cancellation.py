@@ -68,7 +68,8 @@ async def test_response_within_100_ms_of_a_cancellation_extends_the_wait_for_the
     net.delays = dict.fromkeys("abc", 0.15)
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(net.acquire(), 0.1)
-    assert (now(), net.server.holders("lock")) == (pytest.approx(0.25), [])
+    assert now() == pytest.approx(0.25)
+    assert net.server.holders("lock") == []
 
 
 @pytest.mark.parametrize("error", [Cancelled, KeyboardInterrupt])

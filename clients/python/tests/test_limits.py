@@ -10,13 +10,13 @@ import pytest
 
 from holdfast import Unavailable
 from holdfast._base import _default_label
-from holdfast._http import Address, Connection
+from holdfast._http import Connection
 from holdfast._http_transport import HttpTransport
 from holdfast._memory import _EventLog, _Watcher
 from holdfast._runtime import _Loop, now
 from holdfast._session import end_surplus
 from holdfast._stream_transport import StreamTransport
-from holdfast._transport import Node, Request
+from holdfast._transport import Address, Node, Request
 
 from network import Network
 from simulation import ACQUIRE, END, Simulation, simulated

@@ -12,6 +12,7 @@
 
 from ._async import AsyncClient, AsyncLock
 from ._block import current_lock
+from ._claim import LockOptions
 from ._errors import (
     Cancelled,
     ClientClosed,
@@ -31,7 +32,7 @@ from ._errors import (
     WaitTimeout,
 )
 from ._sync import Client, Lock
-from ._types import Diagnosis, Holder, LockEvent, LockOptions, LossReason, Notice
+from ._types import Diagnosis, Holder, LockEvent, LossReason, Notice
 
 __all__ = [
     "AsyncClient",

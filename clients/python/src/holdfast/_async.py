@@ -11,6 +11,7 @@ from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
+from ._claim import LockOptions
 from ._engine import Stream
 from ._errors import LockHeld, LockLost
 from ._host import lease_clock
@@ -19,7 +20,7 @@ from ._lock import BaseLock
 from ._override import OverrideCalls, is_genuine, uses_override
 from ._runtime import CANCEL_GRACE, Job, call_soon, is_loop_available, warn
 from ._session import RELEASE_TIMEOUT, Session
-from ._types import Duration, Holder, LockEvent, LockOptions, LossReason, seconds
+from ._types import Duration, Holder, LockEvent, LossReason, seconds
 
 P = ParamSpec("P")
 T = TypeVar("T")

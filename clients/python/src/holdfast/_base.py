@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from ._acquisition import Caller
 from ._block import enclosing_locks
-from ._claim import Claim, in_lock_order
+from ._claim import Claim, LockOptions, in_lock_order
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials, KeySource, StrPath, has_identity_token, load_credentials
 from ._driver import Driver
@@ -25,7 +25,7 @@ from ._runtime import Job, log
 from ._session import Session
 from ._stream_transport import StreamTransport
 from ._transport import Transport
-from ._types import Duration, LockOptions, seconds
+from ._types import Duration, seconds
 
 L = TypeVar("L", bound=BaseLock)
 

@@ -5,19 +5,16 @@ A stream needs that encoding for watches, and for operations that do not fit int
 
 import asyncio
 import math
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Coroutine
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
+from ._dispatcher import Dispatcher, Owner
 from ._manager.constants import BUSY_TICK_MILLIS, HTTP_WAIT_MILLIS
-from ._manager.events import ConnectionEvent
-from ._operation import LANES, Attempt, Lane, Name
-from ._runtime import now
-from ._transport import MIN_POLL, RENEW, Node, NoResponse, Request, Response, poll_fields
-from ._types import Json
-
-if TYPE_CHECKING:
-    from ._driver import Driver
+from ._manager.events import ConnectionEvent, Failure
+from ._operation import LANES, Attempt, Channel, Lane, Name
+from ._runtime import Tasks, now
+from ._transport import MIN_POLL, RENEW, Node, NoResponse, Request, Response, Transport, poll_fields
 
 ROUTES: dict[Name, tuple[str, str]] = {
     "open": ("POST", "/v1/sessions"),
@@ -34,15 +31,39 @@ _MAX_DRAIN = 30.0
 _MAX_POLL, _POLL_MARGIN = 30.0, 0.5
 
 
-class Channel(ABC):
+class Sessions(Protocol):
+    """What the driver and its connections need from the owner of the sessions."""
+
+    def summarize(self) -> tuple[int, float]:
+        """Returns the number of sessions in use, and their shortest TTL."""
+
+    def renew_in_use(self, skips_pending: bool) -> None: ...
+    def renew_one_waiter(self) -> None: ...
+    def fetch_notice(self, session_id: str) -> None: ...
+
+
+class ChannelOwner(Owner, Protocol):
+    """What a connection needs from the driver."""
+
+    dispatcher: Dispatcher
+    sessions: Sessions
+    transport: Transport
+    tasks: Tasks
+    channels: "dict[int, BaseChannel]"
+
+    def report(self, event: ConnectionEvent) -> None: ...
+    def report_closed(self, id: int, node: Node, failure: Failure, error: NoResponse) -> None: ...
+    def compare_clusters(self) -> None: ...
+
+
+class BaseChannel(Channel):
     """The driver's side of one of the manager's connections."""
 
-    def __init__(self, driver: "Driver", id: int, node: Node) -> None:
+    def __init__(self, driver: ChannelOwner, id: int, node: Node) -> None:
         self.id = id
         self.node = node
         self.is_closed = False
         self.accepts_reports: bool | None = None
-        """None until a node has responded."""
         self._driver = driver
         self._dispatcher = driver.dispatcher
         self._loop = asyncio.get_running_loop()
@@ -53,17 +74,7 @@ class Channel(ABC):
         self._failing_at = -math.inf
 
     @abstractmethod
-    def has_room(self, lane: Lane) -> bool: ...
-
-    @abstractmethod
     def _write(self, attempt: Attempt) -> None: ...
-
-    @abstractmethod
-    def flush(self) -> None:
-        """Sends the attempts that `send` has collected."""
-
-    @abstractmethod
-    def send_report(self, fields: Json) -> None: ...
 
     @property
     def has_requests(self) -> bool:
@@ -119,7 +130,7 @@ class Channel(ABC):
 
     def _deactivate(self) -> None:
         if self._driver.active is self:
-            self._driver.active = None
+            self._driver.active = self._dispatcher.stream = None
 
     def _withdraw(self, attempts: list[Attempt]) -> None:
         """Returns the operations to the dispatcher's queue."""

@@ -1,16 +1,51 @@
-"""Validates the arguments of an acquire, in the caller's thread."""
+"""The options of an acquire, and their validation in the caller's thread."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import Self
+from typing import TYPE_CHECKING, Any, Self, TypedDict
 
 from ._errors import InvalidRequest
 from ._runtime import log
-from ._types import Duration, Json, LockOptions, millis, seconds
+from ._types import Duration, Json, millis, seconds
+
+if TYPE_CHECKING:
+    from ._lock import BaseLock
+else:  # Validation libraries resolve `LockOptions` at run time, and reject a class that they do not know.
+    BaseLock = Any
 
 _MIN_TTL = 0.001
 """No setting of the nodes allows a shorter TTL."""
+
+
+class LockOptions(TypedDict, total=False):
+    """The keyword arguments of every method that acquires a lock."""
+
+    ttl: Duration
+    """How long the lock stays held after its holder crashes. Default: the client's `ttl`."""
+    wait: Duration | None
+    """How long to wait before raising `WaitTimeout`. 0 raises `LockHeld` at once. Default: no limit."""
+    shared: bool
+    """Hold the lock together with other readers."""
+    permits: int
+    """Make the lock a semaphore of this size. All clients must use the same size."""
+    take: int
+    """How many of the permits to take. Default: 1."""
+    value: str
+    """A string that other clients can read, such as the address of a leader."""
+    lock_delay: Duration
+    """How long the lock stays unavailable after its lease has expired."""
+    at_least: Duration
+    """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner.
+
+    Without a block, call `release(keep=True)`. `max_hold` takes precedence.
+    """
+    max_hold: Duration | None
+    """Lose the lock after this long, even if it is renewed. Default: no limit."""
+    progress: Duration | None
+    """Renew the lock only while the work calls `beat()` at least this often. Default: always renew it."""
+    holding: Sequence[BaseLock]
+    """The locks held during the wait, for deadlock detection. Default: those of the enclosing blocks."""
 
 
 @dataclass(frozen=True)

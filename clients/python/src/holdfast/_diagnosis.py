@@ -110,9 +110,8 @@ class Loss:
 
 def diagnose(loss: Loss, window: Window) -> Diagnosis:
     if loss.reason is LossReason.EXPIRED and window.silence >= loss.ttl / 2:  # A silent stream counts as closed.
-        window = window._replace(
-            failures={**dict.fromkeys(window.silent, _NO_RESPONSE), **window.failures}, has_stream=False
-        )
+        silent = dict.fromkeys(window.silent, _NO_RESPONSE)
+        window = window._replace(failures={**silent, **window.failures}, has_stream=False)
     failures = {name: failure.text for name, failure in sorted(window.failures.items())}
     by, reason = loss.force_release.get("by") or None, loss.force_release.get("reason") or None
     if loss.reason is LossReason.FREED or loss.force_release:

@@ -10,7 +10,7 @@ import math
 import random
 from collections import OrderedDict
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ._diagnosis import Observations
 from ._errors import HoldfastError, Overloaded, Unavailable
@@ -19,15 +19,10 @@ from ._lifetime import Lifetime
 from ._loss_reports import LossReports
 from ._manager.constants import NEVER
 from ._manager.events import Load
-from ._operation import LANES, Attempt, Call, Lane, Operation, Reply
+from ._operation import LANES, Attempt, Call, Channel, Lane, Operation, Reply, StreamChannel
 from ._runtime import now, unless, warn
-from ._transport import Response
+from ._transport import Node, Response
 from ._types import Diagnosis
-
-if TYPE_CHECKING:
-    from ._channel import Channel
-    from ._driver import Driver
-    from ._stream import NodeStream
 
 REQUEST_TIMEOUT = 10.0
 """How long to retry a request that does not wait for a lock."""
@@ -43,11 +38,24 @@ _MAX_ATTEMPTS_IN_FLIGHT = 6
 _MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 128, 2
 
 
+class Owner(Protocol):
+    """What the dispatcher needs from the driver."""
+
+    active: Channel | None
+    failures: dict[Node, str]
+
+    def record_failure(self, node: Node, error: str) -> None: ...
+    def tick_soon(self) -> None: ...
+    def disconnect_if_done(self) -> None: ...
+
+
 class Dispatcher:
-    def __init__(self, driver: "Driver") -> None:
+    def __init__(self, driver: Owner) -> None:
         self.lifetime = Lifetime()
         self.observations = Observations()
         self.losses = LossReports()
+        self.stream: StreamChannel | None = None
+        """The active connection, if it is a stream."""
         self.moved: Latch[bool] = Latch()
         """Set, and replaced, when another connection becomes active."""
         self.has_batches = False
@@ -68,10 +76,6 @@ class Dispatcher:
         self._is_flush_due = self._has_progress = self._has_new_wait = self._has_warned = False
 
     # For the callers
-
-    @property
-    def stream(self) -> "NodeStream | None":
-        return self._driver.stream
 
     async def call(
         self, operation: Operation | Callable[[], Operation], ttl: float = math.inf, deadline: float = math.inf
@@ -261,7 +265,7 @@ class Dispatcher:
                     self._send(channel, queue.popitem(last=False)[0])
             channel.flush()
 
-    def _send(self, channel: "Channel", call: Call) -> None:
+    def _send(self, channel: Channel, call: Call) -> None:
         if call.result.done():  # The caller has been cancelled, and is about to finish the call.
             return
         if (operation := call.build()) is None:

@@ -7,34 +7,21 @@ import asyncio
 import secrets
 from collections import deque
 from contextlib import suppress
-from typing import Protocol
 
-from ._channel import Channel
+from ._channel import BaseChannel, Sessions
 from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
 from ._dispatcher import Dispatcher
 from ._http_channel import RESEND_BURST, HttpChannel
 from ._manager.constants import NEVER
 from ._manager.events import Action, Addresses, ConnectionEvent, Event, Failure, Options
 from ._manager.manager import ConnectionManager
+from ._operation import Channel
 from ._runtime import Tasks, now, warn
 from ._stream import NodeStream
 from ._stream_transport import UPGRADE, StreamTransport, Upgraded
 from ._transport import Node, NoResponse, Request, Response, Transport, Unreachable
 
 _PROBE = Request("/readyz", {}, "GET")
-
-
-class Sessions(Protocol):
-    """What the driver needs from the owner of the sessions."""
-
-    def summarize(self) -> tuple[int, float]:
-        """Returns the number of sessions in use, and their shortest TTL."""
-
-    def renew_in_use(self, skips_pending: bool) -> None: ...
-
-    def renew_one_waiter(self) -> None: ...
-
-    def fetch_notice(self, session_id: str) -> None: ...
 
 
 class Driver:
@@ -46,7 +33,7 @@ class Driver:
         self.dispatcher = Dispatcher(self)
         self.tasks = Tasks()
         self.active: Channel | None = None
-        self.channels: dict[int, Channel] = {}
+        self.channels: dict[int, BaseChannel] = {}
         self.failures: dict[Node, str] = {}
         """The latest failure at each address that has not worked since."""
         self._observations = self.dispatcher.observations
@@ -60,10 +47,6 @@ class Driver:
         self._events: deque[Event] = deque()
         self._timer: asyncio.TimerHandle | None = None
         self._is_closed = self._is_stepping = self._has_warned_of_clusters = False
-
-    @property
-    def stream(self) -> NodeStream | None:
-        return self.active if isinstance(self.active, NodeStream) else None
 
     def report(self, event: Event) -> None:
         """An event that an action causes is queued until the current step has ended."""
@@ -192,9 +175,9 @@ class Driver:
         if has_failed and self.active is not None:
             self.record_failure(self.active.node, self.failures.get(self.active.node, "no response"))
             self.dispatcher.losses.requeue(self.active)
-        self.active = channel
+        self.active, self.dispatcher.stream = channel, channel if isinstance(channel, NodeStream) else None
         self.dispatcher.switched(resends_unanswered=has_failed)
-        if self.stream is not None:  # A stream receives notices only for the sessions that it has used.
+        if self.dispatcher.stream is not None:  # A stream receives notices only for the sessions that it has used.
             self.sessions.renew_in_use(skips_pending=has_failed)
         asyncio.get_running_loop().call_soon(self.dispatcher.losses.send, channel)
 

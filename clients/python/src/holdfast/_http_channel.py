@@ -2,17 +2,13 @@
 
 import asyncio
 import math
-from typing import TYPE_CHECKING
 
-from ._channel import Channel
+from ._channel import BaseChannel, ChannelOwner
 from ._manager.constants import HTTP_WAIT_MILLIS
 from ._operation import Attempt, Call, Lane
 from ._runtime import now
 from ._transport import RENEW_MANY, Node, NoResponse, Request, Response, Unreachable
 from ._types import Json
-
-if TYPE_CHECKING:
-    from ._driver import Driver
 
 _FIRST_API_WITH_REPORTS = 6
 _MAX_SOCKETS = 64
@@ -22,8 +18,8 @@ _MAX_FALLBACK_DELAY = 5.0
 _RESEND_INTERVAL, RESEND_BURST = HTTP_WAIT_MILLIS / 1000, 16
 
 
-class HttpChannel(Channel):
-    def __init__(self, driver: "Driver", id: int, node: Node) -> None:
+class HttpChannel(BaseChannel):
+    def __init__(self, driver: ChannelOwner, id: int, node: Node) -> None:
         super().__init__(driver, id, node)
         self._batch: list[Attempt] = []
         self._batch_size = _MAX_BATCH
@@ -126,7 +122,7 @@ class HttpChannel(Channel):
         self._renew_singly(calls)
 
     def _renew_singly(self, calls: list[Call]) -> None:
-        if self._driver.stream is None:
+        if self._dispatcher.stream is None:
             self._dispatcher.resend(call for call in calls if call.is_batched)
         for call in calls:
             call.is_batched = False

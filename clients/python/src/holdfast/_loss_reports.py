@@ -4,13 +4,10 @@ A report is sent as soon as a connection is active. If it fails, it is resent af
 """
 
 from collections import deque
-from typing import TYPE_CHECKING
 
+from ._operation import Channel
 from ._runtime import now
 from ._types import Diagnosis, Json, millis
-
-if TYPE_CHECKING:
-    from ._channel import Channel
 
 _MAX_QUEUED, _MAX_BATCH, _MAX_DETAIL = 1000, 16, 500
 
@@ -25,7 +22,7 @@ class LossReports:
             detail = diagnosis.detail[:_MAX_DETAIL].encode(errors="replace").decode()  # Replaces lone surrogates.
             self.queue.append(({"name": name, "token": token, "cause": diagnosis.cause, "detail": detail}, now()))
 
-    def send(self, channel: "Channel | None") -> None:
+    def send(self, channel: Channel | None) -> None:
         if channel is None or channel.is_closed or channel.accepts_reports is None or channel in self._in_flight:
             return
         if not channel.accepts_reports:
@@ -34,8 +31,8 @@ class LossReports:
             self._in_flight[channel] = batch
             channel.send_report({"losses": [{**loss, "agoMs": millis(now() - at)} for loss, at in batch]})
 
-    def answered(self, channel: "Channel") -> None:
+    def answered(self, channel: Channel) -> None:
         self._in_flight.pop(channel, None)
 
-    def requeue(self, channel: "Channel") -> None:
+    def requeue(self, channel: Channel) -> None:
         self.queue.extendleft(reversed(self._in_flight.pop(channel, [])))

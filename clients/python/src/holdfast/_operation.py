@@ -5,14 +5,11 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import IntEnum, auto
-from typing import TYPE_CHECKING, Literal
+from typing import Literal, Protocol
 
 from ._errors import rejection
-from ._transport import Response
+from ._transport import Node, Response
 from ._types import Json
-
-if TYPE_CHECKING:
-    from ._channel import Channel
 
 Name = Literal["open", "renew", "end", "acquire", "release", "get", "check", "watch", "ready"]
 
@@ -119,3 +116,25 @@ class Attempt:
     is_first: bool
     exchange: asyncio.Task[None] | None = None
     """The HTTP request that carries the attempt."""
+
+
+class Channel(Protocol):
+    """One of the manager's connections, as the dispatcher uses it. `flush` writes what `send` has collected."""
+
+    node: Node
+    is_closed: bool
+    accepts_reports: bool | None
+    """None until a node has responded."""
+
+    def has_room(self, lane: Lane) -> bool: ...
+    def send(self, attempt: Attempt) -> None: ...
+    def flush(self) -> None: ...
+    def remove(self, attempt: Attempt) -> None: ...
+    def send_report(self, fields: Json) -> None: ...
+    def report_failing(self) -> None: ...
+
+
+class StreamChannel(Protocol):
+    has_session_limit: bool
+
+    async def request(self, name: str, fields: Json) -> Response: ...

@@ -11,10 +11,11 @@ from typing import Generic, Self, TypeVar
 
 from ._base import release_all
 from ._block import enclosing_locks
+from ._claim import LockOptions
 from ._host import lease_clock
 from ._lock import BaseLock
 from ._runtime import log
-from ._types import LockOptions, seconds
+from ._types import seconds
 
 L = TypeVar("L", bound=BaseLock)
 

@@ -16,10 +16,9 @@ from ._diagnosis import Loss, diagnose
 from ._dispatcher import SURPLUS_GRACE, SURPLUS_TIMEOUT, Dispatcher
 from ._errors import HoldfastError, InvalidRequest, LockLost, Rejected
 from ._latch import Latch
-from ._operation import Operation, Reply
+from ._operation import Operation, Reply, StreamChannel
 from ._runtime import now, unless, warn
 from ._session_pool import RENEW_AFTER, Lease, SessionPool
-from ._stream import NodeStream
 from ._types import Diagnosis, Json, LossReason, Notice, millis
 
 _LOST_AFTER = 0.9
@@ -60,7 +59,7 @@ class Session:
         self.ended: Latch[bool] = Latch()
         self._dispatcher = dispatcher
         self._pool = pool
-        self._stream: NodeStream | None = None
+        self._stream: StreamChannel | None = None
         """The stream at the time of the grant. A later stream may have missed a revocation of the session."""
         self._last_grant = lease.last_grant
         self._clock = asyncio.get_running_loop().time

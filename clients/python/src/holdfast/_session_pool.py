@@ -12,8 +12,8 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from ._dispatcher import REQUEST_TIMEOUT, SURPLUS_GRACE, Dispatcher
+from ._operation import StreamChannel
 from ._runtime import now, unless
-from ._stream import NodeStream
 from ._transport import NoResponse
 
 RENEW_AFTER = 1 / 3
@@ -40,14 +40,14 @@ class Lease(NamedTuple):
 class SessionPool:
     def __init__(self, dispatcher: Dispatcher) -> None:
         self._dispatcher = dispatcher
-        self._idle: dict[str, tuple[Lease, NodeStream]] = {}
+        self._idle: dict[str, tuple[Lease, StreamChannel]] = {}
         self._timer: asyncio.TimerHandle | None = None
 
-    def accepts(self, ttl: float, stream: NodeStream) -> bool:
+    def accepts(self, ttl: float, stream: StreamChannel) -> bool:
         is_allowed = not (stream.has_session_limit or self._dispatcher.lifetime.closed.value)
         return is_allowed and stream is self._dispatcher.stream and ttl <= _MAX_TTL and len(self._idle) < _MAX_SESSIONS
 
-    def put(self, lease: Lease, stream: NodeStream) -> None:
+    def put(self, lease: Lease, stream: StreamChannel) -> None:
         self._idle[lease.session] = lease, stream
         self._sweep_by(lease.renew_at)
 

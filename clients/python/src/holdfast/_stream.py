@@ -7,9 +7,8 @@ import math
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
 
-from ._channel import Channel
+from ._channel import BaseChannel, ChannelOwner
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials
 from ._manager.events import ConnectionEvent, NodeState
@@ -19,9 +18,6 @@ from ._stream_transport import Upgraded
 from ._transport import CredentialsRejected, Node, NoResponse, Response
 from ._types import Json, millis
 from ._websocket import WebSocket
-
-if TYPE_CHECKING:
-    from ._driver import Driver
 
 _API = 5
 """The first API version with streams."""
@@ -35,8 +31,8 @@ _STILL_QUEUED = Response(202, {"expiresInMs": None}, _API)
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
 
-class NodeStream(Channel):
-    def __init__(self, driver: "Driver", id: int, node: Node, upgraded: Upgraded) -> None:
+class NodeStream(BaseChannel):
+    def __init__(self, driver: ChannelOwner, id: int, node: Node, upgraded: Upgraded) -> None:
         super().__init__(driver, id, node)
         self.has_session_limit = True
         self.cluster_id: str | None = None

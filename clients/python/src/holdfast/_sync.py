@@ -10,6 +10,7 @@ from typing import Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
+from ._claim import LockOptions
 from ._engine import Stream
 from ._errors import LockHeld, LockLost
 from ._host import current_host, lease_clock
@@ -18,7 +19,7 @@ from ._override import OverrideCalls, is_genuine, uses_override
 from ._runtime import can_wait
 from ._session import RELEASE_TIMEOUT
 from ._threads import run_blocking
-from ._types import Duration, Holder, LockEvent, LockOptions, seconds
+from ._types import Duration, Holder, LockEvent, seconds
 
 P = ParamSpec("P")
 T = TypeVar("T")

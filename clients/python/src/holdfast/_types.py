@@ -1,17 +1,12 @@
-"""The option and result types of the public API, and conversions of durations."""
+"""The result types of the public API, and conversions of durations."""
 
 import json
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any, Self, TypedDict
-
-if TYPE_CHECKING:
-    from ._lock import BaseLock
-else:  # The import would be circular, and validation libraries resolve `LockOptions` at run time.
-    BaseLock = Any
+from typing import Any, Self
 
 Duration = float | timedelta
 """Seconds, or a `timedelta`."""
@@ -32,36 +27,6 @@ def millis(seconds: float) -> int:
 
 def quote(text: str) -> str:
     return json.dumps(text, ensure_ascii=False)
-
-
-class LockOptions(TypedDict, total=False):
-    """The keyword arguments of every method that acquires a lock."""
-
-    ttl: Duration
-    """How long the lock stays held after its holder crashes. Default: the client's `ttl`."""
-    wait: Duration | None
-    """How long to wait before raising `WaitTimeout`. 0 raises `LockHeld` at once. Default: no limit."""
-    shared: bool
-    """Hold the lock together with other readers."""
-    permits: int
-    """Make the lock a semaphore of this size. All clients must use the same size."""
-    take: int
-    """How many of the permits to take. Default: 1."""
-    value: str
-    """A string that other clients can read, such as the address of a leader."""
-    lock_delay: Duration
-    """How long the lock stays unavailable after its lease has expired."""
-    at_least: Duration
-    """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner.
-
-    Without a block, call `release(keep=True)`. `max_hold` takes precedence.
-    """
-    max_hold: Duration | None
-    """Lose the lock after this long, even if it is renewed. Default: no limit."""
-    progress: Duration | None
-    """Renew the lock only while the work calls `beat()` at least this often. Default: always renew it."""
-    holding: Sequence[BaseLock]
-    """The locks held during the wait, for deadlock detection. Default: those of the enclosing blocks."""
 
 
 class LossReason(StrEnum):
