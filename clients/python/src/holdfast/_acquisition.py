@@ -7,8 +7,8 @@ queue or gets the same grant, and the cluster rejects a duplicate that arrives a
 import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from functools import partial
+from typing import NamedTuple
 
 from ._claim import Claim
 from ._dispatcher import REQUEST_TIMEOUT, Dispatcher
@@ -40,8 +40,7 @@ _REFRESH_AFTER = 0.02
 _MAX_HOLDING = 64
 
 
-@dataclass(frozen=True)
-class Caller:
+class Caller(NamedTuple):
     worker: object = None
     """The thread or task that will work under the locks."""
     holding: Sequence[Session] = ()

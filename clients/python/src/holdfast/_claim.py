@@ -2,8 +2,7 @@
 
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Self, TypedDict
+from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypedDict
 
 from ._errors import InvalidRequest
 from ._runtime import log
@@ -48,8 +47,7 @@ class LockOptions(TypedDict, total=False):
     """The locks held during the wait, for deadlock detection. Default: those of the enclosing blocks."""
 
 
-@dataclass(frozen=True)
-class Claim:
+class Claim(NamedTuple):
     """A request for one or more locks. Durations are seconds, and infinite if they have no limit."""
 
     names: list[str]

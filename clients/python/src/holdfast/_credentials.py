@@ -13,7 +13,6 @@ import re
 import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from ._errors import ConfigError
@@ -28,8 +27,7 @@ _MAX_TOKEN_BYTES = 16384
 _PEM_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
 
 
-@dataclass(frozen=True)
-class Trust:
+class Trust(NamedTuple):
     """How to verify a node before credentials are sent to it: by each pinned public key in turn, and then by CA."""
 
     pins: tuple[str, ...] = ()
@@ -131,7 +129,8 @@ def _cluster_pins(pem: str) -> tuple[str, ...]:
 
 def _read(path: StrPath) -> str:
     try:
-        data = Path(path).read_bytes()
+        with open(os.fspath(path), "rb") as file:
+            data = file.read()
     except OSError as error:
         raise ConfigError(f"cannot read {path}: {error.strerror}") from error
     # Keys, identity tokens and PEM are ASCII, so removing byte order marks and zero bytes also decodes UTF-16.

@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 from ._manager.events import NodeState
@@ -95,8 +94,7 @@ def _classify(error: Response | NoResponse) -> Failure:
     return Failure("no-leader" if problem == "no-leader" else "slow", problem)
 
 
-@dataclass
-class Loss:
+class Loss(NamedTuple):
     """The facts of one lock."""
 
     reason: LossReason
@@ -104,7 +102,7 @@ class Loss:
     max_hold: float = math.inf
     progress: float = math.inf
     is_renewing: bool = False
-    force_release: Json = field(default_factory=dict)
+    force_release: Json | None = None
     """The `by` and the `reason` of the force-release that has ended the lock, if they are known."""
 
 
@@ -113,7 +111,7 @@ def diagnose(loss: Loss, window: Window) -> Diagnosis:
         silent = dict.fromkeys(window.silent, _NO_RESPONSE)
         window = window._replace(failures={**silent, **window.failures}, has_stream=False)
     failures = {name: failure.text for name, failure in sorted(window.failures.items())}
-    by, reason = loss.force_release.get("by") or None, loss.force_release.get("reason") or None
+    by, reason = ((loss.force_release or {}).get(name) or None for name in ("by", "reason"))
     if loss.reason is LossReason.FREED or loss.force_release:
         cause = "force-released"
         detail = cause + (f" by {quote(by)}" if by else "") + (f": {quote(reason)}" if reason else "")

@@ -4,7 +4,7 @@
 """
 
 import asyncio
-import secrets
+import random
 from collections import deque
 from contextlib import suppress
 
@@ -37,7 +37,7 @@ class Driver:
         self.failures: dict[Node, str] = {}
         """The latest failure at each address that has not worked since."""
         self._observations = self.dispatcher.observations
-        self._seed = seed or 1 + secrets.randbelow(2**31 - 2)  # The application may have seeded `random`.
+        self._seed = seed or random.SystemRandom().randint(1, 2**31 - 2)  # The application may have seeded `random`.
         self._spare = spare
         self._manager = self._new_manager(can_stream=self.streams is not None)
         self._directory = Directory(urls, transport, self.tasks, self._set_addresses)

@@ -7,7 +7,6 @@ import json
 import math
 import os
 import re
-import secrets
 import socket
 import ssl
 import sys
@@ -235,7 +234,7 @@ class HttpTransport:
 
 def _identity(label: str) -> str:
     """Identifies the client in `holdfast clients`."""
-    fields = {"id": secrets.token_hex(8), "library": "holdfast-python", "version": VERSION}
+    fields = {"id": os.urandom(8).hex(), "library": "holdfast-python", "version": VERSION}
     labeled = urlencode({**fields, "label": label}, errors="replace")
     return labeled if len(labeled) <= _MAX_IDENTITY_LENGTH else urlencode(fields)
 

@@ -5,7 +5,7 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import IntEnum, auto
-from typing import Literal, Protocol
+from typing import Literal, NamedTuple, Protocol
 
 from ._errors import rejection
 from ._transport import Node, Response
@@ -16,8 +16,7 @@ Name = Literal["open", "renew", "end", "acquire", "release", "get", "check", "wa
 _RESULT_FIELDS = {"release": "released", "get": "holders", "check": "valid"}
 
 
-@dataclass(slots=True)
-class Wait:
+class Wait(NamedTuple):
     """How an acquire waits. Status 202 means that it is still queued, and that the caller must resume it."""
 
     until: float
@@ -26,8 +25,7 @@ class Wait:
     is_resumed: bool
 
 
-@dataclass(slots=True)
-class Operation:
+class Operation(NamedTuple):
     name: Name
     fields: Json
     wait: Wait | None = None
@@ -53,8 +51,7 @@ class Operation:
             self.undo(response.body)
 
 
-@dataclass(slots=True)
-class Reply:
+class Reply(NamedTuple):
     operation: Operation
     response: Response
     sent_at: float

@@ -131,7 +131,7 @@ class Session:
     def _decide(self, reason: LossReason, force_release: Json | None = None) -> None:
         diagnosis = None
         if self.token and reason not in (LossReason.RELEASED, LossReason.CLOSED):
-            force_release = self._notice if reason is LossReason.FREED else force_release or {}
+            force_release = self._notice if reason is LossReason.FREED else force_release
             loss = Loss(reason, self.ttl, self._max_hold, self.progress, self.pending_renewals > 0, force_release)
             diagnosis = diagnose(loss, self._dispatcher.observations.window(self._renewed_at, self._clock()))
         self._loss.setdefault(None, (reason, diagnosis))
