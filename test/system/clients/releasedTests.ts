@@ -73,6 +73,11 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
     "tests/test_limits.py::test_long_polls_open_16_connections",
     "tests/test_renewer.py::test_many_locks_stay_held",
     "tests/test_streaming.py::test_wait_is_resent_only_before"
+  ],
+  "0.5.0": [
+    // Total silence was diagnosed as `slow`, and a report waited for the next request.
+    "tests/test_diagnosis.py::test_failure_before_the_last_renewal_is_not_blamed",
+    "tests/test_diagnosis.py::test_close_writes_a_report_that_a_closed_stream_left_unanswered"
   ]
 }
 
@@ -144,7 +149,8 @@ const renamedInPython = [
   ["sim.engine._renewer._renewing.add(second)", "second.pending_renewals = 1"],
   [`LockLost, match="'a'"`, `LockLost, match='"a"'`],
   [`LockLost, match="freed"`, `LockLost, match="force-released"`],
-  [`LockLost, match="no-progress"`, `LockLost, match="no progress"`]
+  [`LockLost, match="no-progress"`, `LockLost, match="no progress"`],
+  ["process did not run for", "process was paused or blocked for"]
 ] as const
 
 export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
