@@ -73,7 +73,7 @@ const startCluster = Effect.fnUntraced(function*(flags: ReadonlyArray<string> = 
 })
 
 describe("Corrupt data", () => {
-  it.live("running nodes repair their logs and snapshots, and all restart after a power failure", () =>
+  it.live("running nodes repair their logs and snapshots, and all restart after a crash", () =>
     Effect.gen(function*() {
       const { nodes, token } = yield* startCluster(["--scrub-interval-millis=1000"])
       for (const node of nodes) [corruptLog, corruptSnapshot].forEach((corrupt) => corrupt(node))

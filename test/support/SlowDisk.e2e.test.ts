@@ -3,11 +3,13 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { run, untilPrints } from "./Holdfast.ts"
+import * as PowerLoss from "./PowerLoss.ts"
 import * as SlowDisk from "./SlowDisk.ts"
 import { tempDir } from "./TempDir.ts"
-import { until } from "./Until.ts"
+import { until, untilTrue } from "./Until.ts"
 
 const script = `
   const fs = require("node:fs")
@@ -67,4 +69,41 @@ describe.skipIf(obstacle !== null)(`A slow disk${obstacle === null ? "" : ` (ski
       yield* program.kill("SIGKILL")
       assert.strictEqual((yield* program.ended).signal, "SIGKILL")
     }))
+})
+
+/** Replaces a file atomically, with four syncs, and then syncs another file. */
+const replaceFile = `
+  const fs = require("node:fs")
+  const sync = (path) => fs.fsyncSync(fs.openSync(path))
+  fs.writeFileSync("file", "old"); sync("."); sync("file")
+  fs.appendFileSync("file", " and unsynced")
+  fs.writeFileSync("part", "new"); sync("part")
+  fs.renameSync("part", "file"); sync(".")
+  fs.writeFileSync("unsynced", ""); sync("unsynced")`
+
+describe.skipIf(obstacle !== null)("A power loss", () => {
+  it.live.each([
+    { syncs: 0, interrupted: ".", files: [] },
+    { syncs: 1, interrupted: "file", files: ["file: "] },
+    { syncs: 3, interrupted: ".", files: ["file: old"] },
+    { syncs: 4, interrupted: "unsynced", files: ["file: new"] },
+    { syncs: 4, skipped: "/part", interrupted: "unsynced", files: ["file: "] }
+  ])(
+    "after $syncs syncs leaves $files (skipped: $skipped)",
+    ({ files, interrupted, skipped = "", syncs }) =>
+      Effect.gen(function*() {
+        const [cwd, disk] = [yield* tempDir, yield* PowerLoss.makeDisk({ skipped })]
+        yield* disk.cutPowerAfter(syncs)
+        const args = [replaceFile, "--", `--data-dir=${cwd}`]
+        const program = yield* run(args, { cwd, program: [process.execPath, "--eval"], within: disk.within })
+        yield* untilTrue(() => disk.interrupted(cwd) !== null)
+        assert.strictEqual(disk.interrupted(cwd), interrupted)
+        yield* Effect.andThen(program.kill("SIGKILL"), program.ended)
+        yield* disk.restorePower(cwd, false)
+        assert.deepStrictEqual(
+          readdirSync(cwd).map((name) => `${name}: ${readFileSync(join(cwd, name), "utf8")}`),
+          files
+        )
+      })
+  )
 })

@@ -34,7 +34,9 @@ export interface Options {
   readonly syncsOnly?: boolean
 }
 
-const controlBytes = (2 * kinds.length + 1) * Uint32Array.BYTES_PER_ELEMENT
+/** The offsets in `struct control` of the fields for a power loss. */
+export const offsets = { syncsUntilLoss: 28, skipped: 32 }
+const controlBytes = 64
 const delayMillisMax = 2 ** 32 - 1
 
 type Build = { readonly program: string; readonly obstacle: null } | { readonly obstacle: string }
@@ -62,12 +64,18 @@ const build = (): Build => cached ??= compile()
 /** The reason why slow disks are unavailable, or null if they are available. */
 export const obstacle = (): string | null => build().obstacle
 
-/** A healthy disk. Dies if there is an `obstacle`. */
-export const make = Effect.fnUntraced(function*({ syncsOnly = false }: Options = {}) {
+/** Creates a control file in a directory of its own. Dies if there is an `obstacle`. */
+export const injector = Effect.fnUntraced(function*(mode: "syncs" | "all" | "record") {
   const built = build()
   if (built.obstacle !== null) return yield* Effect.die(new Error(built.obstacle))
   const control = join(yield* tempDir, "control")
   writeFileSync(control, new Uint8Array(controlBytes))
+  return { control, within: [built.program, control, mode] }
+})
+
+/** A healthy disk. Dies if there is an `obstacle`. */
+export const make = Effect.fnUntraced(function*({ syncsOnly = false }: Options = {}) {
+  const { control, within } = yield* injector(syncsOnly ? "syncs" : "all")
   const configure = (delays: Delays, isFull: boolean) =>
     Effect.sync(() => {
       if (syncsOnly && (isFull || (delays.write ?? delays.read) !== undefined)) {
@@ -78,7 +86,7 @@ export const make = Effect.fnUntraced(function*({ syncsOnly = false }: Options =
       writeFileSync(control, Uint32Array.of(...millis, Number(isFull)), { flag: "r+" })
     })
   return {
-    within: [built.program, control, syncsOnly ? "syncs" : "all"],
+    within,
     delay: (delays) => configure(delays, false),
     fill: configure({}, true),
     heal: configure({}, false),

@@ -19,6 +19,7 @@ export const suites = {
   mutants: {},
   mutation: { area: { ...text, multiple: true }, seed: text, sample: text },
   package: { node: text },
+  power: { cuts: text, seed: text },
   quota: { minutes: text, heap: text },
   random: { client: text, transport: text, seed: text, seeds: text, seconds: text, nodes: text },
   redis: { sequences: text, seed: text, newest: toggle },
