@@ -1,5 +1,5 @@
-# Pushing a tag such as v0.2.0 builds that version, and uploads it to each registry for which the repository has
-# credentials. "Releases" in CONTRIBUTING.md lists them. A failed upload job can be rerun alone.
+# Pushing a tag such as v0.2.0 builds that version, and uploads it to each registry that the owner has set up.
+# "The first release" in CONTRIBUTING.md has the steps. Rerunning a failed upload job also updates the release notes.
 name: Release
 
 on:
@@ -25,8 +25,6 @@ jobs:
     outputs:
       coordinates: ${{ steps.result.outputs.coordinates }}
       # The condition of a job cannot read secrets.
-      npm: ${{ secrets.NPM_TOKEN != '' || vars.NPM_TRUSTED_PUBLISHER == 'true' }}
-      python: ${{ secrets.PYPI_TOKEN != '' }}
       java: ${{ secrets.CENTRAL_TOKEN != '' }}
     steps:
       - uses: actions/checkout@v5
@@ -39,11 +37,7 @@ jobs:
         with: { go-version: "1.26", cache: false }
       - uses: docker/setup-qemu-action@v3
       - run: npm ci
-      - run: >-
-          npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
-          ${{ secrets.NPM_TOKEN == '' && vars.NPM_TRUSTED_PUBLISHER != 'true' && '--skip npm' || '' }}
-          ${{ secrets.PYPI_TOKEN == '' && '--skip python' || '' }}
-          ${{ secrets.CENTRAL_TOKEN == '' && '--skip java' || '' }}
+      - run: npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
       - id: result
         run: echo "coordinates=$(jq --compact-output . release/coordinates.json)" >>"$GITHUB_OUTPUT"
       - uses: actions/upload-artifact@v4
@@ -51,7 +45,7 @@ jobs:
 
   npm:
     needs: build
-    if: needs.build.outputs.npm == 'true'
+    if: vars.NPM_TRUSTED_PUBLISHER == 'true'
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions: { contents: read, id-token: write }
@@ -61,23 +55,21 @@ jobs:
         with: { name: release, path: release }
       - uses: actions/setup-node@v5
         with: { node-version: 24, registry-url: "https://registry.npmjs.org" }
-      - run: scripts/release/upload.sh npm https://registry.npmjs.org --provenance
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+      # npm authenticates with the job's identity token, and adds provenance if the repository is public.
+      - run: scripts/release/upload.sh npm https://registry.npmjs.org
 
   python:
     needs: build
-    if: needs.build.outputs.python == 'true'
+    if: vars.PYPI_TRUSTED_PUBLISHER == 'true'
     runs-on: ubuntu-latest
     timeout-minutes: 15
+    permissions: { contents: read, id-token: write }
     steps:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v4
         with: { name: release, path: release }
+      # Without a password, Twine authenticates with the job's identity token.
       - run: scripts/release/upload.sh python https://upload.pypi.org/legacy/
-        env:
-          TWINE_USERNAME: __token__
-          TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
 
   java:
     needs: build
@@ -117,7 +109,33 @@ jobs:
       - run: scripts/release/upload.sh image "$IMAGE"
       - run: scripts/release/upload.sh chart "$CHARTS"
       - run: scripts/release/upload.sh go origin
+
+  # The notes recommend only the packages that were uploaded. Without a status function in its condition, a job does not
+  # run after a failed or skipped one.
+  announce:
+    needs: [npm, python, java, github]
+    if: ${{ !cancelled() && needs.github.result == 'success' }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions: { contents: write }
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v4
+        with: { name: release, path: release }
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      - run: >-
+          node scripts/release/announce/main.ts
+          ${{ needs.npm.result == 'success' && 'npm' || '' }}
+          ${{ needs.python.result == 'success' && 'python' || '' }}
+          ${{ needs.java.result == 'success' && 'java' || '' }}
+          >notes.md
       - run: |
+          if gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1; then
+            exec gh release edit "$GITHUB_REF_NAME" --notes-file notes.md
+          fi
           shopt -s globstar
           case $(<release/channel) in
             latest) flag=--latest ;;
@@ -125,4 +143,4 @@ jobs:
             backport) flag=--latest=false ;;
           esac
           gh release create "$GITHUB_REF_NAME" release/{npm,python}/* release/java/**/*.{jar,pom} \
-            "$flag" --verify-tag --title "$GITHUB_REF_NAME" --notes-file release/notes.md
+            "$flag" --verify-tag --title "$GITHUB_REF_NAME" --notes-file notes.md

@@ -97,14 +97,14 @@ const image = Effect.fnUntraced(function*({ baseImage, coordinates, output, plat
 const chart = ({ staging, target }: Build) =>
   exec(staging, ["helm", "package", "--destination", target, Edits.chartPath])
 
-/** The npm package is first: the image contains it, and its copies of the other sources keep the names of a clone. */
+/** The npm package is first: the image contains it, and its edits include those of the chart, Go and Java. */
 export const artifacts = [
   { name: "npm", edits: Edits.npm, build: npm },
   { name: "image", edits: () => [], build: image },
-  { name: "chart", edits: Edits.chart, build: chart },
-  { name: "go", edits: Edits.go, build: go },
+  { name: "chart", edits: () => [], build: chart },
+  { name: "go", edits: () => [], build: go },
   { name: "python", edits: Edits.python, build: python },
-  { name: "java", edits: Edits.java, build: java }
+  { name: "java", edits: () => [], build: java }
 ]
 
 export const buildArtifacts = Effect.fnUntraced(function*(options: Options) {

@@ -43,13 +43,6 @@ const absoluteLinks = (glob: string, files: string): Edit => ({
   apply: (text, path) => withAbsoluteLinks(text, `${files}/${dirname(path)}`)
 })
 
-export const npm = ({ url }: Coordinates): ReadonlyArray<Edit> => [
-  // npm's provenance check compares this address with the repository that runs the workflow.
-  replace("package.json", /^ {2}"license":/m, `  "repository": { "type": "git", "url": "git+${url}.git" },\n$&`),
-  replace("README.md", / next to the clone/, ""),
-  replace("README.md", /^\(cd \.\.\/holdfast .*\.tgz$/m, "npm install holdfast")
-]
-
 export const python = ({ files, url }: Coordinates): ReadonlyArray<Edit> => [
   replace(
     "clients/python/pyproject.toml",
@@ -67,7 +60,7 @@ export const go = ({ goModule, version }: Coordinates): ReadonlyArray<Edit> => [
   replace("clients/go/kubernetes/go.mod", /holdfast v0\.0\.0/, `${goModule} v${version}`),
   replace("clients/go/kubernetes/go.mod", /\nreplace holdfast .*\n/, ""),
   replace(
-    "clients/go/**/*.{go,md}",
+    "{clients/go/**/*.{go,md},docs/develop/*.md}",
     /(?<=^(?:import |import \([^)]*\t)(?:[\w.]+ )?")holdfast(?=["/])/gm,
     goModule
   ),
@@ -93,17 +86,23 @@ const centralMetadata = ({ url, version }: Coordinates): string => `
     <tag>v${version}</tag>
   </scm>`
 
-export const java = (coordinates: Coordinates): ReadonlyArray<Edit> => [
+const java = (coordinates: Coordinates): ReadonlyArray<Edit> => [
   replace("clients/java/{,*/}pom.xml", /(?<=<groupId>)holdfast(?=<)/g, coordinates.mavenGroup),
   replace("clients/java/client/pom.xml", /(?<=<artifact>)holdfast(?=:)/, coordinates.mavenGroup),
   replace("clients/java/pom.xml", /<project /, `$&child.project.url.inherit.append.path="false"\n    `),
   replace("clients/java/pom.xml", /\n {2}<licenses>/, `${centralMetadata(coordinates)}$&`),
-  replace("clients/java/pom.xml", /<name>MIT<\/name>/, `$&\n      <url>${coordinates.files}/LICENSE</url>`)
+  replace("clients/java/pom.xml", /<name>MIT<\/name>/, `$&\n      <url>${coordinates.files}/LICENSE</url>`),
+  replace("clients/java/{,*/}README.md", /(?<=<groupId>)holdfast(?=<)/g, coordinates.mavenGroup),
+  replace("clients/java/README.md", /Run `mvn install .*:$/m, "Add this dependency:"),
+  replace("clients/java/README.md", /^A published release has another group ID.*\n\n/m, ""),
+  replace("clients/java/README.md", /(?<=\[Start a cluster)(\].*? in) this/, " and install the client$1 that"),
+  replace("clients/java/README.md", /-cp client\/target\/\S+/, "-cp 'lib/*'"),
+  replace("clients/java/*/README.md", / Run `mvn install .*,\n\[start/, "\n[Start")
 ]
 
 export const chartPath = "deploy/helm/holdfast"
 
-export const chart = ({ charts, files, image, url }: Coordinates): ReadonlyArray<Edit> => [
+const chart = ({ charts, files, image, url }: Coordinates): ReadonlyArray<Edit> => [
   replace(`${chartPath}/Chart.yaml`, /^type:/m, `home: ${url}\nsources: [${url}]\n$&`),
   replace(`${chartPath}/values.yaml`, /(?<=^ {2}repository: )""/m, image),
   replace(`${chartPath}/README.md`, /(?<=`image\.repository` \| `")/, image),
@@ -113,4 +112,62 @@ export const chart = ({ charts, files, image, url }: Coordinates): ReadonlyArray
     `holdfast ${charts}/holdfast $1`
   ),
   absoluteLinks(`${chartPath}/README.md`, files)
+]
+
+const [quickstart, deployment] = ["docs/start/quickstart.md", "docs/operate/deploy.md"]
+
+const gettingStarted = ({ goModule, mavenGroup, version }: Coordinates): ReadonlyArray<Edit> => [
+  replace(
+    "{README.md,docs/**/*.md}",
+    /(\(cd \.\.\/holdfast .*\) && )?npm install \.\.\/\S+\.tgz/g,
+    "npm install holdfast"
+  ),
+  replace("{README.md,docs/start/*.md}", / next to (the clone|`holdfast`, your clone( of the repository)?)/g, ""),
+  replace("README.md", /^In a clone of this repository:/m, "In an empty directory:"),
+  replace("README.md", /npm ci && npm start +/, "npm install holdfast && npx holdfast dev    "),
+  replace("README.md", / +# uses the same ports as npm start.*/, ""),
+  replace("README.md", /npm start/g, "holdfast dev"),
+  replace("README.md", /^npm run (?=node\d)/gm, "npx holdfast start --profile "),
+  replace("README.md", /^To run the checks [^]*?^```\n\n/m, ""),
+  replace(quickstart, /Install it from a clone/, "Install it"),
+  replace(quickstart, /^npm ci && .*/m, "npm install --global holdfast"),
+  // The upload to PyPI may be skipped or fail, and anyone could then register the name.
+  replace(quickstart, /\.\.\/holdfast(\/clients\/python)/, `"$$(npm root --global)/holdfast$1"`),
+  replace(quickstart, /go mod edit [^`]*/, `go get ${goModule}`),
+  replace(
+    quickstart,
+    /mvn -f [^`]*/,
+    `mvn dependency:copy -Dartifact=${mavenGroup}:holdfast-client:${version} -DoutputDirectory=lib`
+  )
+]
+
+const operations = ({ charts, image, version }: Coordinates): ReadonlyArray<Edit> => [
+  replace(deployment, / Build the package with .*/, ""),
+  replace(deployment, /(?<=npm install --global )\S+\.tgz/g, "holdfast"),
+  replace(deployment, /^The image is not in a public registry.*/m, "Pull the image:"),
+  replace(deployment, /^npm ci && npm pack && docker build .*/m, `docker pull ${image}:${version}`),
+  replace(deployment, /; `--build-arg BASE[^.]*/, ""),
+  replace(deployment, /(?<=\\\n +)holdfast(?= start)/, `${image}:${version}`),
+  replace(deployment, /in a clone (that contains .*) and the tarball from `npm pack`/, "in a directory $1"),
+  replace(deployment, /(?<= )deploy\/systemd\//g, `"$$(npm root --global)"/holdfast/$&`),
+  replace(deployment, /^\[`compose\.yaml`\]/m, "In a clone of the repository, $&"),
+  replace("docs/operate/kubernetes.md", /^The chart in a clone has no default image, so build one\. /m, ""),
+  replace("docs/operate/kubernetes.md", /^npm ci && .*\n/m, ""),
+  replace(
+    "docs/operate/kubernetes.md",
+    /(?<=^ *helm .*)deploy\/helm\/holdfast/gm,
+    `${charts}/holdfast --version ${version}`
+  ),
+  replace("docs/operate/kubernetes.md", /\. Only the image is required\.\nimage: .*/, "")
+]
+
+/** The package contains the manual, the chart and the clients' sources. Python's keep the instructions of a clone. */
+export const npm = (coordinates: Coordinates): ReadonlyArray<Edit> => [
+  // npm compares this address with the repository that runs the workflow.
+  replace(
+    "package.json",
+    /^ {2}"license":/m,
+    `  "repository": { "type": "git", "url": "git+${coordinates.url}.git" },\n$&`
+  ),
+  ...[gettingStarted, operations, chart, go, java].flatMap((edits) => edits(coordinates))
 ]

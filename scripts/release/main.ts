@@ -1,5 +1,5 @@
 /**
- * `npm run release -- ADDRESS` runs all checks, and writes every artifact and the release notes to `release/`. It
+ * `npm run release -- ADDRESS` runs all checks, and writes every artifact and the list of changes to `release/`. It
  * publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks itself and passes
  * `--checked`.
  */
@@ -14,20 +14,17 @@ import { buildArtifacts } from "./artifacts.ts"
 import { channelOf } from "./channel.ts"
 import { coordinatesOf } from "./Coordinates.ts"
 import { chartPath } from "./edits.ts"
-import { installationOf, notesOf, optionalRegistries } from "./notes.ts"
+import { notesOf } from "./notes.ts"
 
-const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE] " +
-  `[--skip ${optionalRegistries.join("|")}]…`
-const { positionals, values: { "base-image": baseImage, checked, platform: platforms, skip } } = optionsOf(usage, {
+const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE]"
+const { positionals, values: { "base-image": baseImage, checked, platform: platforms } } = optionsOf(usage, {
   allowPositionals: true,
   options: {
     checked: { type: "boolean" },
     platform: { type: "string", default: `linux/${process.arch === "x64" ? "amd64" : process.arch}` },
-    "base-image": { type: "string" },
-    skip: { type: "string", multiple: true, default: [] }
+    "base-image": { type: "string" }
   }
 })
-for (const name of skip) if (!optionalRegistries.includes(name)) usageError(usage, `Unknown registry: ${name}.`)
 
 const read = (file: string): string => readFileSync(join(root, file), "utf8")
 const run = (command: string, ...args: ReadonlyArray<string>): void =>
@@ -81,7 +78,7 @@ if (!checked) {
 const output = join(root, "release")
 rmSync(output, { recursive: true, force: true })
 await Effect.runPromise(buildArtifacts({ coordinates, output, platforms, baseImage }))
-writeFileSync(join(output, "notes.md"), `${notes}${installationOf(coordinates, skip)}`)
+writeFileSync(join(output, "changes.md"), notes!)
 writeFileSync(join(output, "channel"), `${channelOf(version, git("tag", "--list").split("\n"))}\n`)
 writeFileSync(join(output, "coordinates.json"), `${JSON.stringify(coordinates, null, 2)}\n`)
 if (!checked) console.log(`To publish the release: git tag ${tag} && git push origin ${tag}`)

@@ -12,14 +12,15 @@ export const notesOf = (changelog: string, version: string, files: string): stri
   return `${withAbsoluteLinks(section.slice(section.indexOf("\n")).trim(), files)}\n`
 }
 
-/** The registries that need the owner's credentials. */
+/** The registries that the owner must set up, and whose upload may be skipped. */
 export const optionalRegistries = ["npm", "python", "java"]
 
-/** The name of a skipped registry's package may belong to someone else, so the notes must not recommend it. */
-export const installationOf = (coordinates: Coordinates, skipped: ReadonlyArray<string>): string => {
+/** Anyone can register the name of a package that was not uploaded, so the notes must not recommend it. */
+export const installationOf = (coordinates: Coordinates, uploaded: ReadonlyArray<string>): string => {
   const { charts, goModule, image, mavenGroup, version } = coordinates
+  const missing = new Set(optionalRegistries.filter((registry) => !uploaded.includes(registry)))
   const row = (registry: string, name: string, command: string) =>
-    `| ${name} | ${skipped.includes(registry) ? "Attached to this release" : `\`${command}\``} |`
+    `| ${name} | ${missing.has(registry) ? "Attached to this release" : `\`${command}\``} |`
   return `
 ### Installation
 

@@ -1,5 +1,7 @@
 /** Tests the published names of a release, and the edits that apply them. */
 import { assert, describe, it } from "@effect/vitest"
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
 import { root } from "../../scripts/packages/tools.ts"
 import { artifacts } from "../../scripts/release/artifacts.ts"
 import { coordinatesOf } from "../../scripts/release/Coordinates.ts"
@@ -32,6 +34,17 @@ describe("The edits of a release", () => {
 
   it("all match the current sources", () => {
     assert.isNotEmpty(Edits.editedFiles(root, artifacts.flatMap(({ edits }) => edits(coordinates))))
+  })
+
+  it("leave no page of the npm package that installs from a clone", () => {
+    const edited = Edits.editedFiles(root, Edits.npm(coordinates))
+    const pages = globSync("{README.md,docs/{start,develop,operate}/*.md,clients/{go,java}/{,*/}README.md}", {
+      cwd: root
+    })
+    const fromClone = /\.\.\/holdfast\b|holdfast-\S+\.tgz|npm pack &&|go mod edit|mvn install|your clone/
+    const textOf = (page: string) => readFileSync(join(root, page), "utf8")
+    assert.isAbove(pages.filter((page) => fromClone.test(textOf(page))).length, 5)
+    assert.deepStrictEqual(pages.filter((page) => fromClone.test(edited.get(page) ?? textOf(page))), [])
   })
 
   it("fail if a pattern matches no file", () => {

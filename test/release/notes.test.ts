@@ -33,8 +33,9 @@ describe("notesOf", () => {
   })
 })
 
-it("the installation table has no command for a skipped registry", () => {
-  const table = installationOf(coordinatesOf("https://example.com/owner/name", "0.2.0")!, ["python"])
+it("the installation table has no command for a registry without a successful upload", () => {
+  const table = installationOf(coordinatesOf("https://example.com/owner/name", "0.2.0")!, ["npm"])
   assert.include(table, "`npm install holdfast@0.2.0`")
-  assert.include(table, "| Python | Attached to this release |")
+  assert.include(table, "`docker pull example.com/owner/name:0.2.0`")
+  for (const name of ["Python", "Java", "Spring Boot"]) assert.include(table, `| ${name} | Attached to this release |`)
 })

@@ -116,6 +116,15 @@ describe.runIf(canRun)("A rehearsed release", () => {
         assert.match(yield* run("node", "invoices.mjs"), granted)
       }))
 
+    it.effect("the release notes recommend only the packages that were uploaded", () =>
+      Effect.gen(function*() {
+        const { clone, version } = yield* Rehearsal
+        const { run } = yield* makeProject()
+        const notes = yield* run("node", join(clone, "scripts/release/announce/main.ts"), "npm")
+        assert.include(notes, `npm install holdfast@${version}`)
+        assert.include(notes, "| Python | Attached to this release |")
+      }))
+
     it.effect("pip installs the wheel and the source distribution, and each acquires a lock", () =>
       Effect.gen(function*() {
         const { blockOf, upload, version } = yield* Rehearsal
