@@ -225,7 +225,7 @@ func (c *call) receive(a *attempt, resp *response, err error) {
 		c.send(false)
 	case resp.isRejection():
 		if c.is(opRenew) && (resp.status == http.StatusUnauthorized || resp.status == http.StatusForbidden) {
-			c.driver.observer.recordFailure(a.conn.node, statusError{resp}, c.driver.now())
+			c.driver.observer.recordFailure(a.conn, statusError{resp}, c.driver.now())
 		}
 		c.recordResponse(a)
 		c.finish(resp, resp.rejection())

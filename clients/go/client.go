@@ -15,6 +15,7 @@ const (
 	requestTimeout = 10 * time.Second       // How long to retry a request that does not wait for a lock.
 	waitGrace      = 2 * time.Second        // How long to wait for the response after the wait limit has passed.
 	cancelGrace    = 500 * time.Millisecond // How long a canceled acquire waits until it has left the queue.
+	silentGrace    = 100 * time.Millisecond // Replaces cancelGrace if the node has sent nothing during the acquire.
 )
 
 // A Client is a client of one cluster. Create one per process, and share it.
@@ -67,7 +68,7 @@ func New(config Config) (*Client, error) {
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
 	cluster.idle = &sessionPool{cluster: cluster, byTTL: map[time.Duration][]idleSession{}}
 	cluster.observer = &observer{tickDueAt: forever, streams: map[*connection]*nodeState{}}
-	cluster.driver = newDriver(cluster, renewer, !config.disablesStreaming())
+	cluster.driver = newDriver(cluster, renewer, !config.disablesStreaming(), !config.disablesSpare())
 	return &Client{config: config, cluster: cluster, renewer: renewer, closed: lifetime.closed}, nil
 }
 
@@ -75,7 +76,8 @@ func New(config Config) (*Client, error) {
 //
 // The context limits only the wait: once Acquire has returned, canceling it has no effect on the lock. If it ends
 // first, the error matches the context's error, and Acquire waits up to half a second for the request to leave the
-// queue.
+// queue, or 100 ms if the node has sent nothing since the call began. The withdrawal then continues in the background,
+// and [Client.Close] waits for it.
 //
 // Locks are not reentrant. If ctx comes from the [Work] of another lock, and this wait closes a cycle of waits that
 // includes that lock, Acquire fails with [ErrDeadlock], even if another wait in the cycle has a limit.
@@ -115,9 +117,10 @@ func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 	if claim.wait == 0 {
 		deadline = waitUntil + requestTimeout
 	}
+	received := c.cluster.driver.received.Load()
 	// If an idle session has ended, the others may have ended too, so a retry opens a new one.
 	for mayReuse := ctx.Err() == nil; !isClosed(c.closed); mayReuse = false {
-		lock, err := c.acquireInSession(ctx, claim, mayReuse, waitUntil, deadline)
+		lock, err := c.acquireInSession(ctx, claim, mayReuse, waitUntil, deadline, received)
 		switch {
 		case err == nil:
 			return lock, nil
@@ -232,7 +235,7 @@ func (c *Client) Close(ctx context.Context) error {
 // acquireInSession starts a session and waits for the lock. It fails with errSessionExpired if the session is lost
 // before the lock is usable. After any failure it ends the session, which frees any grant or queue entry.
 func (c *Client) acquireInSession(
-	ctx context.Context, claim *claim, mayReuse bool, waitUntil, deadline time.Duration,
+	ctx context.Context, claim *claim, mayReuse bool, waitUntil, deadline time.Duration, received int64,
 ) (*Lock, error) {
 	s, err := c.startSession(ctx, claim, mayReuse, deadline)
 	if err != nil {
@@ -250,10 +253,7 @@ func (c *Client) acquireInSession(
 	if err != nil {
 		s.end(0)
 		if ctx.Err() != nil || isClosed(c.closed) {
-			// The program may exit next, and a waiter that is still queued could then get the lock.
-			grace, cancel := context.WithTimeout(context.Background(), cancelGrace)
-			defer cancel()
-			_ = s.awaitEnd(grace)
+			s.awaitWithdrawal(received)
 		}
 		return nil, err
 	}

@@ -48,6 +48,10 @@ type Config struct {
 	// HOLDFAST_STREAMING=false and a custom Transport have the same effect.
 	DisableStreaming bool
 
+	// DisableSpare stops the client from keeping a second WebSocket for failover, for a proxy that limits connections.
+	// A failover then has to wait for a new connection. HOLDFAST_SPARE=false has the same effect.
+	DisableSpare bool
+
 	// Logf receives warnings, for example when no node has responded for 3 seconds. The default is [log.Printf].
 	// If it blocks, the client continues without it.
 	Logf func(format string, args ...any)
@@ -87,15 +91,19 @@ func (c Config) normalize() (Config, error) {
 	return c, nil
 }
 
-func (c Config) disablesStreaming() bool {
-	switch value := os.Getenv("HOLDFAST_STREAMING"); strings.ToLower(value) {
+func (c Config) disablesStreaming() bool { return c.isOff("HOLDFAST_STREAMING") || c.DisableStreaming }
+func (c Config) disablesSpare() bool     { return c.isOff("HOLDFAST_SPARE") || c.DisableSpare }
+
+// isOff reports whether an environment variable is set to false.
+func (c Config) isOff(variable string) bool {
+	switch value := os.Getenv(variable); strings.ToLower(value) {
 	case "false", "0":
 		return true
 	case "true", "1", "":
 	default:
-		c.Logf("holdfast: ignoring HOLDFAST_STREAMING=%q: the value must be true or false", value)
+		c.Logf("holdfast: ignoring %s=%q: the value must be true or false", variable, value)
 	}
-	return c.DisableStreaming
+	return false
 }
 
 func (c Config) usesTLS() bool {

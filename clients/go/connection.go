@@ -30,6 +30,7 @@ func (d *driver) dial(id int, n *node, kind manager.Kind) {
 	conn.ctx, conn.cancel = context.WithCancel(context.Background())
 	conn.http = httpSender{connection: conn, batchSize: maxBatchSize, nextTurn: -forever}
 	d.connections[id] = conn
+	d.observer.recordSend(n, d.now())
 	switch kind {
 	case manager.Stream:
 		d.running.spawn(conn.runStream)
@@ -51,6 +52,14 @@ func (c *connection) report(event manager.Event) {
 	}
 }
 
+// recordMessage is called for each response and event, whatever its content.
+func (c *connection) recordMessage() {
+	d := c.driver
+	if d.observer.recordMessage(d.now()); c == d.active {
+		d.received.Add(1)
+	}
+}
+
 // fail ends a connection that the manager has not closed. HTTP requests have their own sockets, and can still succeed.
 func (c *connection) fail(err error) {
 	d, wasManaged := c.driver, c.isManaged()
@@ -63,7 +72,10 @@ func (c *connection) fail(err error) {
 		// While plain HTTP is in use, a refused upgrade explains no outage or loss.
 		failure := classify(err)
 		if failure != manager.Refused || d.active == nil || d.active.stream != nil {
-			d.recordFailure(c.node, err)
+			c.recordFailure(err)
+		}
+		if failure == manager.Refused {
+			c.recordMessage()
 		}
 		d.step(manager.Event{Type: manager.Closed, ID: c.id, Failure: failure})
 		if d.active == nil {
@@ -137,6 +149,7 @@ func (a *attempt) begin() bool {
 	if isClosed(a.conn.ctx.Done()) || (a.call != nil && (a.conn != d.active || !a.call.prepare(a))) {
 		return false
 	}
+	d.observer.recordSend(a.conn.node, a.sentAt)
 	if a.conn.inFlight[a.id] = a; a.expectsPromptResponse() {
 		a.conn.unanswered++
 	}
@@ -156,7 +169,9 @@ func (a *attempt) end(resp *response, err error) {
 		a.cancel()
 	}
 	if resp != nil {
-		resp.sentAt = a.sentAt
+		if resp.sentAt = a.sentAt; a.cancel != nil {
+			a.conn.recordMessage() // A stream records its own messages.
+		}
 	}
 	if a.call != nil {
 		a.call.receive(a, resp, err)

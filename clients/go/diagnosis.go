@@ -19,9 +19,9 @@ const (
 	CauseMaxHold       LossCause = "max-hold"       // The limit of [WithMaxHold] was reached.
 	CauseNoProgress    LossCause = "no-progress"    // The work did not call [Lock.Beat] in time.
 	CauseCredentials   LossCause = "credentials"    // A node rejected the key or the identity token.
-	CausePaused        LossCause = "paused"         // This process did not run for at least half of the TTL.
+	CausePaused        LossCause = "paused"         // This process was paused or blocked for at least half of the TTL.
 	CauseNoLeader      LossCause = "no-leader"      // A node reported that it had no leader.
-	CauseUnreachable   LossCause = "unreachable"    // The connections to the nodes failed.
+	CauseUnreachable   LossCause = "unreachable"    // The connections to the nodes failed, or nothing arrived on them.
 	CauseSlow          LossCause = "slow"           // Responses were late or missing.
 	CauseUnknown       LossCause = "unknown"
 )
@@ -31,8 +31,8 @@ type Diagnosis struct {
 	Cause        LossCause
 	Detail       string            // An explanation for humans.
 	SinceRenewal time.Duration     // The time since the last successful renewal was sent.
-	Pause        time.Duration     // The part of that time in which this process did not run.
-	Failures     map[string]string // The latest failure of each node, by its ID or else its address.
+	Pause        time.Duration     // The part of that time in which this process was paused or blocked.
+	Failures     map[string]string // The latest failure at each address, by node ID if a node returned it.
 	By, Reason   string            // Of a force-release, if known.
 }
 
@@ -44,6 +44,8 @@ type lossFacts struct {
 	claim                 *claim
 	forced                *forceRelease // Nil unless a force-release has ended the lock.
 	sinceRenewal, pause   time.Duration
+	silence               time.Duration // The time since the latest message arrived.
+	unanswered            []string      // The addresses without a failure that were tried during the silence.
 	failures              map[string]nodeFailure
 	hasStream, isRenewing bool
 }
@@ -55,6 +57,7 @@ func diagnose(f lossFacts) *Diagnosis {
 		d.Failures[name], saw[failure.cause] = failure.text, true
 	}
 	unrenewed, list := "no renewal succeeded for "+inSeconds(f.sinceRenewal), listFailures(d.Failures)
+	isSilent := f.silence >= f.claim.ttl/2
 	switch {
 	case f.forced != nil:
 		d.Cause, d.Detail, d.By, d.Reason = CauseForceReleased, "force-released", f.forced.By, f.forced.Reason
@@ -68,7 +71,8 @@ func diagnose(f lossFacts) *Diagnosis {
 		d.Cause, d.Detail = CauseMaxHold, "it reached its maximum hold of "+inSeconds(f.claim.maxHold)
 	case f.pause >= f.claim.ttl/2:
 		d.Cause = CausePaused
-		d.Detail = "this process did not run for " + inSeconds(f.pause) + ", and the TTL is " + inSeconds(f.claim.ttl)
+		d.Detail = "this process was paused or blocked for " + inSeconds(f.pause) +
+			", and the TTL is " + inSeconds(f.claim.ttl)
 	case f.reason == ReasonNoProgress:
 		d.Cause, d.Detail = CauseNoProgress, "its work reported no progress within "+inSeconds(f.claim.progress)
 	case saw[CauseCredentials]:
@@ -77,6 +81,12 @@ func diagnose(f lossFacts) *Diagnosis {
 		d.Cause, d.Detail = CauseUnknown, "the cluster ended its session, and the cause is unknown"
 	case saw[CauseNoLeader]:
 		d.Cause, d.Detail = CauseNoLeader, unrenewed+", and a node reported that it had no leader"+list
+	case isSilent && !saw[CauseSlow] && len(saw)+len(f.unanswered) > 0:
+		for _, address := range f.unanswered {
+			d.Failures[address] = errNoResponse.Error()
+		}
+		list = listFailures(d.Failures)
+		fallthrough
 	case saw[CauseUnreachable] && !saw[CauseSlow] && !f.hasStream:
 		d.Cause, d.Detail = CauseUnreachable, unrenewed+", and no node was reachable"+list
 	case f.isRenewing || len(saw) > 0:

@@ -33,11 +33,11 @@ func TestDiagnosisNamesWhatTheClientObserved(t *testing.T) {
 		},
 		"pause": {
 			func(s *simulation, lock *Lock) { s.suspend(16300 * time.Millisecond); _ = lock.Err() }, nil,
-			"paused: this process did not run for 16.2 s, and the TTL is 12 s",
+			"paused: this process was paused or blocked for 16.2 s, and the TTL is 12 s",
 		},
 		"pause before a tick": {
 			func(s *simulation, _ *Lock) { s.suspend(16 * time.Second) }, nil,
-			"paused: this process did not run for 16 s, and the TTL is 12 s",
+			"paused: this process was paused or blocked for 16 s, and the TTL is 12 s",
 		},
 		"no progress": {
 			nothing, []Option{WithProgress(time.Second / 2)}, "no-progress: its work reported no progress within 0.5 s",
@@ -62,16 +62,58 @@ func TestDiagnosisNamesWhatTheClientObserved(t *testing.T) {
 				s.runTo(8 * time.Second)
 				s.setNetwork(s.partitioned)
 			}, nil,
-			"slow: no renewal succeeded for 10.8 s, because responses were late or missing",
+			"unreachable: no renewal succeeded for 10.8 s, and no node was reachable (a, b, c: no response)",
 		},
 	}, func(s *simulation, test test) {
 		lock := s.acquire(test.options...)
 		done := lock.Context().Done()
 		test.stage(s, lock)
 		<-done
-		var lost *LostError
-		errors.As(lock.Err(), &lost)
-		wantEqual(s.T, "diagnosis", fmt.Sprint(lost.Diagnosis.Cause, ": ", lost.Diagnosis.Detail), test.want)
+		wantEqual(s.T, "diagnosis", diagnosisOf(lock), test.want)
+	})
+}
+
+func diagnosisOf(lock *Lock) string {
+	var lost *LostError
+	errors.As(lock.Err(), &lost)
+	return fmt.Sprint(lost.Diagnosis.Cause, ": ", lost.Diagnosis.Detail)
+}
+
+func TestDiagnosisOnAStreamNamesANodeOnlyForItsOwnResponse(t *testing.T) {
+	type test struct {
+		stage func(*simulation)
+		want  string
+	}
+	const unreachable = "unreachable: no renewal succeeded for 10.8 s, and no node was reachable "
+	simulateEach(t, map[string]test{
+		"all packets are dropped": {
+			func(s *simulation) { s.locked(func() { s.network, s.dials = s.partitioned, s.partitioned }) },
+			unreachable + "(a, b, c: no response)",
+		},
+		"only renewals are unanswered": {
+			func(s *simulation) { s.intercept("renew", s.partitioned) },
+			"slow: no renewal succeeded for 10.8 s, because responses were late or missing",
+		},
+		"dials fail": {
+			func(s *simulation) {
+				s.locked(func() { s.dials = returning(fields{"status": 502}) })
+				s.cut()
+				s.cut()
+			},
+			unreachable + "(a, b, c: the connection was closed)",
+		},
+		"a node rejects the renewals": {
+			func(s *simulation) { s.intercept("renew", returning(problem(403, "forbidden"))) },
+			"credentials: the client's credentials were rejected (node-a: forbidden)",
+		},
+	}, func(s *simulation, test test) {
+		s.leader = "node-a"
+		s.openStreams()
+		lock := s.acquire()
+		s.runTo(15 * time.Second)
+		test.stage(s)
+		<-lock.Context().Done()
+		wantEqual(s.T, "diagnosis", diagnosisOf(lock), test.want)
 	})
 }
 
@@ -85,7 +127,7 @@ func TestFirstFiveFailuresAreListedByNameAndGroupedByText(t *testing.T) {
 	wantEqual(t, "list", list, " (a, c: y; b, d: x; e: z)")
 }
 
-func TestLossesAreReportedInBatchesAndAgainOnlyIfTheConnectionCloses(t *testing.T) {
+func TestLossesAreReportedAtOnceInBatchesAndAgainOnlyIfTheConnectionCloses(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.acceptsReports = true
 		s.openStreams()
@@ -98,14 +140,39 @@ func TestLossesAreReportedInBatchesAndAgainOnlyIfTheConnectionCloses(t *testing.
 		s.intercept("report", returning(problem(400, "invalid-request")))
 		s.cut()
 		s.runTo(time.Minute)
-		s.wantSent("report", "2s 10s 10s")
+		s.wantSent("report", "900ms 10s 10s")
 		last := s.sent("report")[2].Losses
 		wantEqual(s.T, "last batch", fmt.Sprint(len(last), " ", last[0].Cause, " ", last[0].AgoMs), "1 max-hold 9100")
 	})
 }
 
-func TestCloseReportsALossOnlyToANodeThatAcceptsItAndNeedsNoResponse(t *testing.T) {
-	simulateEach(t, map[string]string{"current": "12s", "older": ""}, func(s *simulation, want string) {
+func TestReportThatMeetsAFaultIsRepeatedOnceAfterTheNextResponse(t *testing.T) {
+	faults := map[string]fields{"gateway": {"status": 502}, "credentials": problem(401, "unauthenticated")}
+	simulateEach(t, faults, func(s *simulation, fault fields) {
+		s.acceptsReports = true
+		s.openStreams()
+		s.acquire(WithMaxHold(time.Second))
+		s.intercept("report", returning(fault))
+		s.runTo(2 * time.Second)
+		wantError(s.T, s.acquire().Release(background), nil)
+		s.runTo(time.Minute)
+		s.wantSent("report", "900ms 2s")
+	})
+}
+
+func TestLossStaysQueuedUntilAResponseShowsThatTheNodeAcceptsNoReports(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		queued := func() int { batch, _ := s.cluster.losses.oldest(maxReportSize, s.now); return len(batch) }
+		s.acquire(WithMaxHold(time.Second))
+		s.runTo(time.Second)
+		wantEqual(s.T, "losses before a response", queued(), 1)
+		s.acquire()
+		wantEqual(s.T, "losses after a response", queued(), 0)
+	})
+}
+
+func TestLossIsReportedOnlyToANodeThatAcceptsItAndCloseNeedsNoResponse(t *testing.T) {
+	simulateEach(t, map[string]string{"current": "900ms", "older": ""}, func(s *simulation, want string) {
 		s.acceptsReports = want != ""
 		s.openStreams()
 		s.acquire(WithMaxHold(time.Second))

@@ -20,8 +20,10 @@ type driver struct {
 	renewer       *renewer
 	upgrade       func(context.Context, *node) (*socket, error)
 	epoch         time.Time
+	wantsSpare    bool
 	running       workGroup              // The goroutines that use the network.
 	activeStream  atomic.Pointer[stream] // Nil unless the active connection is a stream.
+	received      atomic.Int64           // The number of messages that have arrived on an active connection.
 	mustLogCustom atomic.Bool            // Whether Config.Transport has disabled streaming, and that was not yet logged.
 
 	mu          sync.Mutex
@@ -39,13 +41,14 @@ type driver struct {
 	lastID          int64              // Of a call or an attempt.
 	respondedAt     time.Duration      // When a call last had a definite response.
 
-	hasProgress, hasNewWait, hasWarned bool
+	hasProgress, hasNewWait, hasWarned, hasWarnedOfClusters bool
 }
 
-func newDriver(c *cluster, r *renewer, wantsStream bool) *driver {
+func newDriver(c *cluster, r *renewer, wantsStream, wantsSpare bool) *driver {
 	d := &driver{
 		cluster: c, renewer: r, upgrade: c.transport.upgrade, epoch: time.Now(), switched: make(chan struct{}),
 		connections: map[int]*connection{}, requests: map[*call]struct{}{}, waits: map[*call]struct{}{},
+		wantsSpare: wantsSpare,
 	}
 	c.nodes.onChange = func() { d.locked(d.reportAddresses) }
 	d.mustLogCustom.Store(wantsStream && c.transport.custom != nil)
@@ -62,7 +65,9 @@ func (d *driver) reset(canStream bool, seed int64) {
 	}
 	stopTimer(d.timer)
 	d.tickAt = forever
-	d.manager = manager.New(manager.Options{CanStream: canStream, CanFallBack: true, KeepsSpare: canStream, Seed: seed})
+	d.manager = manager.New(manager.Options{
+		CanStream: canStream, CanFallBack: true, KeepsSpare: canStream && d.wantsSpare, Seed: seed,
+	})
 	d.reportAddresses()
 }
 

@@ -42,9 +42,10 @@ func (e statusError) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("status %d %s", e.status, e.Detail))
 }
 
-func (d *driver) recordFailure(n *node, err error) {
-	n.failure = failure{err, d.uptime()}
-	d.observer.recordFailure(n, err, d.now())
+func (c *connection) recordFailure(err error) {
+	d := c.driver
+	c.node.failure = failure{err, d.uptime()}
+	d.observer.recordFailure(c, err, d.now())
 	d.nodes.refresh(minAgeAfterFailure)
 }
 
@@ -57,7 +58,7 @@ func (c *call) recordFailure(a *attempt, resp *response, err error) {
 			c.overloaded = resp
 		}
 	}
-	c.driver.recordFailure(a.conn.node, err)
+	a.conn.recordFailure(err)
 	c.failure = a.conn.node.failure
 	c.warnIfFailing()
 }

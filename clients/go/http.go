@@ -59,6 +59,7 @@ func (c *connection) probe() {
 		case isTransient(resp.status):
 			c.fail(statusError{resp})
 		default:
+			c.recordMessage()
 			c.report(manager.Event{Type: manager.Opened})
 			c.close(nil)
 		}

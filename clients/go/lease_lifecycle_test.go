@@ -51,6 +51,22 @@ func TestCanceledWaitReturnsWhenItHasLeftTheQueueOrAfterHalfASecond(t *testing.T
 	})
 }
 
+func TestAcquireReturns100MillisecondsAfterItsDeadlineIfTheNodeHasSentNothingAndCloseAwaitsTheWithdrawal(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		wantError(s.T, s.acquire().Release(background), nil) // The next acquire reuses the session.
+		s.setNetwork(delaying(450 * time.Millisecond))
+		ctx, cancel := context.WithTimeout(background, 100*time.Millisecond)
+		defer cancel()
+		_, err := s.Acquire(ctx, "x")
+		wantError(s.T, err, context.DeadlineExceeded)
+		wantEqual(s.T, "end of the acquire", s.now(), 200*time.Millisecond)
+		wantError(s.T, s.Close(background), nil)
+		s.wantSent("end", "100ms")
+		wantEqual(s.T, "end of Close", s.now(), 550*time.Millisecond)
+	})
+}
+
 func TestWaitThatSpansSeveralPollsEndsAtItsLimit(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.busyUntil = time.Hour

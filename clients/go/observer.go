@@ -18,6 +18,7 @@ type observer struct {
 	tickDueAt  time.Duration // Or forever.
 	pauses     [maxPauses]pause
 	pauseCount int
+	receivedAt time.Duration // When the latest message arrived on any connection.
 	streams    map[*connection]*nodeState
 }
 
@@ -25,8 +26,9 @@ type pause struct{ from, until time.Duration }
 
 // An observation is what the observer knows about one address.
 type observation struct {
-	nodeID  string
-	failure nodeFailure
+	sentAt   time.Duration // Of the latest dial or request.
+	failure  nodeFailure
+	failedBy string // The ID of the node that has returned the failure, or else the address.
 }
 
 type nodeFailure struct {
@@ -53,15 +55,32 @@ func (o *observer) setState(conn *connection, state *nodeState) {
 	if state == nil {
 		delete(o.streams, conn)
 	} else {
-		o.streams[conn], conn.node.observed.nodeID = state, state.NodeID
+		o.streams[conn] = state
 	}
 }
 
-func (o *observer) recordFailure(n *node, err error, now time.Duration) {
-	cause, text := causeOf(err)
+func (o *observer) recordSend(n *node, now time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	n.observed.failure = nodeFailure{cause, text, now}
+	n.observed.sentAt = now
+}
+
+func (o *observer) recordMessage(now time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.receivedAt = now
+}
+
+// recordFailure names a node only for its own response, because the address may be that of a failed load balancer.
+func (o *observer) recordFailure(conn *connection, err error, now time.Duration) {
+	cause, text := causeOf(err)
+	name := conn.node.authority()
+	if conn.stream != nil && cause != CauseUnreachable {
+		name = conn.stream.state.Load().NodeID
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	conn.node.observed.failure, conn.node.observed.failedBy = nodeFailure{cause, text, now}, name
 }
 
 func causeOf(err error) (cause LossCause, text string) {
@@ -86,6 +105,7 @@ func (o *observer) facts(nodes []*node, start, now time.Duration) lossFacts {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f := lossFacts{sinceRenewal: now - start, failures: map[string]nodeFailure{}, hasStream: len(o.streams) > 0}
+	f.silence = now - o.receivedAt
 	for _, p := range o.pauses {
 		f.pause += latest(p.until-latest(p.from, start), 0)
 	}
@@ -94,7 +114,9 @@ func (o *observer) facts(nodes []*node, start, now time.Duration) lossFacts {
 	}
 	for _, n := range nodes {
 		if failure := n.observed.failure; failure.cause != "" && failure.at >= start {
-			f.failures[n.displayName()] = failure
+			f.failures[n.observed.failedBy] = failure
+		} else if n.observed.sentAt > o.receivedAt {
+			f.unanswered = append(f.unanswered, n.authority())
 		}
 	}
 	for _, state := range o.streams {
@@ -105,10 +127,8 @@ func (o *observer) facts(nodes []*node, start, now time.Duration) lossFacts {
 	return f
 }
 
-func (n *node) displayName() string {
-	if n.observed.nodeID != "" {
-		return n.observed.nodeID
-	}
+// authority returns the host, or the IP address if there is one, with the URL's port.
+func (n *node) authority() string {
 	parsed, _ := url.Parse(n.url) // Config.normalize has validated it.
 	return strings.TrimSuffix(n.target(parsed.Host), ":")
 }

@@ -76,15 +76,29 @@ func (q *lossQueue) removeUpTo(end int) {
 	}
 }
 
-// reportAfter reports losses if the response shows that the node is serving this client.
+// showsService reports whether the response shows that the node is serving this client.
+func (r *response) showsService() bool {
+	return r != nil && (r.status/100 == 2 || r.isRejection()) && r.status != http.StatusUnauthorized
+}
+
 func (c *connection) reportAfter(resp *response) {
-	if resp != nil && (resp.status/100 == 2 || resp.isRejection()) && resp.status != http.StatusUnauthorized {
-		c.reportLosses()
+	if resp.showsService() {
+		c.sendReport(true)
 	}
 }
 
-// reportLosses sends one batch. The manager does not see it, so it causes no dial, no switch and no resend.
-func (c *connection) reportLosses() {
+// reportLosses sends a report at once if there is a connection, because a program often exits or idles after a loss.
+func (d *driver) reportLosses() {
+	if d.active != nil {
+		d.active.sendReport(false)
+	}
+}
+
+// sendReport sends one batch. The manager does not see it, so it causes no dial, no switch and no resend.
+//
+// Unless the node has just served this client, the fault that caused the loss may still last, and so only a definite
+// response removes the batch from the queue.
+func (c *connection) sendReport(wasServed bool) {
 	d := c.driver
 	if c != d.active || c.reported != nil {
 		return
@@ -93,14 +107,16 @@ func (c *connection) reportLosses() {
 	if batch == nil {
 		return
 	} else if !c.acceptsReports() {
-		_, end = d.losses.oldest(maxQueuedLosses, d.now)
-		d.losses.removeUpTo(end)
+		if wasServed { // Before its first response, the version of a node is unknown.
+			_, end = d.losses.oldest(maxQueuedLosses, d.now)
+			d.losses.removeUpTo(end)
+		}
 		return
 	}
 	c.reported = make(chan struct{})
 	body, onEnd := fields{"losses": batch}, func(resp *response) {
 		close(c.reported)
-		if c.reported = nil; resp != nil {
+		if c.reported = nil; resp.showsService() || (wasServed && resp != nil) {
 			d.losses.removeUpTo(end)
 			c.reportAfter(resp)
 		}
@@ -122,18 +138,25 @@ func (c *connection) acceptsReports() bool {
 	return c.driver.transport.custom == nil && c.node.api.Load() >= reportAPIVersion
 }
 
-// reportBeforeClose gives one batch the time to be written, because a program often exits right after a loss.
+// reportBeforeClose gives the reports the time to be written.
 func (d *driver) reportBeforeClose(ctx context.Context) {
-	var reported chan struct{}
+	ctx, cancel := context.WithTimeout(ctx, reportWriteTime)
+	defer cancel()
+	d.locked(d.reportLosses)
+	for reported := d.pendingReport(); reported != nil; reported = d.pendingReport() {
+		select {
+		case <-reported:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (d *driver) pendingReport() (reported chan struct{}) {
 	d.locked(func() {
 		if d.active != nil {
-			d.active.reportLosses()
 			reported = d.active.reported
 		}
 	})
-	if reported != nil {
-		ctx, cancel := until(ctx, reported)
-		defer cancel()
-		sleep(ctx, reportWriteTime)
-	}
+	return reported
 }

@@ -118,6 +118,7 @@ func (s *session) stopLocked(reason LossReason) {
 	lost := &LostError{Name: s.claim.name, Token: s.token, Reason: reason, Diagnosis: s.diagnosis}
 	if s.diagnosis != nil && s.token != 0 {
 		s.losses.add(lost, s.now())
+		go s.driver.locked(s.driver.reportLosses) // The driver's mutex precedes that of the session.
 	}
 	s.cancel(lost)
 }
@@ -470,6 +471,16 @@ func (s *session) awaitEnd(ctx context.Context) error {
 		return s.unconfirmedEnd()
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// awaitWithdrawal delays a canceled acquire, because the program may exit next, and a waiter that is still queued could
+// then get the lock. The argument is the value of driver.received when the acquire began.
+func (s *session) awaitWithdrawal(received int64) {
+	ctx, cancel := until(context.Background(), s.ended)
+	defer cancel()
+	if sleep(ctx, silentGrace); s.driver.received.Load() != received {
+		sleep(ctx, cancelGrace-silentGrace)
 	}
 }
 

@@ -36,6 +36,8 @@ type simulation struct {
 	lockCount atomic.Int64
 
 	acceptsReports bool
+	leader         string
+	clusterIDs     map[string]string // By node.
 
 	mu         sync.Mutex
 	network    network
@@ -247,7 +249,7 @@ func (s *simulation) openStreams() {
 		if items, err := readItems(pipe); err != nil || items[0].Status != http.StatusNoContent {
 			return nil, dialError{errStreamClosed, manager.Unreachable}
 		}
-		state := &nodeState{NodeID: pipe.node, Ready: true}
+		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, ClusterID: s.clusterIDs[pipe.node], Ready: true}
 		state.Limits.MessageBytes, state.Limits.MessageRequests, state.Limits.IdleMs = 1<<20, 1024, 30000
 		if s.acceptsReports {
 			state.Limits.Losses = new(int)

@@ -50,6 +50,7 @@ func (c *connection) runStream() {
 	s := &stream{connection: c, socket: socket, wake: make(chan struct{}, 1)}
 	d.locked(func() {
 		c.stream = s
+		c.recordMessage()
 		s.setState(manager.Opened, socket.state)
 	})
 	d.running.spawn(func() { fail(s.write()) })
@@ -61,6 +62,7 @@ func (s *stream) setState(event manager.EventType, state *nodeState) {
 	previous := s.state.Swap(state)
 	if s.ctx.Err() == nil {
 		s.driver.observer.setState(s.connection, state)
+		s.compareClusters()
 	}
 	s.report(manager.Event{Type: event, NodeState: manager.NodeState{
 		Node: state.NodeID, Leader: state.LeaderID, IsReady: state.Ready, IdleMillis: state.Limits.IdleMs,
@@ -69,6 +71,22 @@ func (s *stream) setState(event manager.EventType, state *nodeState) {
 	if d := s.driver; hasNewLeader && d.active == s.connection {
 		resend(d.requests, (*call).isBackingOff)
 		resend(d.waits, (*call).isBackingOff)
+	}
+}
+
+// compareClusters warns once per client if another open stream reaches a different cluster. A changed ID alone is no
+// error, because a restore changes it.
+func (s *stream) compareClusters() {
+	d, id := s.driver, s.state.Load().ClusterID
+	for _, other := range d.connections {
+		if d.hasWarnedOfClusters || id == "" || other.stream == nil || !other.isManaged() || !s.isManaged() {
+			continue
+		}
+		if otherID := other.stream.state.Load().ClusterID; otherID != "" && otherID != id {
+			d.hasWarnedOfClusters = true
+			go d.logf("holdfast: the addresses reach different clusters, which grant the same lock independently: "+
+				"%v is in cluster %s, and %v is in cluster %s", other.node, otherID, s.node, id)
+		}
 	}
 }
 
@@ -159,6 +177,7 @@ func (s *stream) read() error {
 func (s *stream) deliver(items []*item) (noticed map[string]bool) {
 	s.driver.mu.Lock()
 	defer s.driver.mu.Unlock()
+	s.recordMessage()
 	for _, item := range items {
 		switch {
 		case item == nil:

@@ -24,6 +24,7 @@ type messageConn interface {
 // A nodeState is the content of a node event.
 type nodeState struct {
 	NodeID, LeaderID string
+	ClusterID        string // Empty if the node has not confirmed it, or runs a release before 0.6.0.
 	Ready            bool
 	Limits           struct {
 		MessageBytes, MessageRequests int

@@ -190,6 +190,18 @@ func TestEnvironmentDisablesStreamingAndAnInvalidValueIsLogged(t *testing.T) {
 	}
 }
 
+func TestConfigOrEnvironmentDisablesTheSpareAndAnInvalidValueIsLogged(t *testing.T) {
+	for value, isOff := range map[string]bool{"": false, "true": false, "0": true, "False": true, "no": false} {
+		t.Setenv("HOLDFAST_SPARE", value)
+		for _, isDisabled := range []bool{false, true} {
+			hasWarned := false
+			config := Config{DisableSpare: isDisabled, Logf: func(string, ...any) { hasWarned = true }}
+			wantEqual(t, value, config.disablesSpare(), isOff || isDisabled)
+			wantEqual(t, "warning for "+value, hasWarned, value == "no")
+		}
+	}
+}
+
 func TestRetryBehindOneAddressReachesAnotherNodeDespiteAHangingDial(t *testing.T) {
 	s := newScript(t)
 	s.handshake = func(_ http.ResponseWriter, r *http.Request, node string) bool {

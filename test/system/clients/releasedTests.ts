@@ -124,6 +124,13 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     ["session_pool_test.go", "TestSessionBeyondThePoolLimitIsEnded"],
     // An idle session whose stream has closed now expires, instead of being ended over HTTP.
     ["session_pool_test.go", "TestCloseEndsIdleSessionsAndConnectionsAndLaterWorkStillReleases"]
+  ],
+  "0.5.0": [
+    // A pause has a new wording, and total silence was diagnosed as `slow`.
+    ["diagnosis_test.go", "TestDiagnosisNamesWhatTheClientObserved"],
+    // A report waited for the next request.
+    ["diagnosis_test.go", "TestLossesAreReportedInBatchesAndAgainOnlyIfTheConnectionCloses"],
+    ["diagnosis_test.go", "TestCloseReportsALossOnlyToANodeThatAcceptsItAndNeedsNoResponse"]
   ]
 }
 
