@@ -18,10 +18,10 @@ public interface Diagnosis extends Serializable {
     /** Returns the time from the sending of the last successful renewal until the loss. */
     Duration sinceRenewal();
 
-    /** Returns how long this process did not run during that time. */
+    /** Returns how long this process was paused or blocked during that time. */
     Duration pause();
 
-    /** Returns the latest error of each node during that time, by node ID or address. */
+    /** Returns the latest error at each address during that time, by node ID if a node returned it. */
     Map<String, String> failures();
 
     /** Returns who force-released the lock, or an empty string. */

@@ -65,7 +65,8 @@ public interface HoldfastClient extends AutoCloseable {
      * @throws RejectedException if the wait limit has passed, or if the wait could never end because of a lock that
      *     this thread holds
      * @throws InterruptedException if the thread is interrupted; the request has then left the queue, unless the
-     *     cluster needs over half a second to confirm that
+     *     cluster needs over half a second to confirm that, or over 100 ms if the node has sent nothing since the call
+     *     began. The withdrawal then continues, and {@link #close} waits for it
      */
     HoldfastLock acquire(String name, LockOptions options) throws InterruptedException;
 
@@ -328,6 +329,7 @@ public interface HoldfastClient extends AutoCloseable {
         private @Nullable Path keyFile;
         private @Nullable String caFile;
         private @Nullable Boolean streaming;
+        private @Nullable Boolean spare;
 
         private Builder() {}
 
@@ -403,13 +405,23 @@ public interface HoldfastClient extends AutoCloseable {
         }
 
         /**
+         * Sets whether the client keeps a second WebSocket for failover. Disable it if a proxy limits connections; a
+         * failover then has to wait for a new connection. The default is true, unless {@code HOLDFAST_SPARE} is {@code
+         * false}.
+         */
+        public Builder spare(boolean spare) {
+            this.spare = spare;
+            return this;
+        }
+
+        /**
          * Creates the client. It connects when it is first used.
          *
          * @throws IllegalArgumentException if a URL is invalid, or the key or CA file is unreadable or invalid
          */
         public HoldfastClient build() {
             return DefaultClient.create(
-                    new Settings(nodes, ttl, label, key, keyFile, caFile, streaming, System::getenv));
+                    new Settings(nodes, ttl, label, key, keyFile, caFile, streaming, spare, System::getenv));
         }
     }
 }

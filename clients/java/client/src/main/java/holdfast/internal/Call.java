@@ -149,10 +149,13 @@ final class Call {
             }
         } else if (isSuccess || (isLatest(attempt) && response.isFinalRejection())) {
             cluster.accessFailures.record(sent, response);
+            if (sent.op() == Op.RENEW && response.deniesAccess()) {
+                cluster.outage.record(attempt.connection, response);
+            }
             cluster.dispatcher.onAnswered(attempt, response);
             result.complete(response);
         } else if (isLatest(attempt)) {
-            cluster.outage.record(response);
+            cluster.outage.record(attempt.connection, response);
             overloaded = response.status() == 429 && response.isProblem() ? response : null;
             long delay = countFailure(attempt);
             if (response.status() != 429) {

@@ -39,6 +39,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
         this.scheduler = cluster.scheduler;
         this.id = id;
         this.node = node;
+        cluster.outage.onSend(node);
     }
 
     /** Queues an attempt. Its result arrives in a later task. */
@@ -61,6 +62,10 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
         return hasOpened && !isClosed;
     }
 
+    final boolean isDraining() {
+        return drainTimer != null;
+    }
+
     final boolean hasRequests() {
         return !requests.isEmpty();
     }
@@ -71,6 +76,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
 
     final void send(Attempt attempt) {
         (attempt.call.lane == Lane.WAIT ? waits : requests).add(attempt);
+        cluster.outage.onSend(node);
         enqueue(attempt);
     }
 
@@ -139,6 +145,9 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
             boolean isReplaced = error == null && request.isWait() && response.is("outcome-unknown");
             if (!sent.isCancelled() && !isReplaced && (error != null || response.status() >= 500)) {
                 cluster.transport.discardConnections(node, sentAt);
+            }
+            if (error == null) {
+                cluster.driver.onMessage(this);
             }
             if (error == null && response.api() > 0) {
                 onApiVersion(response.api());

@@ -44,6 +44,8 @@ final class Driver {
     /** Whether the client has left {@link #serving} without a fault. */
     private boolean hasLeftFreely;
 
+    private boolean hasWarnedOfClusters;
+    private long received;
     private Timer timer = Timer.NONE;
     private long tickAt = NEVER;
     private long warmAt;
@@ -76,6 +78,11 @@ final class Driver {
         return failovers.get();
     }
 
+    /** Returns the number of messages that have arrived on an active connection. */
+    long received() {
+        return received;
+    }
+
     /** Calls the listener whenever another node starts to serve the client. The result unsubscribes it. */
     Runnable subscribe(Runnable listener) {
         listeners.add(listener);
@@ -85,8 +92,8 @@ final class Driver {
     /** Ensures a tick soon after a new call. The first call of a disconnected client dials at once. */
     void wake(boolean isFirst) {
         if (manager == null) {
-            manager =
-                    new ConnectionManager(new ConnectionManager.Options(dialer != null, true, true, scheduler.seed()));
+            manager = new ConnectionManager(new ConnectionManager.Options(
+                    dialer != null, true, cluster.transport.keepsSpare(), scheduler.seed()));
             warmAt = scheduler.now() + cluster.transport.warmUpTime();
             reportAddresses();
             tick();
@@ -165,6 +172,26 @@ final class Driver {
         report(load);
     }
 
+    /** Called for each response and event, whatever its content. */
+    void onMessage(Connection connection) {
+        cluster.outage.onMessage();
+        if (connection == active) {
+            received++;
+        }
+    }
+
+    /** Warns once if another open stream reaches a different cluster. A restore changes the ID, and is no error. */
+    void compareClusters(StreamConnection stream) {
+        for (Connection connection : connections.values()) {
+            if (!hasWarnedOfClusters && connection instanceof StreamConnection other && other.conflictsWith(stream)) {
+                hasWarnedOfClusters = true;
+                scheduler.warn("the addresses reach different clusters, which grant the same lock independently: "
+                        + "%s is in cluster %s, and %s is in cluster %s"
+                                .formatted(other.node, other.clusterId, stream.node, stream.clusterId));
+            }
+        }
+    }
+
     void onProgress(Connection connection) {
         if (serving != connection && serving != null && !serving.hasSameNodeAs(connection)) {
             failovers.addAndGet(hasLeftFreely ? 0 : 1);
@@ -179,6 +206,9 @@ final class Driver {
         // While plain HTTP is in use, a refused upgrade explains no outage or loss.
         if (failure != Event.Failure.REFUSED || !(active instanceof HttpConnection)) {
             cluster.outage.record(connection.node, cause);
+        }
+        if (failure == Event.Failure.REFUSED) {
+            onMessage(connection);
         }
         deactivate(connection);
         report(new Event.Closed(connection.id, failure));

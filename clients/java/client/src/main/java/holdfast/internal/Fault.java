@@ -5,6 +5,7 @@ import holdfast.internal.manager.Event.Failure;
 /** A failure at one node, as a diagnosis states it. */
 record Fault(Kind kind, String text) {
     static final Fault NO_LEADER = new Fault(Kind.NO_LEADER, "no-leader");
+    static final Fault NO_RESPONSE = new Fault(Kind.UNREACHABLE, "no response");
 
     enum Kind {
         CREDENTIALS,

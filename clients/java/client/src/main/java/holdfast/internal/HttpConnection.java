@@ -77,6 +77,7 @@ final class HttpConnection extends Connection {
             if (error != null || Response.isTransient(response.status())) {
                 fail(error != null ? error : new IOException("status " + response.status()));
             } else if (!isClosed) {
+                cluster.driver.onMessage(this);
                 drain();
                 cluster.driver.report(new Event.Opened(id, state));
             }

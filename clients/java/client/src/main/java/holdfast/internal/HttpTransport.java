@@ -51,6 +51,7 @@ final class HttpTransport implements Transport {
 
     private final Scheduler scheduler;
     private final boolean allowsStreaming;
+    private final boolean keepsSpare;
     private final boolean expectsTls;
     private final AtomicBoolean hasWarned = new AtomicBoolean();
     private final Map<Node, Pools> connections = new ConcurrentHashMap<>();
@@ -62,6 +63,7 @@ final class HttpTransport implements Transport {
         label = settings.labelOrDefault();
         identity = identityOf(label);
         allowsStreaming = settings.streamingOrDefault(scheduler);
+        keepsSpare = settings.spareOrDefault(scheduler);
         expectsTls = !settings.caFileOrDefault().isEmpty();
         if (settings.urls().stream().anyMatch(url -> new Node(url, null).isEncrypted())) {
             try {
@@ -108,6 +110,11 @@ final class HttpTransport implements Transport {
         return allowsStreaming
                 ? (node, onMessage, onClose) -> new JdkSocket(scheduler, this, node, onMessage).open(onClose)
                 : null;
+    }
+
+    @Override
+    public boolean keepsSpare() {
+        return keepsSpare;
     }
 
     @Override

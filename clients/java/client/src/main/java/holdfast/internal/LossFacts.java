@@ -7,6 +7,7 @@ import java.math.RoundingMode;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.StringJoiner;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What the client has observed since the start of a lease that is now lost.
  *
+ * @param silent the addresses that were tried, if nothing has arrived on any connection for half of the TTL
  * @param notice the latest revocation notice, or an empty object
  * @param expiry the {@code session-expired} problem, if a node returned it before the lease ran out
  */
@@ -25,6 +27,7 @@ record LossFacts(
         long sinceRenewal,
         long pause,
         SortedMap<String, Fault> faults,
+        List<String> silent,
         boolean hasOpenStream,
         boolean isRenewalPending,
         Json notice,
@@ -48,8 +51,8 @@ record LossFacts(
         } else if (reason == Reason.MAX_HOLD) {
             return result("max-hold", "it reached its maximum hold of " + seconds(claim.maxHold()));
         } else if (2 * pause >= claim.ttl()) {
-            String ttl = seconds(claim.ttl());
-            return result("paused", "this process did not run for " + seconds(pause) + ", and the TTL is " + ttl);
+            String ttl = ", and the TTL is " + seconds(claim.ttl());
+            return result("paused", "this process was paused or blocked for " + seconds(pause) + ttl);
         } else if (reason == Reason.NO_PROGRESS) {
             long timeout = claim.options().progress().map(Millis::of).orElse(0L);
             return result("no-progress", "its work reported no progress within " + seconds(timeout));
@@ -59,7 +62,8 @@ record LossFacts(
             return result("unknown", "the cluster ended its session, and the cause is unknown");
         } else if (has(Fault.Kind.NO_LEADER)) {
             return unrenewed("no-leader", "and a node reported that it had no leader");
-        } else if (has(Fault.Kind.UNREACHABLE) && !has(Fault.Kind.SLOW) && !hasOpenStream) {
+        } else if (!has(Fault.Kind.SLOW) && (!silent.isEmpty() || (has(Fault.Kind.UNREACHABLE) && !hasOpenStream))) {
+            silent.forEach(address -> faults.putIfAbsent(address, Fault.NO_RESPONSE));
             return unrenewed("unreachable", "and no node was reachable");
         } else if (isRenewalPending || !faults.isEmpty()) {
             return unrenewed("slow", "because responses were late or missing");

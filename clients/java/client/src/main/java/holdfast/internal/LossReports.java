@@ -33,33 +33,49 @@ final class LossReports {
         this.cluster = cluster;
     }
 
+    /** Reports the loss at once if there is a connection, because a program often exits or idles after a loss. */
     void add(Loss loss) {
         if (queue.size() < MAX_QUEUED) {
             queue.add(loss);
+            cluster.scheduler.execute(this::send); // Losses that are already due share the batch.
         }
     }
 
     /** Sends a batch if a node's response shows that the active connection works. */
     void onResponse(Connection connection, long status) {
-        if (status != 401 && status != 429 && status < 500 && connection == cluster.driver.active()) {
-            send();
+        if (showsService(status) && connection == cluster.driver.active()) {
+            send(true);
         }
     }
 
+    private static boolean showsService(long status) {
+        return status != 401 && status != 429 && status < 500;
+    }
+
     void send() {
+        send(false);
+    }
+
+    /**
+     * Unless the node has just served this client, the fault that caused the loss may still last, and so only a
+     * definite response removes the batch from the queue.
+     */
+    private void send(boolean wasServed) {
         Connection active = cluster.driver.active();
         if (queue.isEmpty() || active == null || !active.report.isDone()) {
             return;
         }
         if (!active.acceptsReports) {
-            queue.clear();
+            if (wasServed) { // Before its first response, the version of a node is unknown.
+                queue.clear();
+            }
             return;
         }
         List<Loss> batch = queue.stream().limit(BATCH_SIZE).toList();
         var losses = batch.stream().map(loss -> loss.encode(cluster.scheduler.now()));
         active.report = active.sendReport(new Request(Op.REPORT, new Json().with("losses", losses.toList())));
         cluster.scheduler.whenOnLoop(active.report, (status, error) -> {
-            if (error == null) {
+            if (error == null && (wasServed || showsService(status))) {
                 queue.removeAll(batch);
                 onResponse(active, status);
             }

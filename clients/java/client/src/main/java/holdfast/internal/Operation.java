@@ -23,6 +23,8 @@ final class Operation<T> {
     static final long GRACE = 1_000;
     /** How long a blocking call that was canceled waits for its cleanup. */
     static final long CLEANUP_TIMEOUT = 500;
+    /** Replaces {@link #CLEANUP_TIMEOUT} if the node has sent nothing since the call began. */
+    static final long SILENT_CLEANUP_TIMEOUT = 100;
 
     private static final AtomicLong CREATED = new AtomicLong();
 
@@ -42,6 +44,8 @@ final class Operation<T> {
     private volatile boolean outlastsClose;
     /** The result of a blocking call only wakes its thread, so it needs no worker. */
     private volatile boolean isBlocking;
+    /** Only the event loop uses this field. */
+    private long receivedAtStart;
 
     Operation(Cluster cluster, long timeout, Supplier<CompletableFuture<T>> startWork) {
         this(cluster, timeout, startWork, value -> {});
@@ -114,17 +118,27 @@ final class Operation<T> {
     }
 
     private void awaitCleanup() {
+        try {
+            Futures.getUninterruptibly(cleanUp(), CLEANUP_TIMEOUT);
+        } catch (ExecutionException | TimeoutException e) {
+            // The cleanup continues in the background, and closing the client waits for it.
+        }
+    }
+
+    /** Ends canceled work. The result completes after its cleanup, or earlier if the node is silent. */
+    CompletableFuture<Boolean> cleanUp() {
         var pending = cleanup;
         if (pending == null) {
-            return;
+            return CompletableFuture.completedFuture(true);
         }
-        try {
-            var done = CompletableFuture.runAsync(this::finish, scheduler::execute)
-                    .thenComposeAsync(finished -> pending.get(), scheduler::execute);
-            Futures.getUninterruptibly(done, CLEANUP_TIMEOUT);
-        } catch (ExecutionException | TimeoutException e) {
-            // The cleanup continues in the background.
-        }
+        var done = CompletableFuture.runAsync(this::finish, scheduler::execute)
+                .thenComposeAsync(finished -> pending.get(), scheduler::execute);
+        scheduler.execute(() -> scheduler.schedule(SILENT_CLEANUP_TIMEOUT, () -> {
+            if (cluster.driver.received() == receivedAtStart) {
+                done.complete(false);
+            }
+        }));
+        return done;
     }
 
     void onClose() {
@@ -156,6 +170,7 @@ final class Operation<T> {
         if (result.isDone()) {
             return;
         }
+        receivedAtStart = cluster.driver.received();
         CompletableFuture<T> started =
                 cluster.isClosed() && !outlastsClose ? CompletableFuture.failedFuture(closed()) : startWork.get();
         work = started;

@@ -5,6 +5,7 @@ import holdfast.internal.manager.Event.NodeState;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -20,15 +21,21 @@ final class Outage {
 
     private final Scheduler scheduler;
     private final Map<Node, Entry> failures = new ConcurrentHashMap<>();
-    private final Map<Node, String> nodeIds = new ConcurrentHashMap<>();
+    /** The addresses to which a dial or request was sent after the latest message. */
+    private final Set<Node> unanswered = ConcurrentHashMap.newKeySet();
+
     private final Map<Connection, NodeState> openStreams = new ConcurrentHashMap<>();
+    /** When the latest message arrived on any connection. */
+    private volatile long receivedAt;
     /** A time at which the cluster is known to have worked. */
     private long workedAt;
 
     private boolean hasWarned;
     private long quietUntil;
 
-    private record Entry(long at, String text, @Nullable Throwable cause, Fault fault) {}
+    /** The name is the ID of the node that has returned the failure, or else the address. */
+    private record Entry(
+            long at, String name, String text, @Nullable Throwable cause, Fault fault) {}
 
     Outage(Scheduler scheduler) {
         this.scheduler = scheduler;
@@ -37,21 +44,32 @@ final class Outage {
     void record(Node node, Throwable error) {
         Throwable cause = Futures.unwrap(error);
         String text = Objects.requireNonNullElseGet(cause.getMessage(), cause::toString);
-        failures.put(node, new Entry(scheduler.now(), text, cause, Fault.of(cause, text)));
+        failures.put(node, new Entry(scheduler.now(), node.authority(), text, cause, Fault.of(cause, text)));
     }
 
-    void record(Response response) {
+    /** Names a node only for its own response, because the address may be that of a failed load balancer. */
+    void record(Connection connection, Response response) {
         String text = "status " + response.status() + " " + response.body().string("detail");
-        failures.put(response.node(), new Entry(scheduler.now(), text.strip(), null, Fault.of(response)));
+        boolean isFromNode = connection instanceof StreamConnection && response.isProblem();
+        String name = isFromNode ? connection.state.node() : connection.node.authority();
+        failures.put(connection.node, new Entry(scheduler.now(), name, text.strip(), null, Fault.of(response)));
+    }
+
+    void onSend(Node node) {
+        unanswered.add(node);
+    }
+
+    void onMessage() {
+        receivedAt = scheduler.now();
+        unanswered.clear();
     }
 
     void retain(List<Node> nodes) {
         failures.keySet().retainAll(nodes);
-        nodeIds.keySet().retainAll(nodes);
+        unanswered.retainAll(nodes);
     }
 
     void onState(StreamConnection stream) {
-        nodeIds.put(stream.node, stream.state.node());
         openStreams.put(stream, stream.state);
     }
 
@@ -64,12 +82,18 @@ final class Outage {
         return !openStreams.isEmpty();
     }
 
+    /** Returns the addresses that were tried if nothing has arrived for this long. Any thread may call this method. */
+    List<String> silentFor(long duration) {
+        boolean isSilent = scheduler.now() - receivedAt >= duration;
+        return isSilent ? unanswered.stream().map(Node::authority).toList() : List.of();
+    }
+
     /** Returns the latest fault of each node, by its ID or address. Any thread may call this method. */
     SortedMap<String, Fault> faultsSince(long start) {
         var faults = new TreeMap<String, Fault>();
         failures.forEach((node, entry) -> {
             if (entry.at >= start) {
-                faults.put(nodeIds.getOrDefault(node, node.authority()), entry.fault);
+                faults.put(entry.name, entry.fault);
             }
         });
         openStreams.values().stream()

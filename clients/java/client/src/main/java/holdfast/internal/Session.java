@@ -220,9 +220,6 @@ final class Session {
         isRenewalPending = true;
         return Futures.map(track(renewals, sendRenewal(lane, fields, Millis.FOREVER)), response -> {
             isRenewalPending = false;
-            if (response.deniesAccess()) {
-                cluster.outage.record(response);
-            }
             if (!response.isRejection()) {
                 hasLongTtl &= number != seq || !restoresTtl;
                 extend(response.sentAt(), response.body());
@@ -259,6 +256,7 @@ final class Session {
                 now - start,
                 cluster.pauses.totalSince(start, now),
                 cluster.outage.faultsSince(start),
+                cluster.outage.silentFor(claim.ttl() / 2),
                 cluster.outage.hasOpenStream(),
                 isRenewalPending,
                 latestNotice,

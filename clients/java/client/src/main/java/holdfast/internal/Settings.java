@@ -23,6 +23,7 @@ public record Settings(
         @Nullable Path keyFile,
         @Nullable String caFile,
         @Nullable Boolean streaming,
+        @Nullable Boolean spare,
         Function<String, @Nullable String> environment) {
     /** The value of {@link #caFile} that selects the JVM's trust store. */
     public static final String DEFAULT_CAS = "default";
@@ -38,12 +39,18 @@ public record Settings(
     }
 
     boolean streamingOrDefault(Scheduler log) {
-        if (streaming != null) {
-            return streaming;
-        }
-        String value = variable("HOLDFAST_STREAMING").strip().toLowerCase(Locale.ROOT);
+        return streaming != null ? streaming : isOn("HOLDFAST_STREAMING", log);
+    }
+
+    boolean spareOrDefault(Scheduler log) {
+        return spare != null ? spare : isOn("HOLDFAST_SPARE", log);
+    }
+
+    /** Returns true unless the variable is set to false. */
+    private boolean isOn(String name, Scheduler log) {
+        String value = variable(name).strip().toLowerCase(Locale.ROOT);
         if (!List.of("", "true", "1", "false", "0").contains(value)) {
-            log.warn("ignoring HOLDFAST_STREAMING=" + value + ": the value must be true or false");
+            log.warn("ignoring " + name + "=" + value + ": the value must be true or false");
         }
         return !value.equals("false") && !value.equals("0");
     }

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** One connection to the streaming API. It batches requests, matches their responses, and keeps its key current. */
@@ -34,6 +35,9 @@ final class StreamConnection extends Connection {
 
     /** An operation that belongs to this stream, and is never retried. */
     private record Control(String op, Json fields, Consumer<Json> onReply) {}
+
+    /** Empty if the node has not confirmed it, or runs a release before 0.6.0. */
+    String clusterId = "";
 
     private final Dialer.Socket socket;
     // The queues, in the order in which they fill a message.
@@ -65,6 +69,12 @@ final class StreamConnection extends Connection {
 
     boolean hasSessionLimit() {
         return limits.has("sessions");
+    }
+
+    /** Returns whether both streams are in use, and are known to reach different clusters. */
+    boolean conflictsWith(StreamConnection other) {
+        return Stream.of(this, other).noneMatch(each -> each.clusterId.isEmpty() || each.isDraining())
+                && !clusterId.equals(other.clusterId);
     }
 
     @Override
@@ -108,6 +118,7 @@ final class StreamConnection extends Connection {
     /** Sends an operation on this stream only. If the stream closes first, the callback does not run. */
     void control(String op, Json fields, Consumer<Json> onReply) {
         controls.add(new Control(op, fields, onReply));
+        cluster.outage.onSend(node);
         scheduleWrite();
     }
 
@@ -185,6 +196,7 @@ final class StreamConnection extends Connection {
     }
 
     private void receive(List<Json> message) {
+        cluster.driver.onMessage(this);
         var noticed = new HashSet<String>();
         for (int i = 0; i < message.size() && !isClosed; i++) {
             Json item = message.get(i);
@@ -218,7 +230,9 @@ final class StreamConnection extends Connection {
         long idleLimit = limits.number("idleMs") > 0 ? limits.number("idleMs") : NEVER;
         state = new NodeState(event.string("nodeId"), leader, event.isTrue("ready"), idleLimit);
         acceptsReports = limits.has("losses");
+        clusterId = event.string("clusterId");
         cluster.outage.onState(this);
+        cluster.driver.compareClusters(this);
         cluster.driver.report(isFirst ? new Event.Opened(id, state) : new Event.NodeChanged(id, state));
         if (hasNewLeader && this == cluster.driver.stream()) {
             cluster.dispatcher.forEachRunning(Call::endBackoff);

@@ -16,6 +16,11 @@ interface Transport {
         return null;
     }
 
+    /** Returns whether the client keeps a second stream for failover. */
+    default boolean keepsSpare() {
+        return true;
+    }
+
     /** Returns how long the next dial may take for reasons within this process. */
     default long warmUpTime() {
         return 0;

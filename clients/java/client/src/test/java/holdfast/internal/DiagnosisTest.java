@@ -67,14 +67,17 @@ class DiagnosisTest {
     void pauseOutranksMissingProgress() {
         options.progress(Duration.ofMillis(500));
         assertLoss(
-                client, () -> sim.suspend(16_200), "paused", "this process did not run for 16.2 s, and the TTL is 6 s");
+                client,
+                () -> sim.suspend(16_200),
+                "paused",
+                "this process was paused or blocked for 16.2 s, and the TTL is 6 s");
     }
 
     @Test
     void pauseIsDiagnosedBeforeTheNextTick() {
         var lock = (DefaultLock) sim.hold(client, "x");
         sim.suspend(10_100);
-        assertThat(lock.loss()).hasMessageContaining("did not run for 10 s");
+        assertThat(lock.loss()).hasMessageContaining("was paused or blocked for 10 s");
     }
 
     @ParameterizedTest
@@ -94,13 +97,32 @@ class DiagnosisTest {
     }
 
     @Test
-    void unreachableNodesAreGroupedByTheirError() {
+    void failedDialsAreNamedByTheirAddressesAndGroupedByTheirError() {
+        nodes.route = host -> "node-" + host;
         Runnable stop = () -> {
             nodes.dialError = new ConnectException("refused");
             nodes.dials.get(0).close();
         };
         String detail = "no renewal succeeded for 5.4 s, and no node was reachable (a, b: refused)";
         assertThat(assertLoss(client, stop, "unreachable", detail).failures()).containsOnlyKeys("a", "b");
+    }
+
+    @Test
+    void networkThatDropsEveryPacketIsUnreachableAndListsTheSilentAddresses() {
+        nodes.route = host -> "node-" + host;
+        nodes.forwardingTo(sim.network);
+        Runnable cut = () -> {
+            nodes.frozen.addAll(List.of("node-a", "node-b"));
+            sim.freeze("a", "b");
+        };
+        String detail = "no renewal succeeded for 5.4 s, and no node was reachable (a, b: no response)";
+        assertLoss(client, cut, "unreachable", detail);
+    }
+
+    @Test
+    void silenceOverHttpIsUnreachable() {
+        String detail = "no renewal succeeded for 13.5 s, and no node was reachable (a, b: no response)";
+        assertLoss(sim.client("a", "b"), () -> sim.freeze("a", "b"), "unreachable", detail);
     }
 
     @ParameterizedTest
@@ -124,15 +146,13 @@ class DiagnosisTest {
         IntStream.range(0, count).forEach(i -> sim.hold(client, "x" + i));
         sim.suspend(TTL);
         sim.advance(1_000);
-        assertThat(nodes.received("report")).isEmpty();
     }
 
     @ParameterizedTest
     @CsvSource({"true, 1000", "false, 0"})
-    void upTo1000LossesAreReportedInBatchesAfterTheNextResponseIfTheNodeAcceptsThem(boolean accepts, int reported) {
+    void upTo1000LossesAreReportedAtOnceInBatchesIfTheNodeAcceptsThem(boolean accepts, int reported) {
         nodes.acceptsReports = accepts;
         loseLocks(1_001);
-        sim.result(client.holdersAsync("x"));
         assertThat(nodes.received("report"))
                 .map(each -> each.fields().objects("losses"))
                 .allMatch(batch -> batch.size() <= 16)
@@ -155,11 +175,37 @@ class DiagnosisTest {
         assertThat(nodes.connectedNodes()).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"401, 2", "429, 2", "502, 2", "400, 1"})
+    void reportThatMeetsAFaultIsRepeatedOnceAfterTheNextResponse(int status, int reports) {
+        nodes.acceptsReports = true;
+        nodes.nextReply.put("report", new Json().with("status", status));
+        loseLocks(1);
+        assertThat(nodes.received("report")).hasSize(1);
+        for (int i = 0; i < 2; i++) {
+            nodes.nextReply.put("report", new Json().with("status", status));
+            sim.result(client.holdersAsync("x"));
+        }
+        assertThat(nodes.received("report")).hasSize(reports);
+    }
+
+    @Test
+    void lossStaysQueuedWhileTheVersionOfAnHttpConnectionIsUnknown() {
+        var owner = sim.client("a");
+        sim.hold(owner, "x");
+        sim.freeze("a");
+        sim.advance(Simulation.TTL);
+        sim.faults.put("a", sim.responding(null, 200, Response.REPORT_API, 0, "{holders: []}"));
+        sim.result(owner.holdersAsync("x"));
+        assertThat(sim.sent(Op.REPORT)).hasSize(1);
+    }
+
     @Test
     void rejectedCredentialsOutrankAMissingLeaderAtTheSameNode() {
+        nodes.route = host -> "node-" + host;
         nodes.leader = "";
         nodes.forwardingTo(sim.network);
-        String detail = "the client's credentials were rejected (a: forbidden)";
+        String detail = "the client's credentials were rejected (node-a: forbidden)";
         assertLoss(nodes.client("a"), () -> sim.reject(Op.RENEW, 403, "forbidden"), "credentials", detail);
     }
 

@@ -10,11 +10,14 @@ import holdfast.LockOptions;
 import holdfast.internal.ScriptedStreams.Received;
 import java.net.ConnectException;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The safety rules of the driver, and the load that a client causes during an outage. */
 class DriverTest {
@@ -39,6 +42,68 @@ class DriverTest {
         sim.advance(12_000);
         assertThat(nodes.connectedNodes()).containsExactly("a", "b");
         return lock;
+    }
+
+    @Test
+    void holderWithoutASpareHasOneConnectionAndStillFailsOver() {
+        nodes.keepsSpare = false;
+        var lock = sim.hold(client, "x");
+        sim.advance(60_000);
+        assertThat(nodes.dials).hasSize(1);
+        nodes.frozen.add("a");
+        sim.advance(60_000);
+        assertThat(lock.isHeld()).isTrue();
+        assertThat(nodes.connectedNodes()).containsExactly("b");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"one, two, 1", "one, one, 0", ", two, 0", "one, , 0"})
+    void clientWarnsOnceIfItsActiveAndSpareConnectionsReachDifferentClusters(String a, String b, int warnings) {
+        Optional.ofNullable(a).ifPresent(id -> nodes.clusterIds.put("a", id));
+        Optional.ofNullable(b).ifPresent(id -> nodes.clusterIds.put("b", id));
+        var lock = holdWithSpare();
+        nodes.dials.forEach(dial -> dial.pushState(true));
+        sim.advance(0);
+        assertThat(sim.warnings)
+                .hasSize(warnings)
+                .allMatch(text -> text.endsWith("http://a is in cluster one, and http://b is in cluster two"));
+        assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
+    void changedClusterIdAloneCausesNoWarning() {
+        nodes.clusterIds.putAll(Map.of("a", "one", "b", "two", "c", "two"));
+        sim.hold(client, "x");
+        nodes.dials.get(0).close();
+        sim.advance(60_000);
+        assertThat(nodes.connectedNodes()).containsExactly("b", "c");
+        assertThat(sim.warnings).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void canceledAcquireStopsAwaitingItsWithdrawalAfter100MillisecondsOnlyIfTheNodeHasSentNothing(boolean isSilent) {
+        var engine = new Engine(Simulation.urls("a"), "test", sim, nodes);
+        var claim = new Claim("x", LockOptions.defaults(), TTL, Millis.FOREVER, List.of());
+        sim.result(sim.result(engine.acquire(claim).start()).releaseAsync()); // The next acquire reuses the session.
+        nodes.withheld.addAll(List.of("acquire", "end"));
+        var acquire = engine.acquire(claim);
+        acquire.start();
+        sim.advance(100);
+        if (!isSilent) {
+            nodes.dials.get(0).pushState(true);
+        }
+        acquire.result.cancel(false);
+        var cleanup = acquire.cleanUp();
+        sim.advance(99);
+        assertThat(cleanup).isNotDone();
+        sim.advance(1);
+        assertThat(cleanup.isDone()).isEqualTo(isSilent);
+        sim.result(engine.stop());
+        assertThat(nodes.connectedNodes()).containsExactly("a");
+        nodes.last("end").reply(nodes.success("end"));
+        sim.advance(0);
+        assertThat(nodes.connectedNodes()).isEmpty();
     }
 
     @Test

@@ -33,6 +33,9 @@ final class ScriptedStreams implements Transport, Dialer {
     /** Replaces the next response on a stream to an operation. */
     final Map<String, Json> nextReply = new HashMap<>();
 
+    /** The cluster ID that each node states, if any. */
+    final Map<String, String> clusterIds = new HashMap<>();
+
     /** Returns the ID of the node that a dial to a host reaches. */
     UnaryOperator<String> route = host -> host;
 
@@ -41,6 +44,7 @@ final class ScriptedStreams implements Transport, Dialer {
 
     boolean isHttpDown;
     boolean acceptsReports;
+    boolean keepsSpare = true;
     String leader = "a";
     String sessionLimit = "null";
     String newKey = "";
@@ -110,6 +114,11 @@ final class ScriptedStreams implements Transport, Dialer {
     }
 
     @Override
+    public boolean keepsSpare() {
+        return keepsSpare;
+    }
+
+    @Override
     public Socket dial(Node node, Consumer<List<Json>> onMessage, Consumer<Throwable> onClose) {
         var connection = new Connection(route.apply(node.url().getHost()), onMessage, onClose);
         if (dialError != null) {
@@ -174,6 +183,9 @@ final class ScriptedStreams implements Transport, Dialer {
         void pushState(boolean isReady) {
             var event = Json.parse("{limits: {messageBytes: %d, messageRequests: %d, idleMs: 30000, sessions: %s%s}}"
                     .formatted(MESSAGE_BYTES, MESSAGE_REQUESTS, sessionLimit, acceptsReports ? ", losses: 16" : ""));
+            if (clusterIds.containsKey(nodeId)) {
+                event.with("clusterId", clusterIds.get(nodeId));
+            }
             push(event.with("event", "node")
                     .with("nodeId", nodeId)
                     .with("leaderId", leader)

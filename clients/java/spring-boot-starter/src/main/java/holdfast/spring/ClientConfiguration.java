@@ -29,7 +29,8 @@ final class ClientConfiguration {
         var builder = HoldfastClient.builder()
                 .nodes(properties.urls())
                 .ttl(properties.ttl())
-                .streaming(properties.streaming());
+                .streaming(properties.streaming())
+                .spare(properties.spare());
         Optional.ofNullable(properties.label()).ifPresent(builder::label);
         Optional<String> keyFile = ownValue(properties.keyFile(), "HOLDFAST_KEY_FILE");
         Optional<String> key = ownValue(properties.key(), "HOLDFAST_KEY");

@@ -18,6 +18,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param keyFile File with the access key or identity token. It is read again, so the key can be rotated.
  * @param caFile PEM file with the CAs to trust or the cluster's certificate, or "default" for the JVM's trust store.
  * @param streaming Whether requests share one WebSocket where possible. If false, the client uses only HTTP requests.
+ * @param spare Whether the client keeps a second WebSocket for failover. Disable it if a proxy limits connections.
  * @param shedlock Settings of the ShedLock provider.
  * @param integration Settings of the Spring Integration lock registry.
  */
@@ -30,6 +31,7 @@ public record HoldfastProperties(
         @Nullable String keyFile,
         @Nullable String caFile,
         @DefaultValue("true") boolean streaming,
+        @DefaultValue("true") boolean spare,
         @DefaultValue Shedlock shedlock,
         @DefaultValue Integration integration) {
 

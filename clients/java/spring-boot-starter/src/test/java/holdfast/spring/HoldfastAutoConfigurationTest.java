@@ -19,6 +19,8 @@ import java.util.logging.Logger;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.health.contributor.Status;
 import org.springframework.boot.test.context.FilteredClassLoader;
@@ -58,10 +60,11 @@ class HoldfastAutoConfigurationTest {
                         .hasSingleBean(HoldfastMetrics.class));
     }
 
-    @Test
-    void streamingPropertyReachesTheBuilder() {
-        HoldfastClientCustomizer check = builder -> assertThat(builder).hasFieldOrPropertyWithValue("streaming", false);
-        runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081", "holdfast.streaming=false")
+    @ParameterizedTest
+    @ValueSource(strings = {"streaming", "spare"})
+    void connectionPropertyReachesTheBuilder(String name) {
+        HoldfastClientCustomizer check = builder -> assertThat(builder).hasFieldOrPropertyWithValue(name, false);
+        runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081", "holdfast." + name + "=false")
                 .withBean(HoldfastClientCustomizer.class, () -> check)
                 .run(context -> assertThat(context).hasSingleBean(HoldfastClient.class));
     }
