@@ -171,17 +171,18 @@ async def test_loss_is_reported_at_once_without_another_request(net: Network, tr
 @pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
 @pytest.mark.parametrize(("status", "reports"), [(400, 1), (401, 2), (429, 2), (503, 2)])
 @simulated
-async def test_report_that_meets_a_fault_is_resent_only_after_the_next_successful_request(
+async def test_report_that_meets_a_fault_is_resent_once_after_the_next_successful_request(
     net: Network, transport: type[HttpTransport], status: int, reports: int
 ) -> None:
     net.api, net.limits["losses"] = 6, 16
     net.connect("a", transport=transport)
-    net.reject_once("report", problem(status, "fault"))
+    net.script = lambda request: problem(status, "fault") if request["op"] == "report" else None
     (await net.acquire()).stop(LossReason.EXPIRED)
     await asyncio.sleep(5)
     assert len(net.values("report", "node")) == 1
-    await net.acquire("next")
-    await asyncio.sleep(0.001)
+    for name in "ab":
+        await net.acquire(name)
+        await asyncio.sleep(0.001)
     assert len(net.values("report", "node")) == reports
 
 

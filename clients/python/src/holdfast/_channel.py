@@ -141,19 +141,16 @@ class BaseChannel(Channel):
     def _respond(self, attempt: Attempt, response: Response) -> None:
         self.remove(attempt)
         self._dispatcher.received(attempt, response)
-        if self._dispatcher.losses.queue and response.api and _is_served(response):
-            self._report_losses()
+        if self._dispatcher.losses.queue:
+            self._report_losses_after(response)
 
     def _report_answered(self, response: Response) -> None:
-        if _is_served(response):
-            self._dispatcher.losses.answered(self)
-            self._report_losses()
-        else:  # The fault that caused the loss may still last.
-            self._dispatcher.losses.requeue(self)
+        self._dispatcher.losses.answered(self, _is_served(response))
+        self._report_losses_after(response)
 
-    def _report_losses(self) -> None:
-        if self._driver.active is self:
-            self._loop.call_soon(self._dispatcher.losses.send, self)  # The requests that are ready go first.
+    def _report_losses_after(self, response: Response) -> None:
+        if self._driver.active is self and _is_served(response):  # The requests that are ready go first.
+            self._loop.call_soon(lambda: self._dispatcher.losses.send(self, is_final=True))
 
     def _record_message(self) -> None:
         self._dispatcher.observations.record_message()
@@ -214,7 +211,7 @@ class BaseChannel(Channel):
 
 
 def _is_served(response: Response) -> bool:
-    return response.status < 500 and response.status not in (401, 429)
+    return response.api > 0 and response.status < 500 and response.status not in (401, 429)
 
 
 def _encode(attempt: Attempt) -> Request:
