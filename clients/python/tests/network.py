@@ -53,6 +53,8 @@ class Network:
         self.backends: Iterator[str] = itertools.cycle("abc")
         self.frozen: set[str] = set()
         self.unready: set[str] = set()
+        self.wiped: set[str] = set()
+        """The nodes that do not know the key."""
         self.delays: dict[str, float] = {}
         self.upgrade: int | str = 101
         """The status of a handshake, "hang" or "close"."""
@@ -143,7 +145,9 @@ class Peer(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         if self.is_silent or self.node in self._net.frozen:
             return
-        if self._websocket is not None:
+        if self.node in self._net.wiped:
+            self._write_http(problem(401, "unauthenticated"))
+        elif self._websocket is not None:
             self._websocket.receive_data(data)
             for event in self._websocket.events():
                 if isinstance(event, events.TextMessage):

@@ -6,11 +6,13 @@ from unittest.mock import patch
 
 import pytest
 
-from holdfast import Unavailable
+from holdfast import Unauthenticated, Unavailable
 from holdfast._http import Connection
+from holdfast._http_transport import HttpTransport
 from holdfast._operation import Operation
 from holdfast._runtime import now
 from holdfast._session import Session
+from holdfast._stream_transport import StreamTransport
 from holdfast._transport import RENEW, Address, Node, Request, Response
 
 from network import Network, problem
@@ -104,6 +106,33 @@ async def test_cluster_id_that_changes_between_connections_causes_no_warning(net
         peer.transport.close()
     await asyncio.sleep(30)
     assert (len(net.peers), warnings) == (2, [])
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@simulated
+async def test_node_that_does_not_know_the_key_is_skipped(net: Network, transport: type[HttpTransport]) -> None:
+    net.connect("a", "b", "c", transport=transport)
+    net.wiped = {"a"}
+    sessions = await asyncio.wait_for(asyncio.gather(*(net.acquire(name) for name in "xyz")), 0.1)
+    await asyncio.sleep(120)
+    assert [session.loss for session in sessions] == [None] * 3
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@pytest.mark.parametrize(("hosts", "wiped"), [("a", "a"), ("abc", "abc"), ("abc", "a")])
+@simulated
+async def test_key_is_rejected_if_no_other_address_accepts_it(
+    net: Network, transport: type[HttpTransport], hosts: str, wiped: str
+) -> None:
+    async def refuse_others(address: Address, host: str, context: object) -> Connection:
+        if host not in wiped:
+            raise ConnectionRefusedError
+        return await net._open(address, host, context)
+
+    net.connect(*hosts, transport=transport)
+    net.wiped = set(wiped)
+    with patch.object(Connection, "open", refuse_others), pytest.raises(Unauthenticated):
+        await asyncio.wait_for(net.acquire(), 1)
 
 
 @pytest.mark.parametrize(("interval", "node"), [(1, "a"), (0.05, "c")])

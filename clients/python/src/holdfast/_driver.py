@@ -44,6 +44,8 @@ class Driver:
         self._nodes: dict[str, Node] = {}
         """By the manager's name for the address."""
         self._dials: dict[int, asyncio.Task[None]] = {}
+        self._rejecting: set[Node] = set()
+        """The addresses that have responded with 401 since the client last made progress."""
         self._events: deque[Event] = deque()
         self._timer: asyncio.TimerHandle | None = None
         self._is_closed = self._is_stepping = self._has_warned_of_clusters = False
@@ -73,6 +75,12 @@ class Driver:
     def record_failure(self, node: Node, error: str) -> None:
         self.failures[node] = error
         self._directory.refresh(MAX_AGE_AFTER_FAILURE)
+
+    def confirm_rejection(self, node: Node) -> bool:
+        """Records a 401, and returns False if other addresses must be tried first. A wiped node knows no key."""
+        is_repeated = node in self._rejecting and all(dial is asyncio.current_task() for dial in self._dials.values())
+        self._rejecting.add(node)
+        return is_repeated or len(self._rejecting) > 1 or len(self._nodes) == 1
 
     def compare_clusters(self) -> None:
         """Compares only open streams, because a restore changes the ID of a cluster."""
@@ -142,6 +150,7 @@ class Driver:
             load = self.dispatcher.tick(*self.sessions.summarize(), undrained)
             if load.has_progress and self.active is not None:
                 self.failures.pop(self.active.node, None)
+                self._rejecting.clear()
             self.report(load)
         finally:  # The ticks continue after a failure, such as a `MemoryError`.
             self._tick_within(self._manager.tick_millis)
@@ -222,6 +231,6 @@ class Driver:
         elif request is _PROBE:
             self.report(ConnectionEvent("opened", id))
         elif response.status == 401 and response.is_problem:
-            self.report_closed(id, node, "unauthenticated", response)
+            self.report_closed(id, node, "unauthenticated" if self.confirm_rejection(node) else "unreachable", response)
         else:
             self.report_closed(id, node, "refused", NoResponse(f"the upgrade got status {response.status}"))

@@ -24,6 +24,8 @@ class HttpChannel(BaseChannel):
         self._batch: list[Attempt] = []
         self._batch_size = _MAX_BATCH
         self._resend_at = -math.inf
+        self._trusts_rejections: bool | None = None
+        """Whether a 401 is the cluster's decision. The first response decides that."""
         self._report: asyncio.Task[None] | None = None
 
     def has_room(self, lane: Lane) -> bool:
@@ -67,13 +69,24 @@ class HttpChannel(BaseChannel):
             self._start_exchange([attempt], self._send_over_http(attempt))
 
     def _respond(self, attempt: Attempt, response: Response) -> None:
+        is_rejection = response.status == 401 and response.is_problem
+        if self._trusts_rejections is None and response.api:
+            self._trusts_rejections = not is_rejection or self._driver.confirm_rejection(self.node)
+        if is_rejection and self._trusts_rejections is False:
+            self._withdraw([attempt])
+            self._abandon(response)
+            return
         if response.api:
             self.accepts_reports = response.api >= _FIRST_API_WITH_REPORTS
         super()._respond(attempt, response)
 
     def _fail(self, attempts: list[Attempt], error: NoResponse) -> None:
         super()._fail(attempts, error)
-        if isinstance(error, Unreachable) and self._driver.active is self:
+        if isinstance(error, Unreachable):
+            self._abandon(error)
+
+    def _abandon(self, error: Response | NoResponse) -> None:
+        if self._driver.active is self:
             self.drain()
             self._driver.report_closed(self.id, self.node, "unreachable", error)
 
