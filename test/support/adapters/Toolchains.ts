@@ -18,7 +18,7 @@ export const go = goFrom(19)
 
 export const java: Prerequisite = () => obstacleOf(missingJava())
 
-/** The dependencies of the Python client. */
+/** The dependencies of the Python client. Only its tests and its releases before 0.6.0 need wsproto. */
 export const pythonDependencies = ["h11", "wsproto"]
 
 export const python = pythonWith(...pythonDependencies)
