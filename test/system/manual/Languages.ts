@@ -8,6 +8,7 @@ import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/
 import * as Toolchains from "../../support/adapters/Toolchains.ts"
 import type { Prerequisite } from "../../support/Prerequisite.ts"
 import { type Command, type CommandFailed, runIn } from "../../support/Process.ts"
+import { tsc } from "../package/projects.ts"
 
 /** The page of each program. */
 export const pages = {
@@ -21,18 +22,29 @@ export type Program = keyof typeof pages
 
 const programs = Object.keys(pages) as ReadonlyArray<Program>
 
+/** What the TypeScript and Effect programs import, besides `holdfast`. */
+export const npmPackages = [
+  "pg@8.23.1",
+  "@types/node@24.19.2",
+  ...["effect", "@effect/platform-node", "@effect/platform-node-shared", "@effect/sql-pg"].map((name) =>
+    `${name}@4.2.2`
+  )
+]
+
 export interface Project {
-  /** A directory in which the npm package and `pg` are installed. */
+  /** A directory in which `holdfast` and `npmPackages` are installed. */
   readonly directory: string
   readonly sourceOf: (program: Program) => string
 }
 
 export interface Language {
-  /** The language's name on a code block. */
+  /** The heading of the language's section on each page. */
   readonly name: string
   readonly needs: ReadonlyArray<Prerequisite>
   /** The exit code of a graceful shutdown after SIGTERM. */
   readonly stoppedCode: number
+  /** Where a program reports its failure. The default is `stderr`. */
+  readonly errorOutput?: "stdout"
   /** Returns the command that runs each program in the project's directory. */
   readonly build: (project: Project) => Effect.Effect<(program: Program) => Command, CommandFailed, Scope.Scope>
 }
@@ -48,16 +60,29 @@ const save = ({ directory, sourceOf }: Project, pathOf: (program: Program) => st
   )
 
 const typescript: Language = {
-  name: "ts",
+  name: "TypeScript",
   needs: [],
   stoppedCode: 0,
   build: (project) => Effect.as(save(project, (name) => `${name}.mts`), (name) => [process.execPath, `${name}.mts`])
 }
 
+const effect: Language = {
+  name: "Effect",
+  needs: [],
+  stoppedCode: 130,
+  errorOutput: "stdout",
+  build: Effect.fnUntraced(function*(project) {
+    const sources = yield* save(project, (name) => `effect/${name}.mts`)
+    const options = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"]
+    yield* runIn(project.directory)(process.execPath, tsc, ...options, ...sources)
+    return (name) => [process.execPath, `effect/${name}.mts`]
+  })
+}
+
 const pythonModules = [...Toolchains.pythonDependencies, "psycopg"]
 
 const python: Language = {
-  name: "python",
+  name: "Python",
   needs: [Toolchains.pythonWith(...pythonModules)],
   stoppedCode: 0,
   build: Effect.fnUntraced(function*(project) {
@@ -68,7 +93,7 @@ const python: Language = {
 }
 
 const go: Language = {
-  name: "go",
+  name: "Go",
   // The PostgreSQL driver needs a later version than the client.
   needs: [Toolchains.goFrom(21)],
   stoppedCode: 0,
@@ -86,7 +111,7 @@ const go: Language = {
 }
 
 const java: Language = {
-  name: "java",
+  name: "Java",
   needs: [Toolchains.java],
   stoppedCode: 143,
   build: Effect.fnUntraced(function*(project) {
@@ -100,4 +125,4 @@ const java: Language = {
   })
 }
 
-export const languages = [typescript, python, go, java]
+export const languages = [typescript, effect, python, go, java]

@@ -5,13 +5,22 @@ import { join } from "node:path"
 export const docs = join(import.meta.dirname, "../../../docs")
 
 /** `page` is a path below `docs/`, without the extension. */
+const read = (page: string): string => readFileSync(join(docs, `${page}.md`), "utf8")
+
 export const blocksOf = (page: string, language = "sh"): ReadonlyArray<string> => {
-  const blocks = readFileSync(join(docs, `${page}.md`), "utf8").matchAll(/^```(\w*)\n([^]*?)^```/gm)
+  const blocks = read(page).matchAll(/^```(\w*)\n([^]*?)^```/gm)
   return Array.from(blocks).filter(([, found]) => found === language).map(([, , code = ""]) => code)
 }
 
 export const blockOf = (page: string, at = 0, language = "sh"): string => {
   const block = blocksOf(page, language)[at]
   if (block === undefined) throw new Error(`docs/${page}.md has fewer than ${at + 1} ${language} blocks`)
+  return block
+}
+
+/** The first code block after a second-level heading. */
+export const blockUnder = (page: string, heading: string): string => {
+  const block = new RegExp(`^## ${heading}\n[^]*?^\`\`\`\\w+\n([^]*?)^\`\`\``, "m").exec(read(page))?.[1]
+  if (block === undefined) throw new Error(`docs/${page}.md has no code under "${heading}"`)
   return block
 }

@@ -16,11 +16,11 @@ import { until } from "../../support/Until.ts"
 import { oneNode } from "../Clusters.ts"
 import { install } from "../package/projects.ts"
 import { packageFile } from "../PackageFile.ts"
-import { type Language, languages, pages, type Program } from "./Languages.ts"
-import { blockOf } from "./Pages.ts"
+import { type Language, languages, npmPackages, pages, type Program } from "./Languages.ts"
+import { blockOf, blockUnder } from "./Pages.ts"
 
 const makeServers = Effect.gen(function*() {
-  const { directory } = yield* install(yield* packageFile, "pg@8.23.1")
+  const { directory } = yield* install(yield* packageFile, ...npmPackages)
   const { host, sql } = yield* PostgreSqlServer
   // The server has only a Unix socket, which JDBC does not support.
   const { port } = yield* listenPaused((socket) => pipeline(socket, connect(`${host}/.s.PGSQL.5432`), socket, () => {}))
@@ -35,11 +35,12 @@ class Servers extends Context.Service<Servers, Effect.Success<typeof makeServers
 const build = Effect.fnUntraced(function*(language: Language) {
   const { directory, node, variables } = yield* Servers
   const sourceOf = (program: Program) =>
-    blockOf(pages[program], 0, language.name)
+    blockUnder(pages[program], language.name)
       .replace(/:7081".*:7083/, `:${node.rpcPort}`)
       .replace(/:8081".*:8083/, `:${node.httpPort}`)
   const commandOf = yield* language.build({ directory, sourceOf })
-  return { commandOf, options: { cwd: directory, env: { ...process.env, ...variables }, timeoutMillis: 180_000 } }
+  const options = { cwd: directory, env: { ...process.env, ...variables }, timeoutMillis: 180_000 }
+  return { commandOf, options, errorOutput: language.errorOutput ?? "stderr" } as const
 })
 
 class Built extends Context.Service<Built, Effect.Success<ReturnType<typeof build>>>()("test/manual/Built") {}
@@ -81,10 +82,13 @@ const free = Effect.fnUntraced(function*(lock: string) {
 /** Returns the exit code, or null if the program did not handle the signal. */
 const terminate = ({ ended, kill }: Process) => Effect.map(Effect.andThen(kill("SIGTERM"), ended), ({ code }) => code)
 
-const assertReportsLoss = Effect.fnUntraced(function*(running: Process) {
+const assertFailsWith = Effect.fnUntraced(function*(running: Process, error: RegExp) {
+  const { errorOutput } = yield* Built
   assert.strictEqual((yield* running.ended).code, 1)
-  assert.match(running.stderr(), /LockLost|holdfast: lost /)
+  assert.match(running[errorOutput](), error)
 })
+
+const assertReportsLoss = (running: Process) => assertFailsWith(running, /LockLost|holdfast: lost /)
 
 const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"
 
@@ -129,9 +133,7 @@ describe.runIf(has(postgresql, "psql", ...languages.flatMap(({ needs }) => needs
             const output = yield* outputOf("Report", language.name)
             assert.strictEqual(output, `saved with token ${(yield* sql("SELECT token FROM holdfast_fences")).stdout}`)
             yield* sql("SELECT holdfast_fence('report', 1000000)")
-            const { code, stderr } = yield* finish(yield* launch("Report", "stale"))
-            assert.strictEqual(code, 1)
-            assert.include(stderr, "is out of date")
+            yield* assertFailsWith(yield* launch("Report", "stale"), /is out of date/)
             assert.strictEqual((yield* sql("SELECT body FROM report")).stdout, `${language.name}\n`)
             assert.isEmpty(yield* holdersOf("report"))
           }))
