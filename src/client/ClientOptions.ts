@@ -5,6 +5,7 @@
 import { Config, Effect, Layer, Option } from "effect"
 import { parseAddress } from "../api/Address.ts"
 import { InvalidRequest } from "../api/Problems.ts"
+import { isWorkerd } from "../net/Runtime.ts"
 import { processLabel } from "./DefaultLabel.ts"
 import { Client } from "./engine/Client.ts"
 import { LeaseClock } from "./LeaseClock.ts"
@@ -17,6 +18,7 @@ import { makeIdentity } from "./transport/Identity.ts"
 import { checkHeaders, type HttpHeaders, parseNode } from "./transport/NodeUrl.ts"
 import * as RpcTransport from "./transport/RpcTransport.ts"
 import { checkCa } from "./transport/TrustRoots.ts"
+import { withRequestGuard } from "./WorkerdRequestGuard.ts"
 
 /**
  * The options of a client. An invalid option causes an `InvalidRequest` error that names the option.
@@ -76,10 +78,11 @@ export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "c
 /** Creates the client engine, with a transport that connects to the configured nodes. */
 export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidRequest> => {
   const label = options.label ?? processLabel()
-  return Layer.provide(Client.layer({ ...options, label }), [
+  const engine = Layer.provide(Client.layer({ ...options, label }), [
     Layer.unwrap(transportTo(options, label)),
     LeaseClock.layer
   ])
+  return isWorkerd ? withRequestGuard(engine) : engine
 }
 
 const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, streaming }: ClientOptions, label: string) {
@@ -100,7 +103,8 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, strea
   if (urls.length > 0) {
     if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* keyWithoutTls
     const parsed = yield* parseAll(urls, (url) => parseNode(url, headers, identity))
-    return withAuth(HttpTransport.layer(parsed, { streaming: streaming ?? (yield* streamingFromEnv) }))
+    // The `node:http` of workerd cannot upgrade a connection.
+    return withAuth(HttpTransport.layer(parsed, { streaming: !isWorkerd && (streaming ?? (yield* streamingFromEnv)) }))
   }
   if (headers !== undefined) return yield* headersWithoutHttp
   return withAuth(RpcTransport.layer(yield* parseAll(given, parseAddress), identity))

@@ -8,12 +8,19 @@
 import { Context, Deferred, Effect } from "effect"
 import { lookup } from "node:dns"
 import { isIP, isIPv6, type TcpNetConnectOpts } from "node:net"
+import { isWorkerd } from "./Runtime.ts"
 
 /** Resolves a host name. The callback receives either an error or a non-empty list of addresses. */
 export type Resolve = (host: string, done: (error: Error | null, addresses: ReadonlyArray<string>) => void) => void
 
 const systemResolver: Resolve = (host, done) =>
   lookup(host, { all: true }, (error, found) => done(error, error === null ? found.map(({ address }) => address) : []))
+
+/**
+ * workerd resolves a name when it connects. Its `node:dns` would query a public server, and its requests cannot share
+ * a pending lookup.
+ */
+const needsLookup = (host: string): boolean => !isWorkerd && isIP(host) === 0
 
 interface CacheEntry {
   /** The result of the last successful lookup. */
@@ -41,7 +48,7 @@ export class HostNames {
 
   /** Resolves a host name to a non-empty list of addresses. */
   find(host: string): Effect.Effect<ReadonlyArray<string>, Error> {
-    if (isIP(host) !== 0) return Effect.succeed([host])
+    if (!needsLookup(host)) return Effect.succeed([host])
     return Effect.suspend(() => {
       const name = this.#entryOf(host)
       const isKnown = name.addresses.length > 0
@@ -59,7 +66,7 @@ export class HostNames {
 
   /** Waits for a fresh DNS lookup, bypassing the cache. Used before calling an API that does its own resolution. */
   awaitLookup(host: string): Effect.Effect<void> {
-    if (isIP(host) !== 0) return Effect.void
+    if (!needsLookup(host)) return Effect.void
     return Effect.ignore(Effect.suspend(() => this.#lookUp(host, this.#entryOf(host), lookupMillisMax)))
   }
 

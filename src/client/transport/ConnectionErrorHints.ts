@@ -3,6 +3,7 @@
  */
 import { HttpClientError } from "effect/http"
 import { Overloaded } from "../../api/Problems.ts"
+import { isWorkerd } from "../../net/Runtime.ts"
 import { codeOf, CredentialsError, describeConnectError } from "../ClientErrors.ts"
 import { HeadersError } from "./NodeUrl.ts"
 
@@ -38,11 +39,16 @@ export const describeSocketError = (why: unknown): string => {
   if (/^(ERR_SSL_|EPROTO$)/.test(code)) return `does not support TLS (${code}): try a URL that starts with http://`
   if (/CERT|SIGNATURE/.test(code)) return `${untrustedCertificate}: ${code}`
   if (why instanceof Error && why.message === "bad port") return "fetch blocks this port, as browsers do"
-  return describeConnectError(why)
+  // The `fetch` of workerd does not report why it failed.
+  return isWorkerd ? "unreachable, or its certificate is not in workerd's trust store" : describeConnectError(why)
 }
 
 /** Reported when a client without an access key connects to a node that has a cluster key. */
 export const untrustedCertificate = "its certificate is not trusted"
+
+/** workerd can verify a server only with its own trust store, and only for `fetch`. */
+export const unverifiableInWorkerd = "cannot be verified in workerd, which supports neither the cluster's " +
+  "certificate nor a custom CA: use the https:// URL of a proxy with a public certificate, and `ca: \"default\"`"
 
 const notHttp = "is not an HTTP port; the default HTTP port is 8081"
 const notANode = "is not a Holdfast node of this release"

@@ -6,6 +6,9 @@ import { Effect, type Scope } from "effect"
 import { createConnection, type Socket } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
 import { encodeKey } from "../../api/rpc/Wire.ts"
+import { isWorkerd } from "../../net/Runtime.ts"
+import { CredentialsError } from "../ClientErrors.ts"
+import { unverifiableInWorkerd } from "./ConnectionErrorHints.ts"
 import { CurrentCredentials } from "./Credentials.ts"
 import { dialVerified, type ResolvedNode, resolveHost, socketOptions } from "./TlsDial.ts"
 
@@ -14,6 +17,7 @@ export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Re
   const [first, ...others] = yield* yield* CurrentCredentials
   const found = yield* resolveHost(node)
   if (first === undefined) return yield* dialPlaintext(found)
+  if (isWorkerd) return yield* Effect.fail(new CredentialsError(unverifiableInWorkerd))
   const { credentials, tls } = yield* Effect.acquireRelease(
     dialVerified(found, [first, ...others]),
     ({ tls }) => Effect.sync(() => tls.destroy()),

@@ -19,13 +19,15 @@ import {
   type Release
 } from "../../api/rpc/StreamProtocol.ts"
 import { connectOptions } from "../../net/HostNames.ts"
+import { isWorkerd } from "../../net/Runtime.ts"
 import { make as makeVerifiedClient } from "../../net/ServerVerifyingHttpClient.ts"
 import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
 import { tooOld } from "../../older/client/LegacyRequestTranslation.ts"
 import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersionTracker.ts"
-import { proxyRejection } from "../ClientErrors.ts"
+import { CredentialsError, proxyRejection } from "../ClientErrors.ts"
 import { withUniqueBody } from "./CacheBypass.ts"
 import { longPollMillis } from "./ClientTransport.ts"
+import { unverifiableInWorkerd } from "./ConnectionErrorHints.ts"
 import { type Credentials, CurrentCredentials } from "./Credentials.ts"
 import { type HeadersError, withKey } from "./NodeUrl.ts"
 import { attemptMillis, dialVerified, resolveHost } from "./TlsDial.ts"
@@ -82,7 +84,11 @@ export const accessTo = Effect.fnUntraced(function*(baseUrl: string, headers: He
   const verifiers = [credentials, ...others] as const
   const { key } = credentials
   const isProxied = verifiers.at(-1)?.pin === null
-  return { verifiers, headers: key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied)) }
+  const all = key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied))
+  if (!isWorkerd) return { verifiers, headers: all }
+  // The `node:https` of workerd calls `fetch` instead of our `dial`, so only the default trust store can apply.
+  if (verifiers.some(({ ca, pin }) => pin === null && ca === undefined)) return { verifiers: null, headers: all }
+  return yield* Effect.fail(new CredentialsError(unverifiableInWorkerd))
 })
 
 /** An HTTP client that verifies each node before it sends a request. */

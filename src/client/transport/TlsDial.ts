@@ -6,6 +6,7 @@ import { isIP } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
 import { pinOf } from "../../net/ClusterKeyFile.ts"
 import * as HostNames from "../../net/HostNames.ts"
+import { isWorkerd } from "../../net/Runtime.ts"
 import { anonymousContext, type MinVersion } from "../../net/SecureContexts.ts"
 import * as Tls from "../../net/Tls.ts"
 import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/TlsClientHelloHints.ts"
@@ -22,11 +23,11 @@ export interface ResolvedNode extends HostAndPort {
 export const resolveHost = (node: HostAndPort): Effect.Effect<ResolvedNode, Error> =>
   Effect.map(HostNames.find(node.host), (addresses) => ({ ...node, addresses }))
 
-/** The options for `net.connect`. */
+/** The options for `net.connect`. workerd resolves the host name itself. */
 export const socketOptions = ({ addresses, host, port }: ResolvedNode) => ({
   host,
   port,
-  ...HostNames.connectOptions(addresses, attemptMillis)
+  ...!isWorkerd && HostNames.connectOptions(addresses, attemptMillis)
 })
 
 /** How long to try one IP address before trying the next. Long enough for a connection to another continent. */
