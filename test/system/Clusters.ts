@@ -17,8 +17,8 @@ export const threeNodes = (release: Release, electionMillis = 8_000) =>
 export const oneNode = (release: Release, ...flags: ReadonlyArray<string>) =>
   Cluster.start({ releases: [release], flags: [...timeouts(2_000), ...flags] })
 
-/** Follows the manual's recipe for TLS and authentication. The returned access key may acquire `jobs/*`. */
-export const secureNode = Effect.fnUntraced(function*(certificateFile: string) {
+/** Follows the manual's recipe for TLS and authentication. The returned access key has this permission. */
+export const secureNode = Effect.fnUntraced(function*(certificateFile: string, permission = "acquire:jobs/*") {
   const directory = yield* tempDir
   const [run, keyFile] = [runIn(directory), join(directory, "cluster.pem")]
   const holdfast = [process.execPath, launcher]
@@ -31,7 +31,7 @@ export const secureNode = Effect.fnUntraced(function*(certificateFile: string) {
     "key",
     "new",
     "jobs",
-    "--allow=acquire:jobs/*",
+    `--allow=${permission}`,
     "--json"
   )
   return { ...cluster, key: String(JSON.parse(created).key) }

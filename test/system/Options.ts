@@ -22,6 +22,7 @@ export const suites = {
   power: { cuts: text, seed: text },
   quota: { minutes: text, heap: text },
   random: { client: text, transport: text, seed: text, seeds: text, seconds: text, nodes: text },
+  recipes: {},
   redis: { sequences: text, seed: text, newest: toggle },
   release: {},
   security: {},

@@ -87,6 +87,7 @@ const testedElsewhere = [
   "start/tutorial", // test/e2e/Tutorial.ts
   "develop/database-write", // UseCases.test.ts
   "develop/fencing", // test/examples/postgresql-row.test.ts
+  "develop/frameworks", // test/system/recipes
   "operate/deploy", // test/system/security
   "operate/kubernetes" // npm run check -- kubernetes
 ]

@@ -1,0 +1,2 @@
+/** The work of the route. */
+export { syncCustomer } from "../../work.ts"
