@@ -11,7 +11,7 @@ import (
 )
 
 // A driver sends a client's calls on the connection that the manager selects. It reports events to the manager, and
-// performs its actions, as docs/reference/connections.md specifies. No action reports an event synchronously.
+// performs its actions, as docs/internals/connection-manager.md specifies. No action reports an event synchronously.
 //
 // One mutex guards the driver with its calls and connections. Their methods require it, unless they block or lock it
 // themselves. It precedes the mutexes of the renewer and the sessions, and is never held during I/O or logging.
@@ -160,7 +160,7 @@ func (d *driver) tick() {
 	}
 }
 
-// load does not visit the waits, of which there may be thousands.
+// load does not visit the waits of a connected client, of which there may be thousands.
 func (d *driver) load() manager.Load {
 	const never = time.Duration(manager.Never) * time.Millisecond
 	load := manager.Load{Waits: int64(len(d.waits)), HasProgress: d.hasProgress, HasNewWait: d.hasNewWait}
@@ -185,7 +185,28 @@ func (d *driver) load() manager.Load {
 	load.Sessions, load.TTLMillis = int64(sessions), earliest(ttl, never).Milliseconds()
 	load.OldestMillis = latest(d.uptime()-firstSentAt, 0).Milliseconds()
 	load.LeaseMillis = earliest(latest(expiresAt-d.now(), 0), never).Milliseconds()
+	load.DeadlineMillis = earliest(d.timeToDeadline(), never).Milliseconds()
 	return load
+}
+
+// timeToDeadline returns how long the most urgent caller can wait for a connection.
+func (d *driver) timeToDeadline() time.Duration {
+	least := forever
+	if d.active != nil {
+		return least
+	}
+	for _, calls := range []map[*call]struct{}{d.requests, d.waits} {
+		for c := range calls {
+			if c.isScheduled {
+				continue
+			}
+			least = earliest(least, c.deadline-d.now())
+			if deadline, ok := c.ctx.Deadline(); ok {
+				least = earliest(least, time.Until(deadline))
+			}
+		}
+	}
+	return latest(least, 0)
 }
 
 func (d *driver) perform(action manager.Action) {

@@ -70,6 +70,26 @@ func TestHolderStaysWithinItsBudgetOfDialsAndResendsDuringAMinuteOfOutage(t *tes
 	})
 }
 
+func TestOnlyACallWithAShortDeadlineGetsAnEarlyDial(t *testing.T) {
+	type test struct {
+		wait, timeout time.Duration
+		dials         int
+	}
+	simulateEach(t, map[string]test{
+		"short wait":    {time.Second, time.Minute, 3},
+		"short context": {time.Minute, time.Second, 3},
+		"neither":       {time.Minute, time.Minute, 2},
+	}, func(s *simulation, test test) {
+		s.openStreams()
+		s.locked(func() { s.dials, s.network = s.partitioned, s.partitioned })
+		ctx, cancel := context.WithTimeout(s.ctx, test.timeout)
+		defer cancel()
+		go s.Acquire(ctx, "free", WithWait(test.wait))
+		s.runTo(950 * time.Millisecond)
+		wantEqual(s.T, "dials", len(s.sent("dial")), test.dials)
+	})
+}
+
 func TestManyHTTPWaitsAreResentToTheSameAddressOnlyAfterItHasResponded(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.cluster.driver.nodes.groups = s.cluster.driver.nodes.groups[:1]

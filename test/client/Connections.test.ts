@@ -23,6 +23,12 @@ interface Behavior {
 
 const unheld = { mode: null, permits: 1, holders: [], lockDelayLeftMs: 0, lastToken: null, queueLength: 0 }
 
+const engineOn = (transport: ClientTransport["Service"]) =>
+  Client.layer({}).pipe(
+    Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),
+    Layer.provide(Layer.succeed(MachineUptime, () => 0))
+  )
+
 /** Nodes that grant every lock, and count the open connections and sessions. */
 const makeNodes = ({ isDraining = false, millis, rotatesToken = false }: Behavior) => {
   const state = { dialed: 0, connections: 0, sessions: new Set<SessionId>(), requests: [] as Array<string> }
@@ -63,10 +69,7 @@ const makeNodes = ({ isDraining = false, millis, rotatesToken = false }: Behavio
       return { address, send, ended: Effect.never, tokenReplaced }
     })
   })
-  const engine = Client.layer({}).pipe(
-    Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),
-    Layer.provide(Layer.succeed(MachineUptime, () => 0))
-  )
+  const engine = engineOn(transport)
   return { state, engine, layer: Layer.provide(fromEngine, engine) }
 }
 
@@ -138,5 +141,24 @@ it.effect.each([false, true])(
       const { connections, dialed } = state
       yield* Effect.all([Fiber.interrupt(fiber), TestClock.adjust(5_000)], { concurrency: 2 })
       assert.deepStrictEqual([dialed, connections], [isDraining ? 2 : 1, 1])
+    })
+)
+
+it.effect.each([["1 second", 3], ["1 minute", 2]] as const)(
+  "while no address responds, an acquire with a wait of %s causes %i dials",
+  ([wait, expected]) =>
+    Effect.gen(function*() {
+      let dials = 0
+      const transport = ClientTransport.of({
+        nodes: ["a", "b", "c"],
+        followsLeader: false,
+        watch: () => Stream.never,
+        connect: () => Effect.andThen(Effect.sync(() => dials++), Effect.never)
+      })
+      const acquire = Effect.flatMap(LockClient, (locks) => locks.withLock("a", { wait })(Effect.void))
+      yield* Effect.forkChild(Effect.provide(acquire, Layer.provide(fromEngine, engineOn(transport))))
+      yield* TestClock.adjust(950)
+      assert.strictEqual(dials, expected)
+      yield* TestClock.adjust("2 minutes")
     })
 )

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from contextlib import suppress
 from unittest.mock import patch
 
 import pytest
@@ -163,6 +164,15 @@ async def test_minute_with_all_nodes_faulty_stays_within_the_budget_of_dials_and
         assert {type(result) for result in await asyncio.gather(*reads, return_exceptions=True)} == {Unavailable}
     assert 0 < dial.call_count <= max_dials
     assert net.values("get", "name").count("0") <= max_attempts
+
+
+@pytest.mark.parametrize(("timeout", "dials"), [(1, 3), (60, 2)])
+@simulated
+async def test_only_a_call_with_a_short_deadline_gets_an_early_dial(net: Network, timeout: float, dials: int) -> None:
+    net.upgrade = "hang"
+    with suppress(TimeoutError):
+        await asyncio.wait_for(net.engine.holders("lock", timeout=timeout), 0.95)
+    assert net.handshakes == dials
 
 
 @simulated

@@ -11,7 +11,7 @@ import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
-import { constants, never } from "../manager/Constants.ts"
+import { clamp, constants, never } from "../manager/Constants.ts"
 import type { Load } from "../manager/Events.ts"
 import type { SessionNotice } from "../transport/ClientTransport.ts"
 import { type Batch, packBatches } from "./Batches.ts"
@@ -378,6 +378,7 @@ export class Dispatcher {
       oldestMillis: 0,
       ttlMillis: never,
       leaseMillis: never,
+      deadlineMillis: never,
       undrained: []
     }
     const summary: Summary = { load, isUsed: this.#isUsed, busy: new Set(), undrained: new Set(), dueAt: Infinity }
@@ -389,6 +390,9 @@ export class Dispatcher {
     for (const call of this.#pending.values()) {
       summary.dueAt = Math.min(summary.dueAt, this.#dueAt(call))
       if (call.channel !== null) addAttempt(call, call.channel)
+      if (this.#active === null && call.kind !== "renewal") {
+        load.deadlineMillis = clamp(Math.floor(call.deadline - now), 0, load.deadlineMillis)
+      }
       if (isReady(call)) addLoad(load, call, now)
       else call.startedAt = Infinity
     }

@@ -1,6 +1,6 @@
 /**
- * The driver of the connection manager (docs/reference/connections.md). It owns the connections and the client's one
- * timer, reports events to the manager, and performs its actions. It selects no node itself.
+ * The driver of the connection manager (docs/internals/connection-manager.md). It owns the connections and the client's
+ * one timer, reports events to the manager, and performs its actions. It selects no node itself.
  *
  * Effect's timers keep a process alive, so an idle client closes all connections but the active one and stops ticking.
  */

@@ -2,8 +2,8 @@
  * Decides which connection carries a client's requests, and when to dial. It is a deterministic state machine without
  * I/O, clocks or timers: `step` maps an event to actions, which a driver performs.
  *
- * `docs/reference/connections.md` is the specification. The Python, Go and Java packages contain ports of this folder,
- * and all four replay the transcripts in `clients/transcripts`.
+ * `docs/internals/connection-manager.md` is the specification. The Python, Go and Java packages contain ports of this
+ * folder, and all four replay the transcripts in `clients/transcripts`.
  */
 import type { Address } from "./Address.ts"
 import { Backoff } from "./Backoff.ts"
@@ -22,6 +22,7 @@ export const noLoad: Load = {
   oldestMillis: 0,
   ttlMillis: never,
   leaseMillis: never,
+  deadlineMillis: never,
   undrained: []
 }
 
@@ -44,6 +45,8 @@ export class ConnectionManager {
   #spare: Connection | null = null
   #load = noLoad
   #isRenewingInBulk = false
+  /** Whether the last switch left a connection whose pong took longer than a whole handshake. */
+  #wasBroken = false
   #leader = ""
 
   /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
@@ -77,6 +80,7 @@ export class ConnectionManager {
 
   /** `time` is a monotonic clock in whole milliseconds. */
   step(time: number, event: Event): ReadonlyArray<Action> {
+    if (time - this.#steppedAt >= constants.backoffResetMillis) this.#resetFailover()
     this.#now += clamp(time - this.#steppedAt, 0, this.tickMillis + constants.tickMillis)
     this.#steppedAt = time
     this.#dialer.followUp = null
@@ -237,6 +241,12 @@ export class ConnectionManager {
     this.#raisedAt = this.#now
   }
 
+  /** Follows a broken connection or a long pause. Neither is evidence of load. */
+  #resetFailover(): void {
+    this.#raisedTimeoutMillis = this.#replacing.attempts = 0
+    this.#wasBroken = false
+  }
+
   #faultsOf(connection: Connection): number {
     const isOverdue = connection === this.#active ? this.#stalledMillis > this.#timeoutMillis : !connection.isDrained
     const timeoutMillis = this.#load.waits > 0 ? this.#scaled(this.#baseTimeoutMillis, 6) : this.#timeoutMillis
@@ -314,6 +324,7 @@ export class ConnectionManager {
     const faults = this.#faultsOf(active)
     if (faults > 0) this.#faultySince = Math.min(this.#faultySince, this.#now)
     else if (this.#load.requests === 0 || (this.#load.hasProgress && this.#tickedAt > this.#switchedAt)) {
+      if (this.#wasBroken) this.#resetFailover()
       this.#faultySince = never
     }
     if (spare === null || spare.awaitsPong || spare.isOutdated) return
@@ -325,6 +336,7 @@ export class ConnectionManager {
     if ((spareFaults < faults && maySwitch) || isReplacement) {
       this.#raiseTimeout(2 * this.#baseTimeoutMillis)
       this.#switchedAt = this.#now
+      this.#wasBroken = active.awaitsPong && active.pingedAt <= spare.dialedAt
       if (active.reaches(this.#leader)) this.#following.record(this.#now, this.#dialer.random())
       this.#activate(spare, "switch")
     } else if (spareFaults <= faults && (active.isOutdated || (active.kind === "http" && spare.kind === "stream"))) {
@@ -462,20 +474,21 @@ export class ConnectionManager {
   #dialUrgently(backoff: Backoff, delayMillis: number | null): void {
     if (delayMillis === null) return
     const [now, dialer] = [this.#now, this.#dialer]
-    let address = dialer.followUp
-    if (address === null) {
-      // When a whole fleet reconnects, each extra handshake delays another holder's first.
-      const isReconnecting = this.#active === null && !this.#hasCaller && dialer.pending.length === 1
-      const spacingMillisMin = isReconnecting ? this.#scaled(never, 4) : 0
-      const spacingMillisMax = this.#load.sessions > 0 ? this.#urgentMillis : never
-      if (now - backoff.since < delayMillis || !dialer.isSpaced(now, spacingMillisMin, spacingMillisMax)) return
-      // After one round, the addresses in use get their turn: only their connections may be broken.
-      const avoided = backoff.attempts < dialer.addresses.length - 1 ? [...this.#open, ...dialer.pending] : []
-      address = dialer.select(now, dialer.addresses, avoided)
-      if (address === null) return
-      backoff.record(now, dialer.random())
-    }
-    dialer.dial(now, address, dialer.kindAt(now, address))
+    const { followUp } = dialer
+    if (followUp !== null) return void dialer.dial(now, followUp, dialer.kindAt(now, followUp))
+    // When a whole fleet reconnects, each extra handshake delays another holder's first.
+    const isReconnecting = this.#active === null && !this.#hasCaller && dialer.pending.length === 1
+    const spacingMillisMin = isReconnecting ? this.#scaled(never, 4) : 0
+    const spacingMillisMax = this.#load.sessions > 0 ? this.#urgentMillis : never
+    const dueMillis = dialer.nextDialAt(this.#hasCaller ? dialer.majority : 2, spacingMillisMin, spacingMillisMax) - now
+    const isEarly = this.#load.deadlineMillis < dueMillis && dialer.mayDialEarly(now)
+    if (now - backoff.since < delayMillis || (dueMillis > 0 && !isEarly)) return
+    // After one round, the addresses in use get their turn: only their connections may be broken.
+    const avoided = backoff.attempts < dialer.addresses.length - 1 ? [...this.#open, ...dialer.pending] : []
+    const address = dialer.select(now, dialer.addresses, avoided)
+    if (address === null) return
+    backoff.record(now, dialer.random())
+    dialer.dial(now, address, isEarly ? "stream" : dialer.kindAt(now, address)).isExtra = isEarly
   }
 
   #dialLeader(): boolean {
@@ -524,7 +537,7 @@ export class ConnectionManager {
     const [now, dialer] = [this.#now, this.#dialer]
     const streams = [...this.#open, ...dialer.pending].filter(({ kind }) => kind === "stream")
     const address = dialer.select(now, candidates, streams)
-    if (address === null || !dialer.isSpaced(now, 0, never)) return false
+    if (address === null || now < dialer.nextDialAt(2, 0, never)) return false
     backoff.record(now, dialer.random())
     dialer.dial(now, address, "stream")
     return true

@@ -1,5 +1,5 @@
 /**
- * The constants of the connection manager. `docs/reference/connections.md` explains each.
+ * The constants of the connection manager. `docs/internals/connection-manager.md` explains each.
  */
 export const constants = {
   busyTickMillis: 50,

@@ -4,7 +4,7 @@
  */
 import { Address } from "./Address.ts"
 import { Connection } from "./Connection.ts"
-import { clamp, constants, divide } from "./Constants.ts"
+import { clamp, constants, divide, never } from "./Constants.ts"
 import type { Action, Failure, Kind, Options } from "./Events.ts"
 
 export class Dialer {
@@ -44,15 +44,28 @@ export class Dialer {
     address.usedAt = ++this.#uses
   }
 
-  /** Whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum. */
-  isSpaced(now: number, millisMin: number, millisMax: number): boolean {
+  /** While a quorum works, one of this many addresses responds. Fewer unfinished dials are no evidence of overload. */
+  get majority(): number {
+    return Math.max(2, divide(this.addresses.length, 2) + 1)
+  }
+
+  /** When the unfinished dials allow another. The first `quickDials` follow each other quickly. */
+  nextDialAt(quickDials: number, millisMin: number, millisMax: number): number {
     const regular = this.pending.filter(({ isExtra }) => !isExtra)
     const count = regular.length
-    if (count === 0) return true
+    if (count === 0) return 0
     const { dialsMax, laterDialMillis, secondDialMillis, thirdDialMillis } = constants
-    const usualMillis = count === 1 ? secondDialMillis : count === 2 ? thirdDialMillis : laterDialMillis
+    const usualMillis = count < quickDials ? secondDialMillis : count === quickDials ? thirdDialMillis : laterDialMillis
     const millis = clamp(usualMillis, millisMin, millisMax)
-    return count < dialsMax && now - regular.at(-1)!.dialedAt >= millis + divide(millis * this.#jitter, 2_000)
+    return count < dialsMax ? regular.at(-1)!.dialedAt + millis + divide(millis * this.#jitter, 2_000) : never
+  }
+
+  /** Whether a stream may precede the next regular dial. Handshakes that have hung for long indicate overload. */
+  mayDialEarly(now: number): boolean {
+    const streams = this.pending.filter(({ kind }) => kind === "stream")
+    if (streams.length === 0 || streams.length > this.majority) return false
+    const [oldest, latest] = [streams[0]!, streams.at(-1)!]
+    return now - oldest.dialedAt < constants.thirdDialMillis && now - latest.dialedAt >= constants.secondDialMillis
   }
 
   /** Selects the least recently used candidate, and prefers those without one of the avoided connections. */

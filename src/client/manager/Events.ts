@@ -1,6 +1,6 @@
 /**
- * The inputs and outputs of the connection manager. `docs/reference/connections.md` specifies when a driver reports
- * each event, and how it performs each action.
+ * The inputs and outputs of the connection manager. `docs/internals/connection-manager.md` specifies when a driver
+ * reports each event, and how it performs each action.
  */
 export interface Options {
   /** False if the client uses only plain HTTP. */
@@ -48,6 +48,8 @@ export interface Load {
   readonly ttlMillis: number
   /** The least time that is left of a lease whose renewal is pending, or `never`. Not negative. */
   readonly leaseMillis: number
+  /** While no connection is active, the least time until a caller's deadline. Otherwise `never`. Not negative. */
+  readonly deadlineMillis: number
   /** The connections that have not responded to a request other than a wait or a ping. */
   readonly undrained: ReadonlyArray<number>
 }

@@ -1,21 +1,11 @@
 /**
- * Each scenario runs with many seeds, and the first run must equal its transcript in `clients/transcripts`, which the
- * other languages replay. `npx vitest run test/client/manager --update` rewrites the transcripts.
+ * The rules of the connection manager, each in one scenario.
  */
 import { readFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
 import { constants, never } from "../../../src/client/manager/Constants.ts"
-import { frozen, healthy, type Setup, World } from "./World.ts"
-
-const seeds = Array.from({ length: 25 }, (_, at) => 1 + 7_919 * at)
-
-const scenario = async (file: string, setup: Setup, run: (world: World, seed: number) => void) => {
-  const worlds = seeds.map((seed) => new World({ ...setup, seed }))
-  worlds.forEach((world, at) => run(world, seeds[at]!))
-  await expect(`${worlds[0]!.transcript.join("\n")}\n`).toMatchFileSnapshot(
-    `../../../clients/transcripts/${file}.jsonl`
-  )
-}
+import { scenario } from "./Scenario.ts"
+import { frozen, healthy, World } from "./World.ts"
 
 /** Holds a lock until the client has a spare, and returns the active node. */
 const establish = (world: World, ttlMillis = 15_000) => {
@@ -179,7 +169,7 @@ describe("a faulty node", () => {
   it("a client whose connections are all silent dials once", () =>
     scenario("dead-connections", {}, (world) => {
       establish(world)
-      for (const socket of world.sockets.values()) socket.isDead = true
+      world.dropConnections()
       const { completed } = world
       world.request()
       world.run(1_600)
@@ -306,7 +296,7 @@ describe("a faulty cluster", () => {
       world.wait()
       for (let count = 1; count <= constants.bulkRenewals; count += 1) {
         world.active!.node.responseMillis = 300 * count
-        world.request(true)
+        world.request({ isRenewal: true })
       }
       world.run(5_500)
       expect(world.count("switch") + world.count("resend")).toBe(0)
@@ -588,8 +578,8 @@ describe("plain HTTP", () => {
     }))
 })
 
-it("the reference page lists every constant with its value", () => {
-  const page = readFileSync(new URL("../../../docs/reference/connections.md", import.meta.url), "utf8")
+it("the specification lists every constant with its value", () => {
+  const page = readFileSync(new URL("../../../docs/internals/connection-manager.md", import.meta.url), "utf8")
   const rows = [...page.matchAll(/^\| `(\w+)` \| ([\d,]+) \|/gm)]
   const listed = Object.fromEntries(rows.map(([, name, value]) => [name, Number(value!.replaceAll(",", ""))]))
   expect(listed).toMatchObject(constants)

@@ -1,13 +1,15 @@
 /**
- * A model of a client and its nodes, in virtual time. It drives a connection manager as the specification prescribes,
- * and records the transcript.
+ * A model of a client and its nodes, in virtual time. It drives a connection manager as the specification prescribes.
  */
 import { ConnectionManager, noLoad } from "../../../src/client/manager/ConnectionManager.ts"
 import { never } from "../../../src/client/manager/Constants.ts"
 import type { Action, Event, Failure, Kind, NodeState, Options } from "../../../src/client/manager/Events.ts"
+import { Timeline, type Timer } from "./Timeline.ts"
 
 export const healthy = {
   isUp: true,
+  /** How a dial fails while the node is down. A proxy responds with status 502, which is `failed`. */
+  dialFailure: "unreachable" as Failure,
   isReady: true,
   /** Whether requests get a transient error. */
   isFailing: false,
@@ -21,7 +23,23 @@ export const healthy = {
 
 export const frozen = { handshakeMillis: never, responseMillis: never, pongMillis: never }
 
-type Node = typeof healthy & { readonly id: string }
+export type Node = typeof healthy & { readonly id: string }
+
+const blackHole: Node = { ...healthy, ...frozen, id: "black-hole" }
+
+export const createNodes = (count: number): ReadonlyArray<Node> =>
+  ["a", "b", "c", "d", "e"].slice(0, count).map((id) => ({ ...healthy, id }))
+
+export type Work = "handshake" | "ping" | "request"
+
+/** What the clients of a fleet share. */
+export interface Shared {
+  readonly timeline: Timeline
+  readonly nodes: ReadonlyArray<Node>
+  /** Calls `done` when the nodes have found the CPU time for this work. */
+  readonly process: (work: Work, done: () => void) => void
+  readonly Manager: new(options: Options) => ConnectionManager
+}
 
 interface Socket {
   readonly id: number
@@ -32,8 +50,15 @@ interface Socket {
   unanswered: number
 }
 
-interface Request {
-  readonly isRenewal: boolean
+interface Call {
+  readonly isRenewal?: boolean
+  /** The time until the caller's deadline. The request continues after it, so that its delay is known. */
+  readonly deadlineMillis?: number
+  readonly onDone?: () => void
+}
+
+interface Request extends Call {
+  readonly startedAt: number
   firstSentAt: number
   sentAt: number
   failures: number
@@ -43,6 +68,10 @@ export interface Setup extends Partial<Options> {
   readonly nodes?: number
   /** Whether the only address is a round-robin load balancer. */
   readonly isBalanced?: boolean
+  /** Further addresses, which drop all packets. */
+  readonly blackHoles?: number
+  readonly hasTranscript?: boolean
+  readonly shared?: Shared
 }
 
 export class World {
@@ -55,58 +84,73 @@ export class World {
   actions: ReadonlyArray<Action> = []
   active: Socket | null = null
   leader = "a"
-  now = 0
   completed = 0
+  dials = 0
   isLost = false
+  readonly #shared: Shared
   readonly #manager: ConnectionManager
+  readonly #ticker: Timer
+  readonly #hasTranscript: boolean
   readonly #actions: Array<Action> = []
   readonly #requests = new Set<Request>()
-  readonly #timers: Array<{ readonly at: number; readonly run: () => void }> = []
-  #tickAt = never
+  #delayMillis = 0
   #ttlMillis = never
   #renewedAt = 0
   #waits = 0
   #hasProgress = false
   #hasNewWait = false
-  #turn = 0
+  /** The load balancer's turn, which differs between the clients of a fleet. */
+  #turn: number
 
-  constructor({ isBalanced = false, nodes = 3, ...chosen }: Setup) {
+  constructor({ blackHoles = 0, hasTranscript = false, isBalanced = false, nodes = 3, shared, ...chosen }: Setup) {
     const options = { canStream: true, canFallBack: true, keepsSpare: true, seed: 1, ...chosen }
-    this.nodes = ["a", "b", "c", "d", "e"].slice(0, nodes).map((id) => ({ ...healthy, id }))
-    this.#manager = new ConnectionManager(options)
+    this.#shared = shared ??
+      { timeline: new Timeline(), nodes: createNodes(nodes), process: (_, done) => done(), Manager: ConnectionManager }
+    this.nodes = this.#shared.nodes
+    this.#manager = new this.#shared.Manager(options)
+    this.#ticker = this.#shared.timeline.ticker(() => this.#tick())
+    this.#hasTranscript = hasTranscript
+    this.#turn = shared === undefined ? 0 : options.seed
     this.transcript.push(JSON.stringify(options))
-    this.step({ type: "addresses", addresses: isBalanced ? ["balancer"] : this.nodes.map(({ id }) => id) })
+    const addresses = isBalanced ? ["balancer"] : this.nodes.map(({ id }) => id)
+    for (let count = 1; count <= blackHoles; count += 1) addresses.push(`${blackHole.id}-${count}`)
+    this.step({ type: "addresses", addresses })
+  }
+
+  get now(): number {
+    return this.#shared.timeline.now
+  }
+
+  /** The longest time that a request has taken, or has been pending so far. */
+  get delayMillis(): number {
+    return Math.max(this.#delayMillis, ...[...this.#requests].map(({ startedAt }) => this.now - startedAt))
   }
 
   get connected(): ReadonlyArray<Node> {
     return [...this.sockets.values()].filter(({ isOpen }) => isOpen).map(({ node }) => node)
   }
 
+  resetDelay(): void {
+    this.#delayMillis = 0
+  }
+
   count(type: Action["type"]): number {
     return this.actions.filter((action) => action.type === type).length
   }
 
-  run(millis: number): void {
-    const end = this.now + millis
-    while (true) {
-      const at = Math.min(this.#timers[0]?.at ?? never, this.#tickAt)
-      if (at > end) break
-      this.now = Math.max(this.now, at)
-      if (at === this.#tickAt) this.#tick()
-      else this.#timers.shift()!.run()
-    }
-    this.now = end
+  run(millis: number, isDone?: () => boolean): void {
+    this.#shared.timeline.run(millis, isDone)
     this.actions = this.#actions.splice(0)
   }
 
   /** Stops the client's process. Its timer then fires before it reads any response. */
   pause(millis: number): void {
-    this.now += millis
+    this.#shared.timeline.now += millis
     this.#tick()
   }
 
-  request(isRenewal = false): void {
-    const request = { isRenewal, firstSentAt: never, sentAt: never, failures: 0 }
+  request(call: Call = {}): void {
+    const request = { ...call, startedAt: this.now, firstSentAt: never, sentAt: never, failures: 0 }
     this.#requests.add(request)
     this.#send(request)
     if (this.active === null && this.#requests.size === 1) this.#tick()
@@ -148,25 +192,36 @@ export class World {
     for (const socket of Array.from(this.sockets.values())) this.#close(socket, "failed")
   }
 
+  /** Drops all further packets of the open connections, as a NAT does after their entries have expired. */
+  dropConnections(): void {
+    for (const socket of this.sockets.values()) socket.isDead = true
+  }
+
   step(event: Event): void {
     const actions = this.#manager.step(this.now, event)
-    const { tickMillis } = this.#manager
-    const defaults = new Map(Object.entries(noLoad).map(([key, value]) => [key, String(value)]))
-    const fields = Object.entries(event).filter(([key, value]) => defaults.get(key) !== String(value))
-    const texts = actions.map((action) => Object.values(action).join(" "))
-    this.transcript.push(JSON.stringify([this.now, Object.fromEntries(fields), texts, tickMillis]))
-    this.#tickAt = Math.min(this.#tickAt, this.now + tickMillis)
+    if (this.#hasTranscript) this.#record(event, actions)
+    this.#shared.timeline.within(this.#manager.tickMillis, this.#ticker)
     this.#actions.push(...actions)
     for (const action of actions) this.#perform(action)
   }
 
+  #record(event: Event, actions: ReadonlyArray<Action>): void {
+    const defaults = new Map(Object.entries(noLoad).map(([key, value]) => [key, String(value)]))
+    const fields = Object.entries(event).filter(([key, value]) => defaults.get(key) !== String(value))
+    const texts = actions.map((action) => Object.values(action).join(" "))
+    this.transcript.push(JSON.stringify([this.now, Object.fromEntries(fields), texts, this.#manager.tickMillis]))
+  }
+
   #after(millis: number, run: () => void): void {
-    const at = this.now + millis
-    if (millis < never) this.#timers.splice(this.#timers.findLastIndex((timer) => timer.at <= at) + 1, 0, { at, run })
+    this.#shared.timeline.after(millis, run)
+  }
+
+  #afterWork(work: Work, millis: number, run: () => void): void {
+    this.#after(millis, () => this.#shared.process(work, run))
   }
 
   #tickSoon(): void {
-    this.#tickAt = Math.min(this.#tickAt, this.now + this.#manager.requestTickMillis)
+    this.#shared.timeline.within(this.#manager.requestTickMillis, this.#ticker)
   }
 
   #tick(): void {
@@ -176,7 +231,7 @@ export class World {
     const [hasProgress, hasNewWait] = [this.#hasProgress, this.#hasNewWait]
     this.isLost ||= leaseMillis === 0
     this.#hasProgress = this.#hasNewWait = false
-    this.#tickAt = never
+    this.#shared.timeline.cancel(this.#ticker)
     this.step({
       type: "tick",
       sessions: Number(this.#ttlMillis < never),
@@ -188,12 +243,19 @@ export class World {
       oldestMillis: Math.max(0, ...requests.map(({ firstSentAt }) => this.now - firstSentAt)),
       ttlMillis: this.#ttlMillis,
       leaseMillis: renewals > 0 ? leaseMillis : never,
+      deadlineMillis: this.active === null ? Math.min(never, ...requests.map(this.#timeLeftOf, this)) : never,
       undrained: [...this.sockets.values()].filter(({ unanswered }) => unanswered > 0).map(({ id }) => id)
     })
   }
 
+  #timeLeftOf({ deadlineMillis = never, startedAt }: Request): number {
+    const millis = startedAt + deadlineMillis - this.now
+    return deadlineMillis === never || millis < 0 ? never : millis
+  }
+
   #renew(): void {
-    if (this.#ttlMillis < never && ![...this.#requests].some(({ isRenewal }) => isRenewal)) this.request(true)
+    const isPending = [...this.#requests].some(({ isRenewal }) => isRenewal)
+    if (this.#ttlMillis < never && !isPending) this.request({ isRenewal: true })
   }
 
   #perform(action: Action): void {
@@ -206,7 +268,8 @@ export class World {
 
   #performOn(socket: Socket, type: "switch" | "move" | "ping" | "drain" | "close"): void {
     if (type === "ping") {
-      if (!socket.isDead) this.#after(socket.node.pongMillis, () => this.step({ type: "pong", id: socket.id }))
+      if (socket.isDead) return
+      this.#afterWork("ping", socket.node.pongMillis, () => this.step({ type: "pong", id: socket.id }))
     } else if (type === "drain" || type === "close") {
       socket.isDead ||= type === "close"
       this.#remove(socket)
@@ -221,21 +284,29 @@ export class World {
     }
   }
 
+  #nodeAt(address: string): Node {
+    if (address !== "balancer") return this.nodes.find(({ id }) => id === address) ?? blackHole
+    return this.routes.shift() ?? this.nodes[this.#turn++ % this.nodes.length]!
+  }
+
   #dial(id: number, address: string, kind: Kind): void {
-    const node = this.nodes.find((each) => each.id === address) ?? this.routes.shift() ??
-      this.nodes[this.#turn++ % this.nodes.length]!
+    const node = this.#nodeAt(address)
     const socket = { id, node, kind, isOpen: false, isDead: false, unanswered: 0 }
     const upgrades = kind === "stream" ? node.upgrades : "accept"
-    this.sockets.set(id, socket)
-    if (!node.isUp && kind !== "http") return this.#after(1, () => this.#close(socket, "unreachable"))
-    if (upgrades === "hang") return
-    this.#after(kind === "http" ? node.httpDialMillis : node.handshakeMillis, () => {
+    const open = () => {
       if (!this.sockets.has(id)) return
-      if (upgrades !== "accept" && upgrades !== "drop") return this.#close(socket, upgrades)
+      if (upgrades !== "accept" && upgrades !== "drop" && upgrades !== "hang") return this.#close(socket, upgrades)
       socket.isOpen = true
       if (kind === "probe") this.#remove(socket)
       this.step({ type: "opened", id, ...this.#stateOf(socket) })
-    })
+    }
+    this.sockets.set(id, socket)
+    this.dials += 1
+    if (kind === "http") this.#after(node.httpDialMillis, open)
+    // A proxy refuses an upgrade without contacting the node.
+    else if (upgrades === "refused") this.#after(healthy.handshakeMillis, open)
+    else if (!node.isUp) this.#after(1, () => this.#close(socket, node.dialFailure))
+    else if (upgrades !== "hang") this.#afterWork("handshake", node.handshakeMillis, open)
   }
 
   #stateOf({ kind, node }: Socket): NodeState {
@@ -266,7 +337,7 @@ export class World {
     if (!node.isUp || (kind === "stream" && node.upgrades === "drop")) {
       return this.#after(1, () => this.#close(socket, "failed"))
     }
-    this.#after(node.responseMillis, () => {
+    this.#afterWork("request", node.responseMillis, () => {
       if (socket.isDead) return
       socket.unanswered -= 1
       if (!node.isFailing) return this.#complete(request, socket, sentAt)
@@ -281,7 +352,9 @@ export class World {
     this.completed += 1
     this.#hasProgress ||= socket === this.active
     this.#hasNewWait = false
-    if (!request.isRenewal) return
+    this.#delayMillis = Math.max(this.#delayMillis, this.now - request.startedAt)
+    request.onDone?.()
+    if (request.isRenewal !== true) return
     this.#renewedAt = sentAt
     const dueMillis = Math.max(0, sentAt + Math.floor(this.#ttlMillis / 3) - this.now)
     this.#after(dueMillis, () => this.#renewedAt === sentAt && this.#renew())

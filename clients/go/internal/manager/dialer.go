@@ -39,16 +39,29 @@ func (d *dialer) demote(a *address) {
 	a.usedAt = d.uses
 }
 
-// isSpaced reports whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum.
-func (d *dialer) isSpaced(now, millisMin, millisMax int64) bool {
+// majority returns the number of addresses of which one responds while a quorum works. Fewer unfinished dials are no
+// evidence of overload.
+func (d *dialer) majority() int64 { return max(2, int64(len(d.addresses))/2+1) }
+
+// nextDialAt returns when the unfinished dials allow another. The first quickDials follow each other quickly.
+func (d *dialer) nextDialAt(quickDials, millisMin, millisMax int64) int64 {
 	regular := filter(d.pending, func(dial *connection) bool { return !dial.isExtra })
-	count := len(regular)
+	count := int64(len(regular))
 	if count == 0 {
-		return true
+		return 0
 	}
-	usualMillis := choose(count == 1, secondDialMillis, choose(count == 2, thirdDialMillis, laterDialMillis))
+	usualMillis := choose(count < quickDials, secondDialMillis, choose(count == quickDials, thirdDialMillis, laterDialMillis))
 	millis := clamp(usualMillis, millisMin, millisMax)
-	return count < dialsMax && now-regular[count-1].dialedAt >= millis+millis*d.jitter/2_000
+	return choose(count < dialsMax, regular[count-1].dialedAt+millis+millis*d.jitter/2_000, Never)
+}
+
+// mayDialEarly reports whether a stream may precede the next regular dial. Handshakes that have hung for long indicate
+// overload.
+func (d *dialer) mayDialEarly(now int64) bool {
+	streams := filter(d.pending, func(dial *connection) bool { return dial.kind == Stream })
+	count := int64(len(streams))
+	return count > 0 && count <= d.majority() &&
+		now-streams[0].dialedAt < thirdDialMillis && now-streams[count-1].dialedAt >= secondDialMillis
 }
 
 // selectAddress returns the least recently used candidate, and prefers those without one of the avoided connections.

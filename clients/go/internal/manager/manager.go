@@ -1,5 +1,5 @@
 // Package manager decides which connection carries a client's requests, and when to dial. It is a port of
-// src/client/manager, and docs/reference/connections.md is the specification.
+// src/client/manager, and docs/internals/connection-manager.md is the specification.
 package manager
 
 // The faults of a connection. Their sum orders connections from best to worst.
@@ -16,6 +16,7 @@ type Manager struct {
 	load             Load
 	leader           string
 	isRenewingInBulk bool
+	wasBroken        bool // Whether the last switch left a connection whose pong took longer than a whole handshake.
 
 	connecting, replacing, rerouting, following, searching, upgrading backoff
 
@@ -32,7 +33,7 @@ type Manager struct {
 func New(options Options) *Manager {
 	unused := backoff{since: -Never, neededAt: -Never}
 	m := &Manager{
-		TickMillis: Never, options: options, load: Load{TTLMillis: Never, LeaseMillis: Never},
+		TickMillis: Never, options: options, load: Load{TTLMillis: Never, LeaseMillis: Never, DeadlineMillis: Never},
 		connecting: unused, replacing: unused, rerouting: unused, following: unused, searching: unused,
 		usedAt: -Never, switchedAt: -Never, resentAt: -Never, newWaitAt: -Never,
 		steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
@@ -48,6 +49,9 @@ func (m *Manager) RequestTickMillis() int64 { return choose(m.isBusy(), busyTick
 
 // Step maps an event to the actions that the driver must perform. The time is a monotonic clock in milliseconds.
 func (m *Manager) Step(time int64, event Event) []Action {
+	if time-m.steppedAt >= backoffResetMillis {
+		m.resetFailover()
+	}
 	m.now += clamp(time-m.steppedAt, 0, m.TickMillis+tickMillis)
 	m.steppedAt, m.actions, m.dialer.followUp = time, nil, nil
 	m.apply(event)
@@ -229,6 +233,11 @@ func (m *Manager) raiseTimeout(millis int64) {
 	m.raisedTimeoutMillis, m.raisedAt = clamp(millis, m.decayedTimeoutMillis(), timeoutMillisMax), m.now
 }
 
+// resetFailover follows a broken connection or a long pause. Neither is evidence of load.
+func (m *Manager) resetFailover() {
+	m.raisedTimeoutMillis, m.replacing.attempts, m.wasBroken = 0, 0, false
+}
+
 func (m *Manager) faultsOf(c *connection) int64 {
 	isOverdue := !c.isDrained
 	if c == m.active {
@@ -324,6 +333,9 @@ func (m *Manager) selectActive() {
 	if faults > 0 {
 		m.faultySince = min(m.faultySince, m.now)
 	} else if m.load.Requests == 0 || (m.load.HasProgress && m.tickedAt > m.switchedAt) {
+		if m.wasBroken {
+			m.resetFailover()
+		}
 		m.faultySince = Never
 	}
 	if spare == nil || spare.awaitsPong || spare.isOutdated {
@@ -337,7 +349,7 @@ func (m *Manager) selectActive() {
 	switch {
 	case (spareFaults < faults && maySwitch) || isReplacement:
 		m.raiseTimeout(2 * m.baseTimeoutMillis())
-		m.switchedAt = m.now
+		m.switchedAt, m.wasBroken = m.now, active.awaitsPong && active.pingedAt <= spare.dialedAt
 		if active.reaches(m.leader) {
 			m.following.record(m.now, m.dialer.random())
 		}
@@ -493,26 +505,33 @@ func (m *Manager) replaceDelay() (delayMillis int64, wouldHelp bool) {
 }
 
 func (m *Manager) dialUrgently(b *backoff, delayMillis int64) {
-	a := m.dialer.followUp
-	if a == nil {
-		// When a whole fleet reconnects, each extra handshake delays another holder's first.
-		isReconnecting := m.active == nil && !m.hasCaller() && len(m.dialer.pending) == 1
-		spacingMillisMin := choose(isReconnecting, m.scaled(Never, 4), 0)
-		spacingMillisMax := choose(m.load.Sessions > 0, m.urgentMillis(), Never)
-		if m.now-b.since < delayMillis || !m.dialer.isSpaced(m.now, spacingMillisMin, spacingMillisMax) {
-			return
-		}
-		// After one round, the addresses in use get their turn: only their connections may be broken.
-		var avoided []*connection
-		if int(b.attempts) < len(m.dialer.addresses)-1 {
-			avoided = m.connections()
-		}
-		if a = m.dialer.selectAddress(m.now, m.dialer.addresses, avoided); a == nil {
-			return
-		}
-		b.record(m.now, m.dialer.random())
+	if a := m.dialer.followUp; a != nil {
+		m.dialer.dial(m.now, a, m.dialer.kindAt(m.now, a))
+		return
 	}
-	m.dialer.dial(m.now, a, m.dialer.kindAt(m.now, a))
+	// When a whole fleet reconnects, each extra handshake delays another holder's first.
+	isReconnecting := m.active == nil && !m.hasCaller() && len(m.dialer.pending) == 1
+	spacingMillisMin := choose(isReconnecting, m.scaled(Never, 4), 0)
+	spacingMillisMax := choose(m.load.Sessions > 0, m.urgentMillis(), Never)
+	quickDials := choose(m.hasCaller(), m.dialer.majority(), 2)
+	dueMillis := m.dialer.nextDialAt(quickDials, spacingMillisMin, spacingMillisMax) - m.now
+	isEarly := m.load.DeadlineMillis < dueMillis && m.dialer.mayDialEarly(m.now)
+	if m.now-b.since < delayMillis || (dueMillis > 0 && !isEarly) {
+		return
+	}
+	// After one round, the addresses in use get their turn: only their connections may be broken.
+	var avoided []*connection
+	if int(b.attempts) < len(m.dialer.addresses)-1 {
+		avoided = m.connections()
+	}
+	if a := m.dialer.selectAddress(m.now, m.dialer.addresses, avoided); a != nil {
+		b.record(m.now, m.dialer.random())
+		kind := Stream
+		if !isEarly {
+			kind = m.dialer.kindAt(m.now, a)
+		}
+		m.dialer.dial(m.now, a, kind).isExtra = isEarly
+	}
 }
 
 func (m *Manager) dialLeader() bool {
@@ -566,7 +585,7 @@ func (m *Manager) dialExtra() {
 func (m *Manager) dialStream(b *backoff, candidates []*address) bool {
 	streams := filter(m.connections(), func(c *connection) bool { return c.kind == Stream })
 	a := m.dialer.selectAddress(m.now, candidates, streams)
-	if a == nil || !m.dialer.isSpaced(m.now, 0, Never) {
+	if a == nil || m.now < m.dialer.nextDialAt(2, 0, Never) {
 		return false
 	}
 	b.record(m.now, m.dialer.random())

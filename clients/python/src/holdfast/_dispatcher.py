@@ -86,7 +86,8 @@ class Dispatcher:
         """
         build = operation if callable(operation) else lambda: operation
         first, reply = build(), None
-        call = Call(build, Lane.WAIT if first.wait else Lane.OPEN if first.name == "open" else Lane.REQUEST, ttl)
+        lane = Lane.WAIT if first.wait else Lane.OPEN if first.name == "open" else Lane.REQUEST
+        call = Call(build, lane, ttl, deadline=deadline)
         result = call.result
         try:
             self.submit(call)
@@ -137,11 +138,12 @@ class Dispatcher:
         return len(self._waits) + sum(call.lane in (Lane.REQUEST, Lane.OPEN) for call in self._requests)
 
     def tick(self, sessions: int, session_ttl: float, undrained: list[int]) -> Load:
-        """Summarizes the pending operations. The cost does not depend on the number of waits."""
+        """Summarizes the pending operations. While connected, the cost does not depend on the number of waits."""
         time, requests = now(), self._requests
         if stuck := requests or (self._waits if self._driver.active is None else None):
             self._warn_if_stuck(next(iter(stuck)))
         lease_ends = [call.lease_end for call in requests if call.lane is Lane.RENEWAL]
+        deadlines = [call.deadline for call in (*requests, *self._waits)] if self._driver.active is None else []
         load = Load(
             sessions=sessions,
             waits=len(self._waits),
@@ -152,6 +154,7 @@ class Dispatcher:
             oldest_millis=_millis(time - min((call.first_sent_at for call in requests), default=time)),
             ttl_millis=_millis(max(_MIN_TTL, min([session_ttl, *(call.ttl for call in requests)]))),
             lease_millis=_millis(min(lease_ends, default=math.inf) - time),
+            deadline_millis=_millis(min(deadlines, default=math.inf) - time),
             undrained=undrained,
         )
         self._has_progress = self._has_new_wait = False

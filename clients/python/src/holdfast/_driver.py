@@ -1,6 +1,6 @@
 """Owns the connections and the timer of a client: reports events to the connection manager, and performs its actions.
 
-`docs/reference/connections.md` specifies both.
+`docs/internals/connection-manager.md` specifies both.
 """
 
 import asyncio

@@ -87,6 +87,7 @@ class Call:
     lane: Lane
     ttl: float
     lease_end: float = math.inf
+    deadline: float = math.inf
     result: asyncio.Future[Reply] = field(default_factory=asyncio.Future)
     in_flight: "list[Attempt]" = field(default_factory=list)
     latest: "Attempt | None" = None

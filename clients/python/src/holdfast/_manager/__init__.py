@@ -1,1 +1,1 @@
-"""The connection manager: a port of `src/client/manager`, which `docs/reference/connections.md` specifies."""
+"""The connection manager: a port of `src/client/manager`, which `docs/internals/connection-manager.md` specifies."""

@@ -1,4 +1,4 @@
-"""The constants of the connection manager. `docs/reference/connections.md` explains each."""
+"""The constants of the connection manager. `docs/internals/connection-manager.md` explains each."""
 
 BUSY_TICK_MILLIS = 50
 TICK_MILLIS = 100

@@ -34,14 +34,24 @@ class Dialer:
         """Puts an address last in the order of selection."""
         address.used_at = self._uses = self._uses + 1
 
-    def is_spaced(self, now: int, millis_min: int, millis_max: int) -> bool:
-        """Whether the latest unfinished dial has had its time. The minimum takes precedence over the maximum."""
+    @property
+    def majority(self) -> int:
+        """While a quorum works, one of this many addresses responds. Fewer unfinished dials indicate no overload."""
+        return max(2, len(self.addresses) // 2 + 1)
+
+    def next_dial_at(self, quick_dials: int, millis_min: int, millis_max: int) -> int:
+        """When the unfinished dials allow another. The first `quick_dials` follow each other quickly."""
         regular = [dial for dial in self.pending if not dial.is_extra]
         if (count := len(regular)) == 0:
-            return True
-        usual_millis = {1: c.SECOND_DIAL_MILLIS, 2: c.THIRD_DIAL_MILLIS}.get(count, c.LATER_DIAL_MILLIS)
-        millis = c.clamp(usual_millis, millis_min, millis_max)
-        return count < c.DIALS_MAX and now - regular[-1].dialed_at >= millis + millis * self._jitter // 2_000
+            return 0
+        slow_millis = c.THIRD_DIAL_MILLIS if count == quick_dials else c.LATER_DIAL_MILLIS
+        millis = c.clamp(c.SECOND_DIAL_MILLIS if count < quick_dials else slow_millis, millis_min, millis_max)
+        return regular[-1].dialed_at + millis + millis * self._jitter // 2_000 if count < c.DIALS_MAX else c.NEVER
+
+    def may_dial_early(self, now: int) -> bool:
+        """Whether a stream may precede the next regular dial. Handshakes that have hung for long indicate overload."""
+        ages = [now - dial.dialed_at for dial in self.pending if dial.kind == "stream"]
+        return 0 < len(ages) <= self.majority and ages[0] < c.THIRD_DIAL_MILLIS and ages[-1] >= c.SECOND_DIAL_MILLIS
 
     def select(self, now: int, candidates: list[Address], avoided: list[Connection]) -> Address | None:
         """Selects the least recently used candidate, and prefers those without one of the avoided connections."""

@@ -35,6 +35,7 @@ class Load(NamedTuple):
     oldest_millis: int = 0
     ttl_millis: int = NEVER
     lease_millis: int = NEVER
+    deadline_millis: int = NEVER
     undrained: Sequence[int] = ()
 
 

@@ -30,6 +30,8 @@ class ConnectionManager:
         self._spare: Connection | None = None
         self._load = Load()
         self._is_renewing_in_bulk = False
+        self._was_broken = False
+        """Whether the last switch left a connection whose pong took longer than a whole handshake."""
         self._leader = ""
         self._now = 0
         """The manager's time excludes pauses of the process, which would otherwise look like a slow node."""
@@ -48,6 +50,8 @@ class ConnectionManager:
 
     def step(self, time: int, event: Event) -> list[Action]:
         """`time` is a monotonic clock in whole milliseconds."""
+        if time - self._stepped_at >= c.BACKOFF_RESET_MILLIS:
+            self._reset_failover()
         self._now += clamp(time - self._stepped_at, 0, self.tick_millis + c.TICK_MILLIS)
         self._stepped_at = time
         self._actions.clear()
@@ -209,6 +213,11 @@ class ConnectionManager:
         self._raised_timeout_millis = clamp(millis, self._decayed_timeout_millis, c.TIMEOUT_MILLIS_MAX)
         self._raised_at = self._now
 
+    def _reset_failover(self) -> None:
+        """Follows a broken connection or a long pause. Neither is evidence of load."""
+        self._raised_timeout_millis = self._replacing.attempts = 0
+        self._was_broken = False
+
     def _faults_of(self, connection: Connection) -> int:
         timeout = self._timeout_millis
         is_overdue = self._stalled_millis > timeout if connection is self._active else not connection.is_drained
@@ -290,6 +299,8 @@ class ConnectionManager:
         if (faults := self._faults_of(active)) > 0:
             self._faulty_since = min(self._faulty_since, now)
         elif self._load.requests == 0 or (self._load.has_progress and self._ticked_at > self._switched_at):
+            if self._was_broken:
+                self._reset_failover()
             self._faulty_since = NEVER
         if spare is None or spare.awaits_pong or spare.is_outdated:
             return
@@ -299,7 +310,7 @@ class ConnectionManager:
         is_replacement = is_new and spare_faults == 0 and self._faulty_since != NEVER
         if (spare_faults < faults and may_switch) or is_replacement:
             self._raise_timeout(2 * self._base_timeout_millis)
-            self._switched_at = now
+            self._switched_at, self._was_broken = now, active.awaits_pong and active.pinged_at <= spare.dialed_at
             if active.reaches(self._leader):
                 self._following.record(now, self._dialer.random())
             self._activate(spare, "switch")
@@ -426,19 +437,23 @@ class ConnectionManager:
 
     def _dial_urgently(self, backoff: Backoff, delay_millis: int) -> None:
         now, dialer = self._now, self._dialer
-        if (address := dialer.follow_up) is None:
-            # When a whole fleet reconnects, each extra handshake delays another holder's first.
-            is_reconnecting = self._active is None and not self._has_caller and len(dialer.pending) == 1
-            spacing_millis_min = self._scaled(NEVER, 4) if is_reconnecting else 0
-            spacing_millis_max = self._urgent_millis if self._load.sessions > 0 else NEVER
-            if now - backoff.since < delay_millis or not dialer.is_spaced(now, spacing_millis_min, spacing_millis_max):
-                return
-            # After one round, the addresses in use get their turn: only their connections may be broken.
-            avoided = self._all if backoff.attempts < len(dialer.addresses) - 1 else []
-            if (address := dialer.select(now, dialer.addresses, avoided)) is None:
-                return
+        if dialer.follow_up is not None:
+            dialer.dial(now, dialer.follow_up, dialer.kind_at(now, dialer.follow_up))
+            return
+        # When a whole fleet reconnects, each extra handshake delays another holder's first.
+        is_reconnecting = self._active is None and not self._has_caller and len(dialer.pending) == 1
+        spacing_millis_min = self._scaled(NEVER, 4) if is_reconnecting else 0
+        spacing_millis_max = self._urgent_millis if self._load.sessions > 0 else NEVER
+        quick_dials = dialer.majority if self._has_caller else 2
+        due_millis = dialer.next_dial_at(quick_dials, spacing_millis_min, spacing_millis_max) - now
+        is_early = self._load.deadline_millis < due_millis and dialer.may_dial_early(now)
+        if now - backoff.since < delay_millis or (due_millis > 0 and not is_early):
+            return
+        # After one round, the addresses in use get their turn: only their connections may be broken.
+        avoided = self._all if backoff.attempts < len(dialer.addresses) - 1 else []
+        if (address := dialer.select(now, dialer.addresses, avoided)) is not None:
             backoff.record(now, dialer.random())
-        dialer.dial(now, address, dialer.kind_at(now, address))
+            dialer.dial(now, address, "stream" if is_early else dialer.kind_at(now, address), is_extra=is_early)
 
     def _dial_leader(self) -> bool:
         if not self._may_follow_leader or (self._spare is not None and self._spare.reaches(self._leader)):
@@ -489,7 +504,7 @@ class ConnectionManager:
     def _dial_stream(self, backoff: Backoff, candidates: list[Address]) -> bool:
         now, dialer = self._now, self._dialer
         address = dialer.select(now, candidates, [each for each in self._all if each.kind == "stream"])
-        if address is None or not dialer.is_spaced(now, 0, NEVER):
+        if address is None or now < dialer.next_dial_at(2, 0, NEVER):
             return False
         backoff.record(now, dialer.random())
         dialer.dial(now, address, "stream")

@@ -27,6 +27,7 @@ final class Call {
     final Supplier<Request> request;
 
     final long ttl;
+    final long deadline;
     final CompletableFuture<Response> result = new CompletableFuture<>();
     long firstSentAt = Millis.FOREVER;
     /** The session that the call renews, or in which it acquires. */
@@ -36,7 +37,6 @@ final class Call {
     private final Cluster cluster;
     private final Scheduler scheduler;
     private final long startedAt;
-    private final long deadline;
     private final List<Attempt> attempts = new ArrayList<>();
     private @Nullable Attempt latest;
     private Timer backoff = Timer.NONE;

@@ -121,7 +121,7 @@ final class Dispatcher {
         return backoff - backoff * jitter / 2_000;
     }
 
-    /** Returns the summary for a tick, and reports a long outage. It visits no wait and no queued call. */
+    /** Returns the summary for a tick, and reports a long outage. While connected, it visits no wait. */
     Load tick(List<Long> undrained) {
         long now = cluster.scheduler.now();
         int hidden = 0;
@@ -154,12 +154,20 @@ final class Dispatcher {
         int waits = window(Lane.WAIT).running.size();
         int requests = pending.size() - waits - hidden;
         int renewals = window(Lane.RENEWAL).running.size();
-        var load =
-                new Load(sessions, waits, requests, renewals, hasProgress, hasNewWait, oldest, ttl, lease, undrained);
+        long deadline = cluster.driver.active() == null ? timeToDeadline(now) : NEVER;
+        var load = new Load(
+                sessions, waits, requests, renewals, hasProgress, hasNewWait, oldest, ttl, lease, deadline, undrained);
         hasProgress = false;
         hasNewWait = false;
         jitter = Millis.jitter(1_000);
         return load;
+    }
+
+    private long timeToDeadline(long now) {
+        return pending.stream()
+                .filter(call -> call.lane != Lane.RENEWAL)
+                .mapToLong(call -> Math.max(0, call.deadline - now))
+                .reduce(NEVER, Math::min);
     }
 
     /** Fails all calls after an internal error, which may have interrupted the cleanup of any of them. */

@@ -3,6 +3,7 @@ package holdfast.internal;
 import static holdfast.internal.ScriptedStreams.TTL;
 import static holdfast.internal.ScriptedStreams.problem;
 import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.HoldfastLock;
@@ -198,6 +199,17 @@ class DriverTest {
         nodes.leader = "b";
         nodes.dials.get(0).pushState(true);
         assertThat(sim.result(holders)).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 3", "60, 2"})
+    void onlyACallWithAShortDeadlineGetsAnEarlyDial(long waitSeconds, int dials) {
+        nodes.frozen.addAll(ALL);
+        var acquire = client.acquireAsync(
+                "x", LockOptions.builder().maxWait(ofSeconds(waitSeconds)).build());
+        sim.advance(950);
+        assertThat(acquire).isNotDone();
+        assertThat(nodes.dials).hasSize(dials);
     }
 
     /** Over a minute: one dial per second, one per 4 s, or a backoff from 4 s; and one resend per 4 s or switch. */

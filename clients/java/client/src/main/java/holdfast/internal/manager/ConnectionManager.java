@@ -37,8 +37,11 @@ public final class ConnectionManager {
     private final Backoff upgrading = new Backoff();
     private @Nullable Connection active;
     private @Nullable Connection spare;
-    private Load load = new Load(0, 0, 0, 0, false, false, 0, NEVER, NEVER, List.of());
+    private Load load = new Load(0, 0, 0, 0, false, false, 0, NEVER, NEVER, NEVER, List.of());
     private boolean isRenewingInBulk;
+    /** Whether the last switch left a connection whose pong took longer than a whole handshake. */
+    private boolean wasBroken;
+
     private String leader = "";
     /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
     private long now;
@@ -83,6 +86,9 @@ public final class ConnectionManager {
 
     /** Applies an event at a time of a monotonic clock. */
     public List<Action> step(long time, Event event) {
+        if (time - steppedAt >= Constants.BACKOFF_RESET) {
+            resetFailover();
+        }
         now += clamp(time - steppedAt, 0, tickMillis() + Constants.TICK);
         steppedAt = time;
         actions.clear();
@@ -262,6 +268,13 @@ public final class ConnectionManager {
         raisedAt = now;
     }
 
+    /** Follows a broken connection or a long pause. Neither is evidence of load. */
+    private void resetFailover() {
+        raisedTimeoutMillis = 0;
+        replacing.attempts = 0;
+        wasBroken = false;
+    }
+
     private int faultsOf(Connection connection) {
         boolean isOverdue = connection == active ? stalledMillis > timeoutMillis() : !connection.isDrained;
         boolean isSlow = isOverdue || now - connection.failedAt < Constants.FAILING;
@@ -350,6 +363,9 @@ public final class ConnectionManager {
         if (faults > 0) {
             faultySince = Math.min(faultySince, now);
         } else if (load.requests() == 0 || (load.hasProgress() && tickedAt > switchedAt)) {
+            if (wasBroken) {
+                resetFailover();
+            }
             faultySince = NEVER;
         }
         if (spare == null || spare.awaitsPong || spare.isOutdated) {
@@ -364,6 +380,7 @@ public final class ConnectionManager {
         if ((spareFaults < faults && maySwitch) || isReplacement) {
             raiseTimeout(2 * baseTimeoutMillis());
             switchedAt = now;
+            wasBroken = active.awaitsPong && active.pingedAt <= spare.dialedAt;
             if (active.reaches(leader)) {
                 following.record(now, dialer.random());
             }
@@ -514,14 +531,16 @@ public final class ConnectionManager {
         boolean isReconnecting = active == null && !hasCaller() && dialer.pending.size() == 1;
         long spacingMin = isReconnecting ? scaled(NEVER, 4) : 0;
         long spacingMax = load.sessions() > 0 ? urgentMillis() : NEVER;
+        long dueMillis = dialer.nextDialAt(hasCaller() ? dialer.majority() : 2, spacingMin, spacingMax) - now;
+        boolean isEarly = load.deadlineMillis() < dueMillis && dialer.mayDialEarly(now);
         if (dialer.followUp != null) {
             dialer.dial(now, dialer.followUp, dialer.kindAt(now, dialer.followUp));
-        } else if (now - backoff.since >= delayMillis && dialer.isSpaced(now, spacingMin, spacingMax)) {
+        } else if (now - backoff.since >= delayMillis && (dueMillis <= 0 || isEarly)) {
             // After one round, the addresses in use get their turn: only their connections may be broken.
             Stream<Connection> avoided = backoff.attempts < dialer.addresses.size() - 1 ? connections() : Stream.of();
             dialer.select(now, dialer.addresses, avoided).ifPresent(address -> {
                 backoff.record(now, dialer.random());
-                dialer.dial(now, address, dialer.kindAt(now, address));
+                dialer.dial(now, address, isEarly ? Kind.STREAM : dialer.kindAt(now, address)).isExtra = isEarly;
             });
         }
     }
@@ -576,7 +595,7 @@ public final class ConnectionManager {
 
     private boolean dialStream(Backoff backoff, List<Address> candidates) {
         var address = dialer.select(now, candidates, connections().filter(each -> each.kind == Kind.STREAM));
-        if (address.isEmpty() || !dialer.isSpaced(now, 0, NEVER)) {
+        if (address.isEmpty() || now < dialer.nextDialAt(2, 0, NEVER)) {
             return false;
         }
         backoff.record(now, dialer.random());

@@ -61,16 +61,31 @@ final class Dialer {
         address.usedAt = ++uses;
     }
 
-    /** Returns whether the latest unfinished dial has had its time. The minimum outranks the maximum. */
-    boolean isSpaced(long now, long millisMin, long millisMax) {
+    /** While a quorum works, one of this many addresses responds. Fewer unfinished dials indicate no overload. */
+    int majority() {
+        return Math.max(2, addresses.size() / 2 + 1);
+    }
+
+    /** Returns when the unfinished dials allow another. The first {@code quickDials} follow each other quickly. */
+    long nextDialAt(int quickDials, long millisMin, long millisMax) {
         var regular = pending.stream().filter(dial -> !dial.isExtra).toList();
         int count = regular.size();
         if (count == 0) {
-            return true;
+            return 0;
         }
-        long spacing = count == 1 ? Constants.SECOND_DIAL : count == 2 ? Constants.THIRD_DIAL : Constants.LATER_DIAL;
-        long millis = clamp(spacing, millisMin, millisMax);
-        return count < Constants.DIALS_MAX && now - regular.get(count - 1).dialedAt >= millis + millis * jitter / 2_000;
+        long slowSpacing = count == quickDials ? Constants.THIRD_DIAL : Constants.LATER_DIAL;
+        long millis = clamp(count < quickDials ? Constants.SECOND_DIAL : slowSpacing, millisMin, millisMax);
+        long time = regular.get(count - 1).dialedAt + millis + millis * jitter / 2_000;
+        return count < Constants.DIALS_MAX ? time : Constants.NEVER;
+    }
+
+    /** Returns whether a stream may precede the next regular dial. Long handshakes indicate overload. */
+    boolean mayDialEarly(long now) {
+        var streams = pending.stream().filter(dial -> dial.kind == Kind.STREAM).toList();
+        return !streams.isEmpty()
+                && streams.size() <= majority()
+                && now - streams.get(0).dialedAt < Constants.THIRD_DIAL
+                && now - streams.get(streams.size() - 1).dialedAt >= Constants.SECOND_DIAL;
     }
 
     /** Selects the least recently used candidate, and prefers those without one of the avoided connections. */

@@ -19,6 +19,7 @@ public sealed interface Event {
             long oldestMillis,
             long ttlMillis,
             long leaseMillis,
+            long deadlineMillis,
             List<Long> undrained)
             implements Event {}
 

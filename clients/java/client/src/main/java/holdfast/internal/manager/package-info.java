@@ -1,6 +1,6 @@
 /**
  * A port of the connection manager in {@code src/client/manager}. Its specification is
- * {@code docs/reference/connections.md}, and its tests replay {@code clients/transcripts}.
+ * {@code docs/internals/connection-manager.md}, and its tests replay {@code clients/transcripts}.
  */
 @NullMarked
 package holdfast.internal.manager;

@@ -52,7 +52,7 @@ class TranscriptsTest {
 
     private static Event decode(JsonObject event) {
         long id = event.has("id") ? event.get("id").getAsLong() : 0;
-        Map.of("ttlMillis", NEVER, "leaseMillis", NEVER, "undrained", List.of())
+        Map.of("ttlMillis", NEVER, "leaseMillis", NEVER, "deadlineMillis", NEVER, "undrained", List.of())
                 .forEach((field, idle) -> event.asMap().putIfAbsent(field, GSON.toJsonTree(idle)));
         return switch (event.get("type").getAsString()) {
             case "addresses" -> new Event.Addresses(strings(event.get("addresses")));

@@ -1,0 +1,80 @@
+/**
+ * Fleets of 2,000 clients on nodes that are short of CPU time. `fleets.txt` records the results, and
+ * `npx vitest run test/client/manager --update` rewrites it. Each control removes one rule from a copy of the manager.
+ */
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { expect, it, onTestFinished } from "vitest"
+import { ConnectionManager } from "../../../src/client/manager/ConnectionManager.ts"
+import { type Arrival, Fleet } from "./Fleet.ts"
+
+type Manager = typeof ConnectionManager
+
+const count = 2_000
+
+/** Clients arrive at twice the rate at which the nodes complete handshakes. */
+const overload = (nodes: number, arrival: Partial<Arrival> = {}) => (Manager: Manager) => {
+  const fleet = new Fleet(nodes, Manager)
+  fleet.arrive({ count, millis: 3_000, ...arrival })
+  fleet.run(60_000, () => fleet.served === count)
+  return fleet
+}
+
+const scenarios = {
+  "overload, three addresses": overload(3),
+  "overload, five addresses": overload(5),
+  "overload, one balancer": overload(3, { isBalanced: true }),
+  "overload, three addresses, deadline of 3 s": overload(3, { deadlineMillis: 3_000 }),
+  "overload, one balancer, deadline of 3 s": overload(3, { isBalanced: true, deadlineMillis: 3_000 }),
+  "a balancer restarts": (Manager: Manager) => {
+    const fleet = new Fleet(3, Manager)
+    fleet.arrive({ count, millis: 5_000, isBalanced: true })
+    fleet.run(20_000)
+    fleet.disconnect(3_000)
+    fleet.run(18_000, () => fleet.hasCollapsed)
+    return fleet
+  },
+  // This speed corresponds to 3,600 clients on a whole core.
+  "the nodes stall for 2 s": (Manager: Manager) => {
+    const fleet = new Fleet(3, Manager)
+    fleet.arrive({ count: 0.33 * count, millis: 5_000 })
+    fleet.arrive({ count: 0.67 * count, millis: 5_000, areWaiters: true })
+    fleet.run(25_000)
+    fleet.core.speed = 0
+    fleet.run(2_000)
+    fleet.core.speed = count / 3_600
+    fleet.run(15_000, () => fleet.hasCollapsed)
+    return fleet
+  }
+}
+
+const managerWith = async (original: string, replacement: string): Promise<Manager> => {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-manager-"))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  cpSync(new URL("../../../src/client/manager", import.meta.url), folder, { recursive: true })
+  const file = join(folder, "ConnectionManager.ts")
+  const source = readFileSync(file, "utf8")
+  expect(source).toContain(original)
+  writeFileSync(file, source.replace(original, replacement))
+  return (await import(file) as { readonly ConnectionManager: Manager }).ConnectionManager
+}
+
+it("under load, every client is served and keeps its lock, at the recorded cost", async () => {
+  const lines = Object.entries(scenarios).map(([name, run]) => {
+    const { dialsPerClient, lost, served, servedAt } = run(ConnectionManager)
+    expect({ name, served, lost }).toEqual({ name, served: count, lost: 0 })
+    return `${name}: all served after ${(servedAt / 1_000).toFixed(1)} s, ${dialsPerClient.toFixed(1)} dials each\n`
+  })
+  await expect(lines.join("")).toMatchFileSnapshot("fleets.txt")
+}, 600_000)
+
+it("without the spacing of dials, the fleet collapses when its balancer restarts", async () => {
+  const Manager = await managerWith("(dueMillis > 0 && !isEarly)", "now - dialer.lastDialAt < 250")
+  expect(scenarios["a balancer restarts"](Manager).hasCollapsed).toBe(true)
+})
+
+it("without the limit on pings, the fleet collapses after a stall", async () => {
+  const Manager = await managerWith(">= this.#repeatedPingMillis", ">= constants.pingMillis")
+  expect(scenarios["the nodes stall for 2 s"](Manager).hasCollapsed).toBe(true)
+})
