@@ -241,11 +241,11 @@ describe("A loopback host", () => {
   it.effect.each([
     { found: ["127.0.1.1", "10.0.0.1"], warns: true },
     { found: ["10.0.0.1"], warns: false },
-    { found: [], warns: false }
+    { found: null, warns: false }
   ])("a host name that resolves to $found causes a warning: $warns", ({ found, warns }) =>
     Effect.gen(function*() {
       const flags = { nodeId: "node1", peers: "node1@host1:9081", host: "host1", clusterKeyFile: "cluster.pem" }
-      const resolve = () => found.length === 0 ? Effect.fail(new Error("ENOTFOUND")) : Effect.succeed(found)
+      const resolve = () => Effect.fromNullishOr(found)
       const { warnings } = yield* NodeConfig.load([Source.flags(flags)], false, resolve)
       const warning = `host is "host1" (from --host) and resolves to 127.0.1.1, which other machines cannot reach, ` +
         "but peers connect to host1:9081: this works only if that address is forwarded here. To accept remote " +
