@@ -16,7 +16,7 @@ const files = ["acquisition", "lock", "renewer", "session", "session_pool"].map(
 /** The fastest tests are first, because a run ends at its first failure. */
 const testFiles = [
   ["acquisition", "session", "renewer", "session_reuse", "ownership", "diagnosis", "lease", "lease_rules"],
-  ["driver", "failover", "streaming", "client", "async_client", "blocks"]
+  ["driver", "failover", "streaming", "client", "async_client", "blocks", "cancellation"]
 ].flat().map((name) => `tests/test_${name}.py`)
 
 /** Ends an infinite loop long before the timeout of the whole run. The slowest test takes a few seconds. */
