@@ -146,9 +146,12 @@ const sessionView = (session: Session, now: number): SessionView => ({
 export const waitersAhead = (state: LockState, name: LockName, session: SessionHash, owner: Owner): number =>
   claim(state, name, session, owner) === null ? state.locks.get(name)?.waiting ?? 0 : 0
 
+/** A client stops using a lease after this share of its TTL. */
+const usableShareOfTtl = 0.9
+
 export const renewalSlack = (state: LockState, hash: SessionHash): number => {
   const session = state.sessions.get(hash)
   if (session === undefined || session.isEndless) return 0
-  const remainingMillis = session.deadline - state.time
-  return Math.min(remainingMillis, session.ttlMs - remainingMillis)
+  const elapsedMillis = session.ttlMs - (session.deadline - state.time)
+  return Math.min(elapsedMillis, usableShareOfTtl * session.ttlMs - elapsedMillis)
 }

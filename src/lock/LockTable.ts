@@ -81,7 +81,7 @@ export interface LockTable {
   readonly time: number
   readonly hasSessions: boolean
   readonly hasSession: (session: SessionHash) => boolean
-  /** The time since the session's last renewal or until its expiry, whichever is shorter; 0 without a lease. */
+  /** The time since the last renewal or until the client's deadline, whichever is shorter; 0 without a lease. */
   readonly renewalSlack: (session: SessionHash) => number
   /** Who force-released a session, if it still exists or ended recently. Nodes may differ: see `RevokedSessions`. */
   readonly revocationOf: (session: SessionHash) => Notice | undefined

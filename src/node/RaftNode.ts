@@ -78,7 +78,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly submit: (command: Request, waitMillis?: number) => Effect.Effect<LockReply, RequestFailed>
   /**
    * Like `submit`, but with a callback instead of a fiber. The `settle` callback is called once with the outcome; if
-   * the node is overloaded, the call is synchronous. `parent` is the parent span for tracing.
+   * the node is overloaded, the call is synchronous. `parent` is the parent span for tracing. `isPrompt` exempts a
+   * renewal from the routine pace.
    *
    * Returns a function that discards the outcome. That function does not cancel the command.
    */
@@ -86,7 +87,8 @@ export class RaftNode extends Context.Service<RaftNode, {
     commandOf: (request: RequestId) => Request,
     waitMillis: number,
     settle: (outcome: Outcome) => void,
-    parent?: Tracer.AnySpan
+    parent?: Tracer.AnySpan,
+    isPrompt?: boolean
   ) => () => void
   /** Calls the listener after each batch of settled requests. Returns an unsubscribe function. */
   readonly onSettled: (listener: () => void) => () => void
@@ -217,9 +219,10 @@ const makeOperations = (
       if (env.traces === null) return run()
       return Effect.flatMap(Effect.serviceOption(Tracer.ParentSpan), (parent) => run(Option.getOrUndefined(parent)))
     },
-    propose: (commandOf, waitMillis, settle, parent) => {
+    propose: (commandOf, waitMillis, settle, parent, isPrompt) => {
       const command = commandOf(newRequestId())
-      return submitter.start(command.request, { command }, waitMillis, settle, parent)
+      const operation = isPrompt ? { command, isPrompt } : { command }
+      return submitter.start(command.request, operation, waitMillis, settle, parent)
     },
     onSettled: (listener) => replica.requests.onSettled(listener),
     onNotice: (listener) => applier.onNotice(listener),

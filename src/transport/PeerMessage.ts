@@ -21,7 +21,9 @@ export const PeerMessage = Schema.TaggedUnion({
     command: Schema.Uint8Array,
     term: Schema.optionalKey(Term),
     /** The parent of the leader's spans, if the request is traced (W3C Trace Context). */
-    traceparent: Schema.optionalKey(Schema.String)
+    traceparent: Schema.optionalKey(Schema.String),
+    /** Marks a renewal that must not wait for the routine pace. Releases before 0.6.0 ignore this field. */
+    isPrompt: Schema.optionalKey(Schema.Literal(true))
   },
   /** A linearizable read for the leader. */
   Query: { request: Schema.String, query: Schema.Uint8Array },

@@ -110,7 +110,11 @@ func (c *minimalClient) hasReadySpare() bool { return c.spare != nil && c.spare.
 
 // connect opens a connection and reads from it until it closes.
 func (c *minimalClient) connect(url string) {
-	header := http.Header{"Authorization": {"Bearer " + os.Getenv("HOLDFAST_KEY")}}
+	// Like a package, this client lets the nodes pace its renewals slowly.
+	header := http.Header{
+		"Authorization":   {"Bearer " + os.Getenv("HOLDFAST_KEY")},
+		"Holdfast-Client": {"library=holdfast-bench"},
+	}
 	socket, _, err := c.dialer.Dial(strings.Replace(url, "http", "ws", 1)+"/v1/stream", header)
 	if err != nil {
 		c.inbox <- func() { c.dials-- }

@@ -13,7 +13,8 @@ import type { NodeId } from "../../raft/Membership.ts"
 import type { Answer, Command, Query, Reply } from "../Command.ts"
 import type { RequestTrace } from "../tracing/RequestTraces.ts"
 
-export type Operation = { readonly command: Command } | { readonly query: Query }
+/** `isPrompt` marks a renewal whose client may not tolerate the routine pace of `RenewalPace.ts`. */
+export type Operation = { readonly command: Command; readonly isPrompt?: true } | { readonly query: Query }
 
 export type Failure = "no-leader" | "overloaded" | "outcome-unknown"
 

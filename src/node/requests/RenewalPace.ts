@@ -2,12 +2,13 @@
  * Decides when a batch of session renewals is due. Every batch costs a log entry and a sync on each node, which is most
  * of the work that a fleet of idle holders causes.
  *
- * A token bucket lets a few renewals through immediately, and the rest wait for the next token. *Routine* renewals,
- * whose lease is neither new nor about to end, have a slower bucket. The delay is harmless: a client renews long before
- * its lease expires, and the renewed lease starts at the timestamp of its log entry.
+ * A token bucket lets a few renewals through immediately, and the rest wait for the next token. *Routine* renewals have
+ * a slower bucket: their lease is neither new nor about to end, and their client tolerates the delay. Packages before
+ * 0.5.0 hedge on a new connection after 100 ms, and a hand-written client may renew its sessions one at a time, so
+ * their renewals are marked as prompt. A delay is safe, because the renewed lease starts with its log entry.
  */
 import { Context } from "effect"
-import { isPlainRenewal, type RenewSession } from "../../lock/LockCommand.ts"
+import { isPlainRenewal } from "../../lock/LockCommand.ts"
 import type { LockStore } from "../LockStore.ts"
 import type { Pending } from "./PendingRequests.ts"
 
@@ -17,7 +18,7 @@ export const paceMillis = 25
 /** The interval between batches that contain only routine renewals. */
 export const routinePaceMillis = 100
 
-/** Closer to the previous renewal, a caller may be renewing in a loop. Closer to the expiry, the lease is at risk. */
+/** Closer to the previous renewal, a caller may be renewing in a loop. Closer to its deadline, the lease is at risk. */
 export const routineSlackMillisMin = 2_000
 
 /** The number of renewals that are submitted immediately before batching begins. Only the simulator overrides it. */
@@ -51,7 +52,7 @@ export class RenewalPace {
 
   /** Adds a renewal to the current batch. */
   add(pending: Pending): void {
-    const bucket = this.#isRoutine(renewalOf(pending)) ? this.#routine : this.#prompt
+    const bucket = this.#isRoutine(pending) ? this.#routine : this.#prompt
     this.#dueAtMillis = Math.min(this.#dueAtMillis, bucket.nextAtMillis)
   }
 
@@ -68,10 +69,12 @@ export class RenewalPace {
     this.#dueAtMillis = Infinity
   }
 
-  #isRoutine(renewal: RenewSession | undefined): boolean {
+  #isRoutine({ operation }: Pending): boolean {
+    if (!("command" in operation) || operation.isPrompt) return false
+    const { command } = operation
     // A caller waits for a new TTL, and for the start of a minimum hold.
-    if (renewal === undefined || !isPlainRenewal(renewal)) return false
-    return this.#leases.renewalSlack(renewal.session) >= routineSlackMillisMin
+    if (command._tag !== "RenewSession" || !isPlainRenewal(command)) return false
+    return this.#leases.renewalSlack(command.session) >= routineSlackMillisMin
   }
 }
 
@@ -94,7 +97,5 @@ class TokenBucket {
   }
 }
 
-const renewalOf = ({ operation }: Pending): RenewSession | undefined =>
-  "command" in operation && operation.command._tag === "RenewSession" ? operation.command : undefined
-
-export const isRenewal = (pending: Pending): boolean => renewalOf(pending) !== undefined
+export const isRenewal = ({ operation }: Pending): boolean =>
+  "command" in operation && operation.command._tag === "RenewSession"

@@ -172,7 +172,7 @@ export class Router {
       requests.settle(request, result)
       return false
     }
-    if (result !== operation.command) pending.operation = { command: result }
+    if (result !== operation.command) pending.operation = { ...operation, command: result }
     return true
   }
 
@@ -239,7 +239,8 @@ export class Router {
       request,
       command: Codec.command.encode(operation.command),
       term: to.term,
-      ...(traceparent === undefined ? undefined : { traceparent })
+      ...(traceparent === undefined ? undefined : { traceparent }),
+      ...operation.isPrompt && { isPrompt: true }
     })
   }
 
@@ -263,7 +264,7 @@ const operationOf = (message: PeerMessageOf<"Propose" | "Query">): Operation => 
   if (command._tag === "Tick" || command.request !== message.request) {
     throw new Error(`the command does not belong to request ${message.request}`)
   }
-  return { command }
+  return message.isPrompt ? { command, isPrompt: true } : { command }
 }
 
 /**

@@ -61,7 +61,7 @@ const kvCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Me
   }
 })
 
-/** A client renews all its leases on one stream, and each renewal may wait 200 ms for its batch. */
+/** A client renews all its leases on one stream, and each renewal may wait 50 ms for its batch. */
 const concurrentRenewalsMax = 1_024
 
 const leaseCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Methods<Client> => ({

@@ -1,5 +1,6 @@
 /**
- * Parses a client's description of itself. The text is unverified, and is used only for display.
+ * Parses a client's description of itself. The text is unverified, and only selects what is displayed
+ * and how long the client's own renewals may wait.
  */
 import type { Caller } from "../access/Caller.ts"
 
@@ -36,5 +37,8 @@ export const parseIdentity = (agent = "", source: Omit<ClientSource, "caller"> =
   const [, library = source.library, version = source.version] = /^([^\s/]+)(?:\/(\S+))?/.exec(agent) ?? []
   return { id: "", label: truncate(source.name, 256), library: truncate(library), version: truncate(version) }
 }
+
+/** Whether `agent` names one of Holdfast's client packages. They identify themselves in this form since 0.5.0. */
+export const isHoldfastPackage = (agent = ""): boolean => /(?:^|&)library=holdfast-/.test(agent)
 
 const truncate = (text = "", lengthMax = 64): string => text.slice(0, lengthMax).toWellFormed()

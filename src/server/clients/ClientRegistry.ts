@@ -48,9 +48,13 @@ export class Registration {
     this.connectedAt = registry.now()
   }
 
+  get agent(): string | undefined {
+    return this.#agent ?? this.source.caller.agent
+  }
+
   /** A client without an ID is shown with the label of its latest session. */
   get identity() {
-    const identity = parseIdentity(this.#agent ?? this.source.caller.agent, this.source)
+    const identity = parseIdentity(this.agent, this.source)
     return identity.id === "" && identity.label === "" ? { ...identity, label: this.#sessionLabel } : identity
   }
 

@@ -47,7 +47,8 @@ export const propose = (
   commandOf: CommandOf,
   waitMs: number,
   settle: Settle,
-  parent: Tracer.AnySpan | undefined
+  parent: Tracer.AnySpan | undefined,
+  isPrompt = false
 ): () => void => {
   if (draining.isDone) {
     settle(stopping())
@@ -58,12 +59,18 @@ export const propose = (
     settle(stopped())
   }
   draining.watch(onDrain)
-  const unsubscribe = node.propose(commandOf, waitMs, (outcome) => {
-    draining.unwatch(onDrain)
-    if ("failure" in outcome) return settle(unavailable[outcome.failure]())
-    const reply = outcome.reply as LockReply
-    return settle(problemOf(reply) ?? reply)
-  }, parent)
+  const unsubscribe = node.propose(
+    commandOf,
+    waitMs,
+    (outcome) => {
+      draining.unwatch(onDrain)
+      if ("failure" in outcome) return settle(unavailable[outcome.failure]())
+      const reply = outcome.reply as LockReply
+      return settle(problemOf(reply) ?? reply)
+    },
+    parent,
+    isPrompt
+  )
   return () => {
     draining.unwatch(onDrain)
     unsubscribe()

@@ -21,6 +21,7 @@ import {
 } from "../../lock/LockCommand.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
 import { type Caller, noCredentials } from "../access/Caller.ts"
+import { isHoldfastPackage } from "../clients/ClientIdentity.ts"
 import { type AcquireFacts, type Cancel, cancelActionFor, type CancelReason } from "./Cancellation.ts"
 import type { Draining } from "./Drain.ts"
 import { isProblem, propose, type Proposer, type Settle } from "./Propose.ts"
@@ -95,6 +96,8 @@ export interface SessionContext extends SessionHashes {
   readonly seqDone: number | undefined
   /** The caller of the operation. Defaults to an unauthenticated caller. */
   readonly caller?: Caller
+  /** Replaces the caller's agent. An RPC client identifies itself after it has connected. */
+  readonly agent?: string | undefined
   /** If set, the acquire is never withdrawn. For clients that can find out whether they got the lock. */
   readonly keepsGrant?: true
   /** The parent of the spans that the node records. */
@@ -195,7 +198,8 @@ class StartedOperation {
         else if (isProblem(result)) this.#command = undefined
         this.#settle(result)
       },
-      this.#inSession.parent
+      this.#inSession.parent,
+      operation._tag === "RenewSession" && !isHoldfastPackage(this.#inSession.agent ?? this.#inSession.caller?.agent)
     )
     // After a synchronous reply, the fallback command may already be pending.
     this.#stopWaiting ??= stopWaiting

@@ -200,11 +200,11 @@ export class ClientStream<Item> {
   }
 
   #startInSession(operation: Tagged<SessionTag>, session: string, seqDone: number | undefined): void {
-    const { caller, locks, observer } = this.#options
+    const { caller, locks, observer, registration } = this.#options
     const startedAt = observer?.now()
     let isSettled = false
     const { fallback, adoptingAccount, session: hash } = this.#sessions.hashesOf(session)
-    const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller }
+    const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller, agent: registration?.agent }
     const cancel = locks.perform(operation, inSession, (reply) => {
       isSettled = true
       const wasInFlight = this.#inFlight.delete(operation.id)

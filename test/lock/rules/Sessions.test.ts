@@ -18,13 +18,13 @@ describe("A session", () => {
     assert.deepStrictEqual(story.table.hasSessions, false)
   })
 
-  it("the slack of a renewal is the distance to the nearer end of the lease, and 0 without a lease", () => {
+  it("the slack of a renewal is the distance to the last renewal or to 90% of the TTL, and 0 without a lease", () => {
     const story = new Story({ ann: 100 })
     const slackAt = (time: number) => {
       story.at(time)
       return story.table.renewalSlack(SessionHash.make("ann"))
     }
-    assert.deepStrictEqual([0, 30, 50, 80, 101].map(slackAt), [0, 30, 50, 20, 0])
+    assert.deepStrictEqual([0, 30, 45, 80, 101].map(slackAt), [0, 30, 45, 10, 0])
   })
 
   it("a session keeps a TTL set by a renewal", () => {
