@@ -20,6 +20,7 @@ const releases = isShort ? [previous] : Object.values(released).filter(({ versio
 const privateTests = new Set([
   "test_failover.py",
   "test_lease.py",
+  "test_manager.py",
   "test_ownership.py",
   "test_transport.py",
   "credentials_test.go",
@@ -27,11 +28,15 @@ const privateTests = new Set([
   "failover_test.go",
   "nodes_test.go",
   "renewer_test.go",
+  "transcripts_test.go",
   "transport_test.go"
 ])
 
 /** The private test files that define values for the other tests of their release. */
-const requiredFiles: Readonly<Record<string, ReadonlyArray<string>>> = { "0.4.0": ["credentials_test.go"] }
+const requiredFiles: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "0.4.0": ["credentials_test.go"],
+  "0.5.0": ["credentials_test.go"]
+}
 
 /** Prefixes of the Python tests that expect a wrong result, or a limit or heuristic that has since changed. */
 const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
