@@ -223,6 +223,9 @@ func (c *call) receive(a *attempt, resp *response, err error) {
 	case isStillWaiting:
 		c.recordResponse(a)
 		c.send(false)
+	case resp.isRejection() && resp.status == http.StatusUnauthorized && a.conn.leaveAfterRejection():
+		c.recordFailure(a, resp, nil)
+		c.retry(a, resp)
 	case resp.isRejection():
 		if c.is(opRenew) && (resp.status == http.StatusUnauthorized || resp.status == http.StatusForbidden) {
 			c.driver.observer.recordFailure(a.conn, statusError{resp}, c.driver.now())
@@ -241,7 +244,7 @@ func (c *call) receive(a *attempt, resp *response, err error) {
 func (c *call) recordResponse(a *attempt) {
 	d := c.driver
 	c.history, c.failures = history{}, 0
-	d.respondedAt, d.hasWarned = d.uptime(), false
+	d.respondedAt, d.hasWarned, d.rejecting, a.conn.hasServed = d.uptime(), false, nil, true
 	d.hasProgress = d.hasProgress || a.conn == d.active
 	d.hasNewWait = d.hasNewWait && c.isWait
 	if a.conn == c.testedOn {

@@ -19,6 +19,7 @@ type connection struct {
 	stream *stream    // Nil for plain HTTP, and during the dial.
 	http   httpSender // Next to a stream, it sends only what a stream cannot encode, such as a watch.
 
+	hasServed  bool // Whether a call has had a definite response.
 	inFlight   map[int64]*attempt
 	unanswered int           // The attempts in flight that expect a prompt response.
 	drainTimer *time.Timer   // Set when the connection begins to drain.
@@ -76,6 +77,9 @@ func (c *connection) fail(err error) {
 		}
 		if failure == manager.Refused {
 			c.recordMessage()
+		}
+		if failure == manager.Unauthenticated && !c.recordRejection() {
+			failure = manager.Unreachable // The manager then dials another address, instead of selecting HTTP here.
 		}
 		d.step(manager.Event{Type: manager.Closed, ID: c.id, Failure: failure})
 		if d.active == nil {

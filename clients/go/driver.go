@@ -40,6 +40,7 @@ type driver struct {
 	newCalls        []*call            // Started since the previous tick.
 	lastID          int64              // Of a call or an attempt.
 	respondedAt     time.Duration      // When a call last had a definite response.
+	rejecting       map[*node]bool     // The addresses that have rejected the credentials since then.
 
 	hasProgress, hasNewWait, hasWarned, hasWarnedOfClusters bool
 }

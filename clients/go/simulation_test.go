@@ -246,7 +246,10 @@ func (s *simulation) openStreams() {
 	s.cluster.driver.upgrade = func(ctx context.Context, n *node) (*socket, error) {
 		pipe := &simulatedSocket{simulation: s, node: path.Base(n.url), closed: ctx.Done(), messages: make(chan []byte)}
 		go pipe.serveRequest(&operation{Op: "dial"})
-		if items, err := readItems(pipe); err != nil || items[0].Status != http.StatusNoContent {
+		switch items, err := readItems(pipe); {
+		case err == nil && items[0].Status == http.StatusUnauthorized:
+			return nil, dialError{errStaleCredentials, manager.Unauthenticated}
+		case err != nil || items[0].Status != http.StatusNoContent:
 			return nil, dialError{errStreamClosed, manager.Unreachable}
 		}
 		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, ClusterID: s.clusterIDs[pipe.node], Ready: true}

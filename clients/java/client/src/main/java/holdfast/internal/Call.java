@@ -147,7 +147,7 @@ final class Call {
             if (isSuccess && lane == Lane.OPEN) {
                 cluster.surplusSessions.end(response.body().string("session"));
             }
-        } else if (isSuccess || (isLatest(attempt) && response.isFinalRejection())) {
+        } else if (isSuccess || (isLatest(attempt) && isConclusive(attempt, response))) {
             cluster.accessFailures.record(sent, response);
             if (sent.op() == Op.RENEW && response.deniesAccess()) {
                 cluster.outage.record(attempt.connection, response);
@@ -166,6 +166,10 @@ final class Call {
                 throttle(Math.max(delay, response.retryAfter()) + Millis.jitter(response.retryAfter() / 4));
             }
         }
+    }
+
+    private static boolean isConclusive(Attempt attempt, Response response) {
+        return response.isFinalRejection() && !(response.status() == 401 && attempt.connection.leaveAfterRejection());
     }
 
     void onError(Attempt attempt, Throwable error) {

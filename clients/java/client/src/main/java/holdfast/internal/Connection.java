@@ -28,6 +28,8 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     boolean hasOpened;
     boolean isClosed;
     boolean acceptsReports;
+    /** Whether a call has had a definite response. */
+    boolean hasServed;
     /** The status of the latest report of lost locks. */
     CompletableFuture<Integer> report = CompletableFuture.completedFuture(204);
 
@@ -58,12 +60,18 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
 
     void onApiVersion(int api) {}
 
+    /** Called when a request gets a 401. Unless that is conclusive, it ends the connection and returns true. */
+    boolean leaveAfterRejection() {
+        return false;
+    }
+
     final boolean isOpen() {
         return hasOpened && !isClosed;
     }
 
-    final boolean isDraining() {
-        return drainTimer != null;
+    /** Returns whether the manager still knows the connection. */
+    final boolean isManaged() {
+        return !isClosed && drainTimer == null;
     }
 
     final boolean hasRequests() {

@@ -110,6 +110,7 @@ final class Dispatcher {
     void onAnswered(Attempt attempt, Response response) {
         cluster.lossReports.onResponse(attempt.connection, response.status());
         cluster.outage.onResponse(attempt.sentAt);
+        attempt.connection.hasServed = true;
         if (attempt.connection == cluster.driver.active()) {
             hasProgress = true;
             hasNewWait &= attempt.call.lane == Lane.WAIT;

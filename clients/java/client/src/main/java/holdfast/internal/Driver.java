@@ -12,6 +12,7 @@ import holdfast.internal.manager.Event.Load;
 import java.net.URI;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -32,6 +33,9 @@ final class Driver {
     private final Map<Long, Connection> connections = new LinkedHashMap<>();
     /** The first event is being processed. Actions can cause further events, which wait here. */
     private final Queue<Event> events = new ArrayDeque<>();
+
+    /** The addresses that have rejected the credentials since a call last had a definite response. */
+    private final Set<Node> rejecting = new HashSet<>();
 
     private final Set<Runnable> listeners = new LinkedHashSet<>();
     private final AtomicLong failovers = new AtomicLong();
@@ -199,6 +203,7 @@ final class Driver {
         }
         serving = connection;
         hasLeftFreely = false;
+        rejecting.clear();
     }
 
     void onFailure(Connection connection, Throwable cause) {
@@ -210,6 +215,23 @@ final class Driver {
         if (failure == Event.Failure.REFUSED) {
             onMessage(connection);
         }
+        // The manager must then dial another address, instead of selecting HTTP at this one.
+        boolean isInconclusive = failure == Failure.UNAUTHENTICATED && !recordRejection(connection);
+        abandon(connection, isInconclusive ? Failure.UNREACHABLE : failure);
+    }
+
+    /**
+     * Records that a new connection has rejected the credentials, and returns whether that is conclusive. A wiped node
+     * knows no access key, so the client first tries its other addresses.
+     */
+    boolean recordRejection(Connection connection) {
+        boolean isRepeated = !rejecting.add(connection.node);
+        boolean isLast = connections.values().stream().noneMatch(other -> other != connection && other.isManaged());
+        long addresses = rejecting.stream().filter(node -> !nodes.isAlias(node)).count();
+        return addresses > 1 || nodes.all().size() == 1 || (isRepeated && isLast);
+    }
+
+    void abandon(Connection connection, Failure failure) {
         deactivate(connection);
         report(new Event.Closed(connection.id, failure));
         if (active == null) {

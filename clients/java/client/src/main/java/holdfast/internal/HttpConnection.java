@@ -124,6 +124,16 @@ final class HttpConnection extends Connection {
     }
 
     @Override
+    boolean leaveAfterRejection() {
+        if (!hasServed && isManaged() && !cluster.driver.recordRejection(this)) {
+            hasFailed = true;
+            drain();
+            cluster.driver.abandon(this, Failure.UNREACHABLE);
+        }
+        return !hasServed && !isManaged();
+    }
+
+    @Override
     void dispose() {
         if (!report.isDone()) {
             scheduler.schedule(REPORT_LINGER, () -> report.cancel(false));

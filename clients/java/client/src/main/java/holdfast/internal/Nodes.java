@@ -43,6 +43,11 @@ final class Nodes {
         return all.stream().filter(node -> node.toString().equals(address)).findFirst();
     }
 
+    /** Returns whether the node is a name whose addresses are nodes too. */
+    boolean isAlias(Node node) {
+        return groups.stream().anyMatch(group -> group.byName.equals(node) && group.nodes.size() > 1);
+    }
+
     /** Starts to resolve the names whose addresses are old. The JVM may answer from its own cache. */
     void refresh(boolean afterFailure) {
         long oldest = scheduler.now() - (afterFailure ? MAX_AGE_AFTER_FAILURE : MAX_AGE);

@@ -73,7 +73,7 @@ final class StreamConnection extends Connection {
 
     /** Returns whether both streams are in use, and are known to reach different clusters. */
     boolean conflictsWith(StreamConnection other) {
-        return Stream.of(this, other).noneMatch(each -> each.clusterId.isEmpty() || each.isDraining())
+        return Stream.of(this, other).noneMatch(each -> each.clusterId.isEmpty() || !each.isManaged())
                 && !clusterId.equals(other.clusterId);
     }
 
