@@ -16,7 +16,8 @@ import { noCluster } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
 import { urlOf } from "../requests/HttpRequests.ts"
-import { acquireFailure, requireReachable } from "../requests/LockClientSetup.ts"
+import { acquireFailure } from "../requests/LockClientSetup.ts"
+import { requireReachable } from "../requests/Reachability.ts"
 
 const countFlag = (name: string, max: number) =>
   Flag.Int(name).pipe(Flag.filter((value) => value >= 1 && value <= max, () => `a whole number from 1 to ${max}`))

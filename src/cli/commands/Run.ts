@@ -17,6 +17,7 @@ import { hold } from "../run/HeldLocks.ts"
 import { inherited } from "../run/InheritedDescriptors.ts"
 import { runUnderLease } from "../run/RunningCommand.ts"
 import { codeOf, make as makeSignals, signalOf } from "../run/Signals.ts"
+import * as Supervisor from "../run/Supervisor.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -100,6 +101,7 @@ export const run = Command.make("run", flags, (given) =>
     if (command === undefined) {
       return yield* new UsageError({ message: noCommand })
     }
+    const supervisor = yield* Supervisor.launch(descriptors)
     const { atLeast, nodes, noKey, noticeSignal, permits, progress, quiet, resize, shared, take, takeBack, ttl, wait } =
       given
     const mode = shared ? "shared" : "exclusive"
@@ -117,7 +119,7 @@ export const run = Command.make("run", flags, (given) =>
       hold(request),
       ({ env, finish, ...lease }) => {
         const passed = { ...lease, env: noKey ? { ...env, ...withoutKey } : env }
-        return runUnderLease(passed, [command, ...args], signals, descriptors, noticeSignal).pipe(
+        return runUnderLease(passed, [command, ...args], signals, supervisor, noticeSignal).pipe(
           Effect.mapError((error) =>
             given.locks.length > 0 && error.code === notFound ? withLockFlagHint(error) : error
           ),

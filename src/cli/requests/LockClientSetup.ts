@@ -7,9 +7,9 @@ import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import { forLock } from "../../access/PermissionHints.ts"
 import type { HostAndPort } from "../../api/Address.ts"
 import { type InvalidRequest, Overloaded } from "../../api/Problems.ts"
-import { Forbidden, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import { Forbidden } from "../../api/ProblemsAfterFirstRelease.ts"
 import { statusOf } from "../../client/AdminClient.ts"
-import { type AcquireError, type NoAnswer, type NoNodeAnswers, unreachableError } from "../../client/ClientErrors.ts"
+import type { AcquireError } from "../../client/ClientErrors.ts"
 import { processLabel } from "../../client/DefaultLabel.ts"
 import { Client } from "../../client/engine/Client.ts"
 import { LeaseClock } from "../../client/LeaseClock.ts"
@@ -23,6 +23,7 @@ import { resolveNodes } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { traced } from "./CommandTracing.ts"
+import { observeDials, requireReachable } from "./Reachability.ts"
 
 const label = (fallback: string) =>
   Flag.String("label").pipe(
@@ -43,20 +44,27 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
   use: Effect.Effect<A, E, R>
 ) {
   const addresses = yield* resolveNodes(nodes, process.env)
-  yield* requireReachable(addresses)
   const lookup = yield* CurrentCredentials
   const mayExpire = yield* Effect.match(lookup, {
     onSuccess: ([credentials]) => isIdentityToken(credentials?.key ?? ""),
     onFailure: () => true
   })
   const holder = label === "" ? processLabel() : label
-  const transport = RpcTransport.layer(addresses, yield* makeIdentity("holdfast-cli", holder))
-  const client = Layer.provide(Client.layer({ label: holder }), [
-    // The command may outlast an identity token.
-    mayExpire ? withCredentials(transport, lookup) : transport,
-    LeaseClock.layer
-  ])
-  return yield* checkForRestore(addresses, Effect.provide(traced(Effect.provide(use, client)), warnings))
+  const rpc = RpcTransport.layer(addresses, yield* makeIdentity("holdfast-cli", holder))
+  // The command may outlast an identity token.
+  const { reached, transport } = observeDials(
+    mayExpire ? withCredentials(rpc, lookup) : rpc,
+    requireReachable(addresses)
+  )
+  const client = Layer.provide(Client.layer({ label: holder }), [transport, LeaseClock.layer])
+  let isReached = false
+  const useIfReached = Effect.andThen(reached, () => {
+    isReached = true
+    return use
+  })
+  // Until then, the client's warnings would only repeat the error.
+  const logger = warningsIf(() => isReached)
+  return yield* checkForRestore(addresses, Effect.provide(traced(Effect.provide(useIfReached, client)), logger))
 })
 
 /**
@@ -86,19 +94,11 @@ const restored = (leftMillis: number) =>
   })
 
 /** A logger that prints the lock client's warnings on stderr, in the same format as the CLI's warnings. */
-const warnings = Logger.layer([
-  Logger.withConsoleError(Logger.make(({ message }) => `holdfast: ${escapeForTerminal([message].flat().join(" "))}`))
-])
-
-/** Fails if none of the nodes responds. */
-export const requireReachable = (
-  nodes: ReadonlyArray<HostAndPort>
-): Effect.Effect<void, NoNodeAnswers | NotAllowed> => {
-  const failures: Array<NoAnswer> = []
-  const probes = nodes.map((node) =>
-    Effect.tapError(statusOf(node), (noAnswer) => Effect.sync(() => failures.push(noAnswer)))
+const warningsIf = (isEnabled: () => boolean) => {
+  const printer = Logger.withConsoleError(
+    Logger.make(({ message }) => `holdfast: ${escapeForTerminal([message].flat().join(" "))}`)
   )
-  return Effect.asVoid(Effect.mapError(Effect.raceAll(probes), () => unreachableError(failures)))
+  return Logger.layer([Logger.make((entry) => isEnabled() ? printer.log(entry) : undefined)])
 }
 
 /** Maps an acquire error to a message and an exit code. */

@@ -10,7 +10,7 @@ import * as codes from "../ExitCodes.ts"
 import { ignored } from "../process/SignalsIgnoredAtStart.ts"
 import type { Deadline } from "./CrossProcessDeadline.ts"
 import { codeOf, type Signals } from "./Signals.ts"
-import * as Supervisor from "./Supervisor.ts"
+import type * as Supervisor from "./Supervisor.ts"
 
 /** The held locks, and how long they remain valid. */
 export interface Lease {
@@ -43,10 +43,10 @@ export const runUnderLease = Effect.fnUntraced(function*(
   lease: Lease,
   commandLine: CommandLine,
   signals: Signals,
-  descriptors: ReadonlyArray<number> = [],
+  launching: Supervisor.Launching,
   noticeSignal: NodeJS.Signals = "SIGTERM"
 ) {
-  const supervisor = yield* Supervisor.make(descriptors)
+  const supervisor = yield* launching
   const deadline = yield* lease.deadline
   if (signals.isTerminating()) return yield* Effect.never
   signals.forwardTo(supervisor.signal)

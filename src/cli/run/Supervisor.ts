@@ -4,7 +4,7 @@
  *
  * The command therefore cannot outlive the deadline, even if this process dies or hangs.
  */
-import { Data, Deferred, Effect, Schema } from "effect"
+import { Data, Deferred, Effect, Schema, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { Duplex } from "node:stream"
 import { fileURLToPath } from "node:url"
@@ -42,17 +42,21 @@ export interface Supervisor {
 
 const path = fileURLToPath(new URL("../../../bin/supervisor.js", import.meta.url))
 
+/** Waits until a launched supervisor is ready. Closing the scope ends both the supervisor and the command. */
+export type Launching = Effect.Effect<Supervisor, never, Scope.Scope>
+
 /**
- * Starts the supervisor and waits until it is ready. Closing the scope ends both the supervisor and the command. The
- * command inherits `descriptors` in addition to stdio.
+ * Starts the supervisor's process without waiting for it, so that it loads while the locks are acquired. Closing this
+ * scope ends a supervisor that was never used. The command inherits `descriptors` in addition to stdio.
  */
-export const make = Effect.fnUntraced(function*(descriptors: ReadonlyArray<number> = []) {
+export const launch = Effect.fnUntraced(function*(
+  descriptors: ReadonlyArray<number> = []
+): Effect.fn.Return<Launching, never, Scope.Scope> {
   const ready = yield* Deferred.make<void>()
   const outcome = yield* Deferred.make<Outcome>()
-  const { pipe, process: supervisor } = yield* Effect.acquireRelease(
-    Effect.sync(() => launch(descriptors)),
-    ({ pipe }) => Effect.andThen(Effect.sync(() => pipe.end()), Deferred.await(outcome))
-  )
+  const end = ({ pipe }: Spawned) => Effect.andThen(Effect.sync(() => pipe.end()), Deferred.await(outcome))
+  const spawned = yield* Effect.acquireRelease(Effect.sync(() => spawnWith(descriptors)), end)
+  const { pipe, process: supervisor } = spawned
   let group = 0
   const settle = (how: Outcome) => Deferred.doneUnsafe(outcome, Effect.succeed(how))
   listen(pipe, (report) => {
@@ -65,18 +69,24 @@ export const make = Effect.fnUntraced(function*(descriptors: ReadonlyArray<numbe
     if (settle(Outcome.SupervisorLost())) killGroup(group)
   })
   const send = (message: object) => void pipe.write(`${JSON.stringify(message)}\n`)
-  yield* Effect.raceFirst(Deferred.await(ready), Deferred.await(outcome))
-  return {
+  const handle: Supervisor = {
     setDeadline: (deadline) => send({ deadline }),
     start: (command) => send({ start: { ...command, descriptors } }),
     signal: (signal) => send({ signal }),
     kill: () => send({ kill: true }),
     outcome: Deferred.await(outcome),
     pid: supervisor.pid ?? 0
-  } satisfies Supervisor as Supervisor
+  }
+  return Effect.gen(function*() {
+    // The process may have been killed during a long wait for the locks.
+    if (Deferred.isDoneUnsafe(outcome)) return yield* Effect.flatten(launch(descriptors))
+    yield* Effect.addFinalizer(() => end(spawned))
+    yield* Effect.raceFirst(Deferred.await(ready), Deferred.await(outcome))
+    return handle
+  })
 })
 
-interface Launched {
+interface Spawned {
   readonly process: ChildProcess
   readonly pipe: Duplex
 }
@@ -85,7 +95,7 @@ interface Launched {
  * Spawns the supervisor in its own session, so that signals from the terminal or to this process group do not reach it.
  * Its environment is empty, so that NODE_OPTIONS does not affect it.
  */
-const launch = (descriptors: ReadonlyArray<number>): Launched => {
+const spawnWith = (descriptors: ReadonlyArray<number>): Spawned => {
   let own = 3
   while (descriptors.includes(own)) own++
   const stdio: Array<"inherit" | "ignore" | "pipe" | number> = ["inherit", "inherit", "inherit"]

@@ -24,7 +24,7 @@ const shell = (script: string) => ({ command: "/bin/sh", args: ["-c", script], e
 
 /** Starts a command with `millisLeft` remaining of a lease of `leaseMillis`. */
 const started = Effect.fnUntraced(function*(command: Supervisor.Command, millisLeft = aMinute, leaseMillis = 0) {
-  const supervisor = yield* Supervisor.make()
+  const supervisor = yield* Effect.flatten(Supervisor.launch())
   supervisor.setDeadline(deadlineAt(now(), millisLeft, leaseMillis))
   supervisor.start(command)
   return supervisor
@@ -197,6 +197,18 @@ describe.runIf(hasProcFs)("The supervisor", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
+  it.live("a supervisor that is killed before the locks are granted is replaced", () =>
+    Effect.gen(function*() {
+      const launching = yield* Supervisor.launch()
+      const first = yield* launching
+      process.kill(first.pid, "SIGKILL")
+      yield* first.outcome
+      const second = yield* launching
+      second.setDeadline(deadlineAt(now(), aMinute, 0))
+      second.start(shell("exit 3"))
+      assert.deepInclude(yield* second.outcome, { code: 3, cause: null })
+    }))
+
   it.live("if the supervisor is killed, the outcome is SupervisorLost and the process group is killed", () =>
     Effect.gen(function*() {
       const mark = newMark()
@@ -227,7 +239,9 @@ describe.runIf(hasProcFs)("A command", () => {
         isTerminating: () => true,
         forwardTo: () => (hasPassedOn = true)
       }
-      const running = yield* Effect.forkChild(runUnderLease(lease, ["sleep", mark], signals))
+      const running = yield* Effect.forkChild(
+        runUnderLease(lease, ["sleep", mark], signals, yield* Supervisor.launch())
+      )
       // The supervisor takes about 50 ms to start, and would then start the command immediately.
       yield* Effect.sleep("500 millis")
       assert.deepStrictEqual([marked(mark), hasPassedOn], [[], false])

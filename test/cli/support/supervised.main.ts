@@ -8,6 +8,7 @@ import { runMain } from "../../../src/cli/process/ExitHandler.ts"
 import { deadlineAt, now } from "../../../src/cli/run/CrossProcessDeadline.ts"
 import { runUnderLease } from "../../../src/cli/run/RunningCommand.ts"
 import * as Signals from "../../../src/cli/run/Signals.ts"
+import * as Supervisor from "../../../src/cli/run/Supervisor.ts"
 
 const [millis = "", command = "", ...args] = process.argv.slice(2)
 
@@ -22,8 +23,9 @@ const lease = {
   why: Effect.succeed("lost" as const)
 }
 
-runMain(
-  Effect.scoped(Effect.flatMap(Signals.make, (signals) => runUnderLease(lease, [command, ...args], signals))).pipe(
-    Effect.flatMap((code) => new ExitWith({ code, message: "" }))
-  )
-)
+const supervised = Effect.gen(function*() {
+  const code = yield* runUnderLease(lease, [command, ...args], yield* Signals.make, yield* Supervisor.launch())
+  return yield* new ExitWith({ code, message: "" })
+})
+
+runMain(Effect.scoped(supervised))
