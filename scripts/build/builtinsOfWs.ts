@@ -16,6 +16,11 @@ export const builtinsOfWs: Plugin = {
   name: "builtins-of-ws",
   transform: (code, id) =>
     module.test(id)
-      ? { code: code.replaceAll(/require\('([^.']+)'\)/g, (_, name: string) => replacementOf(name)), map: null }
+      ? {
+        code: code.replaceAll(/require\('([^.']+)'\)/g, (_, name: string) => replacementOf(name)),
+        map: null,
+        // The package does not declare this, so a client would contain and load the WebSocket server.
+        moduleSideEffects: false
+      }
       : null
 }

@@ -9,8 +9,11 @@
  */
 import { join } from "node:path"
 import { type OutputChunk, type Plugin, rolldown } from "rolldown"
+import { asciiOnly } from "./asciiOnly.ts"
 import { builtinHttp } from "./builtinHttp.ts"
 import { builtinsOfWs } from "./builtinsOfWs.ts"
+import { builtinsWithoutFacade } from "./builtinsWithoutFacade.ts"
+import { effectStartup } from "./effectStartup.ts"
 import { externalizeStable } from "./externalizeStable.ts"
 import { inlineAssets } from "./inlineAssets.ts"
 
@@ -64,7 +67,7 @@ const write = async (
     input,
     platform: "node",
     tsconfig: false,
-    plugins: [builtinHttp, builtinsOfWs, plugin],
+    plugins: [builtinHttp, builtinsOfWs, format === "esm" && builtinsWithoutFacade, effectStartup, asciiOnly, plugin],
     // Effect keeps its property names in constants, and V8 looks up a literal name much faster than a computed one.
     optimization: { inlineConst: { mode: "all", pass: 3 } },
     // Only bundlers for browsers define this.

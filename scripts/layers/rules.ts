@@ -69,6 +69,7 @@ const layers: ReadonlyArray<Layer> = [
     name: "cli",
     may: [
       "^src/(net|time|config|client|api|node|access|storage|transport/keys)/",
+      "^src/data/Lazy\\.ts$",
       "^src/sim/DemoRun\\.ts$",
       assemblies
     ],

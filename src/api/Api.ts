@@ -11,7 +11,7 @@ import { makeClientsGroup } from "./ClientEndpoints.ts"
 import { makeClusterGroup } from "./ClusterEndpoints.ts"
 import { makeEventsGroup } from "./Events.ts"
 import { makeFields } from "./FieldSchemas.ts"
-import { HealthGroup } from "./HealthEndpoints.ts"
+import { makeHealthGroup } from "./HealthEndpoints.ts"
 import { defaults, type Limits } from "./Limits.ts"
 import { makeLocksGroup } from "./LockEndpoints.ts"
 import { transformOpenApi } from "./OpenApiTransform.ts"
@@ -35,7 +35,7 @@ export const makeApi = (limits: Limits) => {
       makeAccessGroup(fields)
     )
     .middleware(Authentication)
-    .add(HealthGroup)
+    .add(makeHealthGroup())
     .middleware(RequestCheck)
     // A misspelled field, such as `maxholdMs`, must not be ignored silently.
     .annotate(HttpApi.PayloadParseOptions, { onExcessProperty: "error" })
@@ -73,4 +73,4 @@ export type Api = ReturnType<typeof makeApi>
  * console.log(await Effect.runPromise(program.pipe(Effect.provide(FetchHttpClient.layer))))
  * ```
  */
-export const Api: Api = makeApi(defaults)
+export const Api: Api = /* @__PURE__ */ makeApi(defaults)

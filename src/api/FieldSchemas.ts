@@ -6,7 +6,7 @@
  */
 import { Effect, Redacted, Result, Schema, type SchemaAST, SchemaTransformation } from "effect"
 import { checked, permissionsMax, words } from "../access/Permissions.ts"
-import { LockOrder } from "../lock/LockSearch.ts"
+import { LockOrder } from "../lock/LockOrder.ts"
 import { NodeId } from "../raft/Membership.ts"
 import { Address } from "./Address.ts"
 import type { Limits } from "./Limits.ts"
@@ -264,7 +264,8 @@ const utf8Length = (text: string): number => {
   return bytes
 }
 
-const count = (n: number) => n.toLocaleString("en-US")
+/** Groups the digits of an integer. `toLocaleString` would load the locale data, which slows down every start. */
+const count = (n: number) => String(n).replace(/\B(?=(\d{3})+$)/g, ",")
 
 const integerText = (minimum: number, maximum: number, of = "") =>
   `an integer from ${count(minimum)} to ${count(maximum)}${of === "" ? "" : ` (${of})`}`

@@ -13,17 +13,18 @@ const MetricsText = Schema.String.pipe(
   HttpApiSchema.asText({ contentType: "text/plain; version=0.0.4; charset=utf-8" })
 )
 
-export const HealthGroup = HttpApiGroup.make("health")
-  .annotate(OpenApi.Description, "For supervisors, load balancers and Prometheus.")
-  .add(
-    HttpApiEndpoint.get("alive", "/healthz", {
-      success: Schema.Struct({ alive: Schema.Literal(true) }).annotate({ identifier: "Alive" })
-    }).annotate(OpenApi.Summary, "Check liveness"),
-    HttpApiEndpoint.get("ready", "/readyz", {
-      success: Schema.Struct({ ready: Schema.Literal(true) }).annotate({ identifier: "Ready" }),
-      error: NoLeaderResponse
-    }).annotate(OpenApi.Summary, "Check readiness: this node has a leader, has caught up and is not too slow"),
-    HttpApiEndpoint.get("metrics", "/metrics", { success: MetricsText })
-      .annotate(OpenApi.Summary, "Get this node's Prometheus metrics")
-      .middleware(Authentication)
-  )
+export const makeHealthGroup = () =>
+  HttpApiGroup.make("health")
+    .annotate(OpenApi.Description, "For supervisors, load balancers and Prometheus.")
+    .add(
+      HttpApiEndpoint.get("alive", "/healthz", {
+        success: Schema.Struct({ alive: Schema.Literal(true) }).annotate({ identifier: "Alive" })
+      }).annotate(OpenApi.Summary, "Check liveness"),
+      HttpApiEndpoint.get("ready", "/readyz", {
+        success: Schema.Struct({ ready: Schema.Literal(true) }).annotate({ identifier: "Ready" }),
+        error: NoLeaderResponse
+      }).annotate(OpenApi.Summary, "Check readiness: this node has a leader, has caught up and is not too slow"),
+      HttpApiEndpoint.get("metrics", "/metrics", { success: MetricsText })
+        .annotate(OpenApi.Summary, "Get this node's Prometheus metrics")
+        .middleware(Authentication)
+    )

@@ -6,6 +6,7 @@ import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
 import type { ByteReader } from "./ByteReader.ts"
 import type { ByteWriter } from "./ByteWriter.ts"
+import { lazy } from "./Lazy.ts"
 
 export const kindBySchema = 0
 
@@ -17,15 +18,15 @@ export type Mutable<A> = { -readonly [Key in keyof A]: A[Key] }
  * byte to have been consumed. Both throw if the value does not match the schema.
  */
 export const bySchema = <A, E>(schema: Schema.Codec<A, E>) => {
-  const codec = SchemaBinary.toCodec(schema)
-  const [encode, decode] = [Schema.encodeSync(codec), Schema.decodeSync(codec)]
+  const codec = lazy(() => SchemaBinary.toCodec(schema))
+  const [encoder, decoder] = [lazy(() => Schema.encodeSync(codec())), lazy(() => Schema.decodeSync(codec()))]
   return {
     write: (to: ByteWriter, value: A): void => {
-      const bytes = encode(value)
+      const bytes = encoder()(value)
       to.byte(kindBySchema)
       to.number(bytes.length)
       to.append(bytes)
     },
-    read: (from: ByteReader): A => decode(from.bytes(from.count()) as Uint8Array<ArrayBuffer>)
+    read: (from: ByteReader): A => decoder()(from.bytes(from.count()) as Uint8Array<ArrayBuffer>)
   }
 }

@@ -8,14 +8,12 @@ import { Schema } from "effect"
 import { compareUtf8 } from "../data/Utf8Order.ts"
 import { Count, LockName, Ms } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
+import { LockOrder } from "./LockOrder.ts"
 import { lockView } from "./LockReader.ts"
 import type { LockState } from "./LockState.ts"
 import { LockView } from "./LockView.ts"
 import { withRenewals } from "./ReplyBuilders.ts"
 import { waitingOn, WaitingStep } from "./WaitForChain.ts"
-
-export const LockOrder = Schema.Literals(["name", "holder", "held", "waiting", "waited"])
-export type LockOrder = typeof LockOrder.Type
 
 /**
  * The position at which a search resumes. In a scan by name, this is the name of the last lock scanned. In a scan of

@@ -7,7 +7,7 @@
  */
 import { Context, Deferred, Effect } from "effect"
 import { lookup } from "node:dns"
-import { isIP, isIPv6, type TcpNetConnectOpts } from "node:net"
+import { isIP, type TcpNetConnectOpts } from "node:net"
 import { isWorkerd } from "./Runtime.ts"
 
 /** Resolves a host name. The callback receives either an error or a non-empty list of addresses. */
@@ -121,7 +121,7 @@ export const connectOptions = (addresses: ReadonlyArray<string>, attemptMillis: 
   autoSelectFamily: true,
   autoSelectFamilyAttemptTimeout: attemptMillis,
   lookup: (_, { all }, done) => {
-    const found = addresses.map((address) => ({ address, family: isIPv6(address) ? 6 : 4 }))
+    const found = addresses.map((address) => ({ address, family: isIP(address) }))
     if (all === true) done(null, found)
     else done(null, found[0]!.address, found[0]!.family)
   }

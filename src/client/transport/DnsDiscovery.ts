@@ -3,7 +3,7 @@
  * represents one node per address. Names are resolved whenever a client looks for a node, so addresses may change.
  */
 import { Effect } from "effect"
-import { isIPv6 } from "node:net"
+import { isIPv4 } from "node:net"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import * as HostNames from "../../net/HostNames.ts"
 
@@ -24,8 +24,8 @@ const expandName = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Ret
 
 /** One IPv4 and one IPv6 address count as one node, as for `localhost`: a connection to the name tries both. */
 export const isSingleNode = (hosts: ReadonlyArray<string>): boolean => {
-  const ipv6Count = hosts.filter(isIPv6).length
-  return ipv6Count < 2 && hosts.length - ipv6Count < 2
+  const ipv4Count = hosts.filter(isIPv4).length
+  return ipv4Count < 2 && hosts.length - ipv4Count < 2
 }
 
 const lookupMillisMax = 1_000

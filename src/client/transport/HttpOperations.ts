@@ -18,6 +18,7 @@ import {
   Problem,
   type Release
 } from "../../api/rpc/StreamProtocol.ts"
+import { lazy } from "../../data/Lazy.ts"
 import { connectOptions } from "../../net/HostNames.ts"
 import { isWorkerd } from "../../net/Runtime.ts"
 import { make as makeVerifiedClient } from "../../net/ServerVerifyingHttpClient.ts"
@@ -40,8 +41,10 @@ const unlimited = Object.fromEntries(
 const { setHeader, setHeaders } = HttpClientRequest
 
 // A request that failed local validation would look like a lost request, and would be retried.
-const api = makeApi({ ...unlimited, pageLengthDefault: defaults.pageLengthDefault })
-  .annotate(HttpApi.PayloadParseOptions, { disableChecks: true })
+const api = lazy(() =>
+  makeApi({ ...unlimited, pageLengthDefault: defaults.pageLengthDefault })
+    .annotate(HttpApi.PayloadParseOptions, { disableChecks: true })
+)
 
 type HeadersOf = Effect.Effect<Readonly<Record<string, string>>, HeadersError>
 
@@ -72,7 +75,7 @@ export const makeApiClient = Effect.fnUntraced(function*(
       HttpClient.mapRequestEffect((request) => withHeaders(request, all))
     )
   const unverified = ip === undefined ? plainHttp : httpVia(ip, scope)
-  return yield* HttpApiClient.make(api, { baseUrl, transformClient }).pipe(
+  return yield* HttpApiClient.make(api(), { baseUrl, transformClient }).pipe(
     Effect.provide(verifiers === null ? unverified : verifiedHttp(verifiers, ip, scope))
   )
 })

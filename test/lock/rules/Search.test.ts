@@ -2,7 +2,8 @@
  * Lock search by name, holder and wait time, and the wait-for chains in its results.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { first, type LockOrder, type SearchQuery, type SearchResult } from "../../../src/lock/LockSearch.ts"
+import type { LockOrder } from "../../../src/lock/LockOrder.ts"
+import { first, type SearchQuery, type SearchResult } from "../../../src/lock/LockSearch.ts"
 import { restoreLockTable } from "../../../src/lock/LockTable.ts"
 import { acquire, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"

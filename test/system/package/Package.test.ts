@@ -22,6 +22,7 @@ import {
   nodeBinary,
   repository
 } from "./projects.ts"
+import { assertSurvivesRemovedFiles } from "./removedFiles.ts"
 import { assertTestRunnersPass } from "./runners.ts"
 import { assertBundlesRun, assertRunsOnRuntimes, oldestNode, tools } from "./toolchains.ts"
 import { assertEffectsCompile, assertPromisesCompile } from "./types.ts"
@@ -60,6 +61,12 @@ layer(Layer.effect(Setup, prepare), { excludeTestServices: true })("The package"
       assert.deepStrictEqual(installed, ["holdfast"])
       yield* assertImportHint(alone)
       yield* assertWorksAlone(alone, nodes)
+    }))
+
+  it.effect("keeps its locks through a reconnect and a fallback after its files are deleted", () =>
+    Effect.gen(function*() {
+      const { file, nodes } = yield* Setup
+      yield* assertSurvivesRemovedFiles(yield* install(file), nodes)
     }))
 
   it.effect("works with each Node, Bun and Deno", () =>
