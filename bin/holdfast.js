@@ -96,6 +96,30 @@ const privateCache = () => {
   }
 }
 
+/** Whether the arguments run a command that exits soon. Its help would fill the code cache with other functions. */
+const isShortLived = ([command = "", ...args] = process.argv.slice(2)) =>
+  /^(?!start$|dev$)[a-z][a-z-]*$/.test(command) && !args.includes("--help")
+
+/**
+ * Compiling modules dominates startup time. NODE_COMPILE_CACHE selects another cache directory, and
+ * NODE_DISABLE_COMPILE_CACHE=1 disables the cache.
+ */
+const load = async () => {
+  const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env
+  const cache = NODE_DISABLE_COMPILE_CACHE ? null : NODE_COMPILE_CACHE || privateCache()
+  // Only Node's own loader applies source maps.
+  if (cache !== null && !isClone && isShortLived() && !process.sourceMapsEnabled) {
+    const { runWithCodeCache } = await import("./codeCache.js")
+    return runWithCodeCache(fileURLToPath(built), join(cache, `${process.argv[2]}-${process.version}-${process.arch}`))
+  }
+  if (cache !== null) module.enableCompileCache(cache)
+  await import((isClone ? source : built).href).catch((error) => {
+    if (!isClone || error.code !== "ERR_MODULE_NOT_FOUND") throw error
+    // With NODE_ENV=production, a plain `npm ci` installs nothing.
+    fail(`run \`npm ci --include=dev\` in this clone first: ${error.message}`)
+  })
+}
+
 const supported = "Node 22 (22.19 or later) or Node 24 or later"
 
 // Log rotation often sends these signals. Without a listener, SIGUSR1 opens Node's debugger, which has no
@@ -111,15 +135,7 @@ if (isSupported()) {
     fitHeap()
   }
   suppressSqliteWarning()
-  // Compiling modules dominates startup time. NODE_COMPILE_CACHE selects another cache directory, and
-  // NODE_DISABLE_COMPILE_CACHE=1 disables the cache.
-  const cache = process.env["NODE_COMPILE_CACHE"] || privateCache()
-  if (cache !== null) module.enableCompileCache(cache)
-  await import((isClone ? source : built).href).catch((error) => {
-    if (!isClone || error.code !== "ERR_MODULE_NOT_FOUND") throw error
-    // With NODE_ENV=production, a plain `npm ci` installs nothing.
-    fail(`run \`npm ci --include=dev\` in this clone first: ${error.message}`)
-  })
+  await load()
 } else if (existsSync(ownNode)) {
   rerunUnder(ownNode)
 } else {

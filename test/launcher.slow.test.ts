@@ -7,6 +7,7 @@ import { Effect, type Scope } from "effect"
 import {
   chmodSync,
   cpSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -17,7 +18,7 @@ import {
   writeFileSync
 } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import { runSync, start, untilPrints } from "./support/Process.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-launcher-"))
@@ -62,7 +63,7 @@ const install = () => {
 
 beforeEach(() => {
   rmSync(directory, { recursive: true, force: true })
-  cpSync(join(import.meta.dirname, "../bin/holdfast.js"), launcher)
+  cpSync(join(import.meta.dirname, "../bin"), dirname(launcher), { recursive: true })
   writeStub("package.json", `{ "type": "module" }`)
   writeStub("src/cli/main.ts", `const name: string = "source"\n${printer("source")}`)
 })
@@ -115,6 +116,46 @@ describe("the launcher", () => {
     const { code, output } = await run([])
     assert.strictEqual(code, 1)
     assert.match(output, /^holdfast: run `npm ci --include=dev` in this clone first: Cannot find package 'effect'/)
+  })
+})
+
+describe("the code cache of a short-lived command", () => {
+  const cache = () => join(directory, "cache")
+  const start = (...args: ReadonlyArray<string>) =>
+    runSync(process.execPath, [launcher, ...args], { env: { NODE_COMPILE_CACHE: cache() } }).stdout
+  const files = () => globSync("status-*/*", { cwd: cache() }).toSorted().map((name) => join(cache(), name))
+  const inodes = () => files().map((file) => statSync(file).ino)
+
+  beforeEach(() => {
+    rmSync(join(directory, "src"), { recursive: true, force: true })
+    writeStub("dist/effect/own/cli.cjs", `require("./chunk.cjs").run(); process.exitCode = process.argv[3]`)
+    writeStub("dist/effect/own/chunk.cjs", `exports.run = () => require("node:console").log("one")`)
+  })
+
+  it("is written by the first successful run, and reused by the next", () => {
+    assert.deepStrictEqual([start("status", "3"), files()], ["one\n", []])
+    assert.deepStrictEqual([start("status"), files().length], ["one\n", 2])
+    const written = inodes()
+    assert.deepStrictEqual([start("status"), inodes()], ["one\n", written])
+  })
+
+  it("is not used for a changed source of the same length", () => {
+    start("status")
+    writeStub("dist/effect/own/chunk.cjs", `exports.run = () => require("node:console").log("two")`)
+    assert.strictEqual(start("status"), "two\n")
+  })
+
+  it("is replaced if it is corrupt", () => {
+    start("status")
+    for (const file of files()) writeFileSync(file, readFileSync(file, "latin1").replace("one", "bad"), "latin1")
+    assert.strictEqual(start("status"), "one\n")
+    for (const file of files()) assert.notInclude(readFileSync(file, "latin1"), "bad")
+  })
+
+  it("does not affect the command if it cannot be written", () => {
+    writeFileSync(cache(), "")
+    const { status, stdout } = runSync(process.execPath, [launcher, "status"], { env: { NODE_COMPILE_CACHE: cache() } })
+    assert.deepStrictEqual([status, stdout], [0, "one\n"])
   })
 })
 
