@@ -18,6 +18,7 @@ import * as Peers from "../peers/Peers.ts"
 import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
 import * as Standing from "../standing/Standing.ts"
+import * as Start from "../start/Start.ts"
 import * as Figures from "./Figures.ts"
 
 const flags = {
@@ -55,7 +56,7 @@ const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen"
 const outage = (event: string, runs: number, { max, p50 }: Distribution): Figures.Outage => ({ event, runs, p50, max })
 
 /** The parts that ignore `--runs`. */
-const fixedParts: ReadonlySet<Figures.Part> = new Set(["footprint", "failover", "gray", "routes"])
+const fixedParts: ReadonlySet<Figures.Part> = new Set(["start", "footprint", "failover", "gray", "routes"])
 
 const standingFleet = (
   clients: number,
@@ -78,6 +79,7 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     measure: ({ runs }, seconds) =>
       Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds, runs })
   },
+  start: { command: "npm run bench -- start", seconds: 0, measure: () => Start.measure(Start.runsDefault) },
   footprint: {
     command: "npm run bench -- all --part footprint",
     seconds: Footprint.loadSeconds,

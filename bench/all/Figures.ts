@@ -10,6 +10,7 @@ import type * as Footprint from "../peers/Footprint.ts"
 import type { Row } from "../peers/Peers.ts"
 import type * as Scale from "../scale/Scale.ts"
 import type * as Standing from "../standing/Report.ts"
+import type * as Start from "../start/Targets.ts"
 
 /** The time without writes after one kind of event, in milliseconds. */
 export interface Outage {
@@ -25,6 +26,7 @@ export interface Results {
   readonly restarts: ReadonlyArray<Standing.Row>
   readonly reconnects: ReadonlyArray<Standing.Row>
   readonly peers: ReadonlyArray<Row>
+  readonly start: ReadonlyArray<Start.Row>
   readonly footprint: ReadonlyArray<Footprint.Row>
   readonly failover: ReadonlyArray<Outage>
   readonly scale: Scale.Results
@@ -37,6 +39,7 @@ export const parts = [
   "restarts",
   "reconnects",
   "peers",
+  "start",
   "footprint",
   "scale",
   "failover",

@@ -3,6 +3,7 @@
  * would take minutes.
  */
 import { Effect } from "effect"
+import { cpSync } from "node:fs"
 import { join } from "node:path"
 import { build } from "rolldown"
 import { writeBundles } from "../../scripts/build/bundles.ts"
@@ -10,6 +11,7 @@ import { tempDir } from "../../test/support/TempDir.ts"
 
 /** The paths of the bundles, which exist until the scope closes. */
 export interface Build {
+  readonly launcher: string
   readonly cli: string
   readonly library: string
   readonly nodeParty: string
@@ -20,6 +22,9 @@ export const make = Effect.gen(function*() {
   const directory = yield* tempDir
   const dist = join(directory, "dist")
   yield* Effect.promise(() => writeBundles(dist))
+  for (const path of ["bin", "package.json"]) {
+    cpSync(join(import.meta.dirname, "../..", path), join(directory, path), { recursive: true })
+  }
   const bundleParty = (name: string) =>
     Effect.promise(async () => {
       const input = join(import.meta.dirname, "party", name, "main.ts")
@@ -32,6 +37,7 @@ export const make = Effect.gen(function*() {
       return join(directory, `${name}-party.mjs`)
     })
   return {
+    launcher: join(directory, "bin/holdfast.js"),
     cli: join(dist, "effect/own/cli.cjs"),
     library: join(dist, "effect/own/promise.js"),
     nodeParty: yield* bundleParty("node"),

@@ -20,6 +20,9 @@ export interface Launcher {
 
 export interface Cluster {
   readonly parties: Readonly<Record<Role, Party>>
+  /** The leader's addresses, for a client that is not in lockstep. */
+  readonly addresses: { readonly rpc: string; readonly url: string }
+  readonly round: () => Promise<number>
   /** Runs rounds until the workers have completed at least this many more cycles. */
   readonly run: (cycles: number) => Promise<{ readonly cycles: number; readonly rounds: number }>
 }
@@ -75,7 +78,9 @@ export const start = Effect.fnUntraced(function*(
   }
   yield* Effect.promise(() => elect(leader, round))
   const parties = { client, leader, follower: followers[0] }
-  return { parties, run: runner(() => round(roundMillis), leader) } satisfies Cluster
+  const addresses = { rpc: `127.0.0.1:${rpcPort}`, url: `http://127.0.0.1:${httpPort}` }
+  const nextRound = () => round(roundMillis)
+  return { parties, addresses, round: nextRound, run: runner(nextRound, leader) } satisfies Cluster
 })
 
 /** Runs for three virtual seconds, in which only the first node's election timeout can expire. */

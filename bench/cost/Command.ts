@@ -13,13 +13,18 @@ import * as Baseline from "./Baseline.ts"
 import * as Build from "./Build.ts"
 import { type LoadName, loadNames, loads, type Role, roles } from "./Loads.ts"
 import * as Measure from "./Measure.ts"
+import * as Start from "./Start.ts"
 
 const toggle = (name: string, description: string) =>
   Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
 
+const allLoads = [...loadNames, "idle", "start"] as const
+
 const flags = {
-  load: Flag.Literals("load", [...loadNames, "idle"]).pipe(
-    Flag.withDescription("Run only this load; repeatable (default all). `idle` measures memory per connection"),
+  load: Flag.Literals("load", allLoads).pipe(
+    Flag.withDescription(
+      "Run only this load; repeatable (default all). `idle` measures memory per connection, and `start` whole processes"
+    ),
     Flag.atLeast(0)
   ),
   role: Flag.Literals("role", roles).pipe(
@@ -46,12 +51,13 @@ const skipped = 77
 
 export const cost = Command.make("cost", flags, (options) =>
   Effect.gen(function*() {
-    const selectedLoads = options.load.length === 0 ? [...loadNames, "idle" as const] : options.load
+    const selectedLoads = options.load.length === 0 ? allLoads : options.load
     const selectedRoles = options.role.length === 0 ? roles : options.role
-    const cycleLoads = selectedLoads.filter((name) => name !== "idle")
+    const cycleLoads = selectedLoads.filter((name) => name !== "idle" && name !== "start")
     const kind = Option.getOrNull(options.profile)
     const baseline = Baseline.read()
-    const needsTool = cycleLoads.length > 0 && (kind === null || kind === "instructions")
+    const countsStart = selectedLoads.includes("start") && kind === null && !options.systemCalls
+    const needsTool = (countsStart || cycleLoads.length > 0) && (kind === null || kind === "instructions")
     const tool = options.systemCalls && kind === null ? "strace" : "valgrind"
     if (needsTool && spawnSync(tool, ["--version"]).status !== 0) return yield* skip(`${tool} is not installed`)
     if (options.check && baseline.platform !== Baseline.platform) {
@@ -66,7 +72,10 @@ export const cost = Command.make("cost", flags, (options) =>
     const measure = options.systemCalls ? Measure.systemCalls : Measure.counts
     const figures: Record<string, number> = {}
     for (const load of selectedLoads) {
-      const measured = yield* load === "idle"
+      if (load === "start" && !countsStart) continue
+      const measured = yield* load === "start"
+        ? Start.counts(build)
+        : load === "idle"
         ? Measure.idleMemory(build)
         : measure(build, loads[load], rolesIn(load, selectedRoles))
       for (const [name, value] of Object.entries(measured)) figures[`${load}: ${name}`] = rounded(value)
@@ -96,7 +105,7 @@ const percent = (fraction: number): string => `${(fraction * 100).toFixed(1)}%`
 
 const comparison = (baseline: Baseline.Baseline, figures: Measure.Figures): string =>
   table([
-    ["per cycle", "measured", "baseline", "change"],
+    ["per cycle or process", "measured", "baseline", "change"],
     ...Record.collect(figures, (name, value) => {
       const before = baseline.platform === Baseline.platform ? baseline.figures[name] : undefined
       return [name, formatted(value), ...before === undefined ? [] : [formatted(before), percent(value / before - 1)]]

@@ -13,7 +13,7 @@ const reportPage = new URL("report.md", folder)
 
 export const write = (figures: Figures): void => {
   for (const [name, svg] of Plots.draw(figures)) writeFileSync(new URL(name, folder), svg)
-  updatePage(summaryPage, [["expected", Sections.summary(figures)]])
+  updatePage(summaryPage, [["expected", Sections.summary(figures)], ["short-lived", Sections.shortLived(figures)]])
   updatePage(reportPage, Sections.report(figures))
 }
 

@@ -10,10 +10,14 @@ import * as Footprint from "../peers/Footprint.ts"
 import { versionsOf } from "../peers/Peers.ts"
 import { clients, ratioTo } from "../peers/Ratios.ts"
 import { rowsOf, startRows } from "../scale/Text.ts"
+import * as Start from "../start/Targets.ts"
 import { figure, number, source, table } from "./Markdown.ts"
 
 /** The comparison on the summary page. */
 export const summary = ({ peers }: Figures): string => summaryTable(peers?.results ?? [])
+
+/** The start of a process, on the summary page. */
+export const shortLived = ({ start }: Figures): string => table(Start.head, Start.cellsOf(start?.results ?? []))
 
 const summaryTable = (rows: Results["peers"]): string => {
   const loads = [...new Set(rows.map(({ load }) => load))]
@@ -38,6 +42,8 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("restarts", figures.restarts, standing),
   ...section("reconnects", figures.reconnects, standing),
   ...section("peers", figures.peers, peers),
+  // The table is on the summary page.
+  ...figures.start === undefined ? [] : [["start", source(figures.start)] as const],
   ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
   ...section("failover", figures.failover, failover),
   ...section("scale", figures.scale, scale),

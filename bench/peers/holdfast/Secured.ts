@@ -11,24 +11,34 @@ import * as Cluster from "../../../test/support/Cluster.ts"
 import * as Http from "../../../test/support/Http.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
 import * as Child from "../../lib/Child.ts"
+import type { Network } from "../Network.ts"
 import type { Figures, Peer, System } from "../System.ts"
 
-const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
+/** Starts a cluster that requires authentication, and creates a key for the locks under `bench/`. */
+export const start = Effect.fnUntraced(function*(
+  sites: ReadonlyArray<Cluster.Site>,
+  expose: Network["expose"] = () => Effect.void
+) {
   const keyFile = join(yield* tempDir, "cluster.pem")
   const clusterKey = newKey([])
   writeFileSync(keyFile, format([clusterKey]), { mode: 0o600 })
-  const site = { ...Cluster.loopback, advertisedHost: host }
-  const nodes = yield* Cluster.make([site, site, site], [`--cluster-key-file=${keyFile}`])
+  const nodes = yield* Cluster.make(sites, [`--cluster-key-file=${keyFile}`])
   yield* expose(nodes.flatMap(({ raftPort, rpcPort }) => [raftPort, rpcPort]))
   const { leader } = yield* Cluster.caughtUp(nodes)
   const account = { account: "bench", may: ["acquire:bench/*"] }
   const { body } = yield* Http.request(
     "POST",
-    `http://${site.host}:${leader.httpPort}/access/keys`,
+    `http://${leader.host}:${leader.httpPort}/access/keys`,
     account,
     clusterKey
   )
   const { key } = yield* Schema.decodeUnknownEffect(KeyMade)(body)
+  return { key, nodes }
+}, Effect.orDie)
+
+const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
+  const site = { ...Cluster.loopback, advertisedHost: host }
+  const { key, nodes } = yield* start([site, site, site], expose)
   const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
   const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses, { HOLDFAST_KEY: key })
   const system: System = {
@@ -37,6 +47,6 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
     run: (request) => generator.ask<Figures>(request)
   }
   return [system]
-}, Effect.orDie)
+})
 
 export const Secured: Peer = { needs: [], hint: "", make }

@@ -9,7 +9,7 @@ import { runSync } from "../../../test/support/Process.ts"
 import type { Package } from "../Package.ts"
 
 const sources = join(import.meta.dirname, "../../../clients/python/src")
-const python = process.env["PYTHON"] || "python3"
+export const python = process.env["PYTHON"] || "python3"
 const hint = `set PYTHON to Python 3.11 or later with ${pythonDependencies.join(" and ")}`
 
 const driver = {

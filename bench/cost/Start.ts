@@ -1,0 +1,60 @@
+/**
+ * Counts the instructions of whole processes that take one lock and exit, with Valgrind's Cachegrind. The count covers
+ * all threads and Node's own start, but not the supervisor of `holdfast run`.
+ */
+import { Effect } from "effect"
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { type Command, outputOf } from "../../test/support/Process.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
+import { typescriptSource } from "../start/Programs.ts"
+import type { Build } from "./Build.ts"
+import * as Cluster from "./Cluster.ts"
+import type { Figures } from "./Measure.ts"
+
+/** Under Valgrind, timeouts would expire that a process at full speed never reaches. */
+const withoutTimeouts = `const timers = require("node:timers")
+const { setTimeout } = timers
+globalThis.setTimeout = timers.setTimeout = (callback) => setTimeout(callback, 3_600_000)
+`
+
+const cachegrind = ["valgrind", "--quiet", "--tool=cachegrind", "--cache-sim=no"]
+
+export const counts = Effect.fnUntraced(
+  function*(build: Build) {
+    const { addresses: { rpc, url }, round } = yield* Cluster.start(build, { pattern: "once", roundMillis: 1 })
+    const directory = yield* tempDir
+    writeFileSync(join(directory, "preload.cjs"), withoutTimeouts)
+    writeFileSync(join(directory, "once.mjs"), typescriptSource(pathToFileURL(build.library).href))
+    const programs = {
+      rpc: ["once.mjs", rpc],
+      stream: ["once.mjs", url],
+      run: [build.launcher, "run", "--nodes", rpc, "--ttl", "5m", "bench/once", "--", "true"],
+      status: [build.launcher, "status", "--nodes", rpc]
+    }
+    // The nodes' time passes so slowly that none of their timeouts expires either.
+    yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.uninterruptible(Effect.promise(round)), "20 millis")))
+    const run = (within: Command, args: Command) =>
+      outputOf([...within, process.execPath, "--require=./preload.cjs", ...args], {
+        cwd: directory,
+        env: { PATH: process.env["PATH"], XDG_CACHE_HOME: directory }
+      })
+    const figures: Record<string, number> = {}
+    for (const [name, args] of Object.entries(programs)) {
+      // The first run fills the CLI's compile cache.
+      yield* run([], args)
+      yield* run([...cachegrind, `--cachegrind-out-file=${name}.out`], args)
+      figures[`${name} instructions`] = totalOf(readFileSync(join(directory, `${name}.out`), "latin1"))
+    }
+    return figures as Figures
+  },
+  Effect.scoped,
+  Effect.orDie
+)
+
+const totalOf = (output: string): number => {
+  const total = /^summary: (\d+)/m.exec(output)
+  if (total === null) throw new Error("Cachegrind's output has no total")
+  return Number(total[1])
+}
