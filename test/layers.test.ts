@@ -55,6 +55,7 @@ const forbiddenImports: ReadonlyArray<ForbiddenImport> = [
   { rule: "no-tools", from: "src/node/Tool.ts", source: `import { rules } from "../../scripts/Target.ts"` },
   { rule: "no-dev-dependency", from: "src/node/Dev.ts", source: `import { it } from "vitest"` },
   { rule: "no-circle", from: "src/node/Circle.ts", source: `import { target } from "./CircleBack.ts"` },
+  { rule: "no-engine-cycle", from: "src/client/engine/Up.ts", source: `import type { Back } from "../Back.ts"` },
   { rule: "no-unresolved", from: "src/node/Nowhere.ts", source: `import { target } from "./NotThere.ts"` }
 ]
 
@@ -74,7 +75,8 @@ const cruiseWithViolations = async (): Promise<Cruise> => {
     }
     for (const path of [...targets, "scripts/Target.ts"]) write(path, "export const target = 1")
     write("src/node/CircleBack.ts", `import { target } from "./Circle.ts"`)
-    // A cycle of type imports is allowed, because two records may refer to each other.
+    write("src/client/Back.ts", `import type { Up } from "./engine/Up.ts"`)
+    // Elsewhere, a cycle of type imports is allowed, because two records may refer to each other.
     write("src/node/Lease.ts", `import type { Holder } from "./Holder.ts"`)
     write("src/node/Holder.ts", `import type { Lease } from "./Lease.ts"`)
     for (const { from, source } of forbiddenImports) write(from, source)

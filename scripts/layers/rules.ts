@@ -173,6 +173,13 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } }
   },
   {
+    name: "no-engine-cycle",
+    comment: "the client's engine has no import cycle, even through types: move the shared type down",
+    severity: "error",
+    from: { path: "^src/client/engine/" },
+    to: { circular: true }
+  },
+  {
     name: "no-unresolved",
     comment: "an unresolved import cannot be checked",
     severity: "error",

@@ -73,7 +73,7 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
   "clients.viewConnections": { about: "Includes the plain HTTP clients of the last five minutes." },
   "clients.reportLosses": {
     about: "For diagnostics only: it releases nothing. Duplicates and locks that you may not acquire are ignored.",
-    example: { losses: [{ name, token: 1, cause: "paused", detail: "this process did not run for 16 s", agoMs: 0 }] }
+    example: { losses: [{ name, token: 1, cause: "paused", detail: "this process was paused for 16 s", agoMs: 0 }] }
   },
   "clients.losses": { about: "The 32 most recent losses of one lock or, without `name`, of all locks." },
   "clients.viewLosses": { about: "A node keeps its last 4,096 reports in memory." },

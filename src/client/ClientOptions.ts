@@ -2,10 +2,11 @@
  * The options of the Effect client. They are validated before connecting, so a malformed address or duration fails
  * immediately.
  */
-import { Config, Effect, Layer, Option } from "effect"
+import { Effect, Layer, Option } from "effect"
 import { parseAddress } from "../api/Address.ts"
 import { InvalidRequest } from "../api/Problems.ts"
 import { isWorkerd } from "../net/Runtime.ts"
+import { booleanOption } from "./BooleanOption.ts"
 import { processLabel } from "./DefaultLabel.ts"
 import { Client } from "./engine/Client.ts"
 import { LeaseClock } from "./LeaseClock.ts"
@@ -53,6 +54,11 @@ export interface ClientOptions {
    */
   readonly streaming?: boolean | undefined
   /**
+   * Whether a client that holds or awaits a lock keeps a spare connection to another node. With `false`, it needs only
+   * one connection, but a failover takes a handshake. Default: `HOLDFAST_SPARE`, or true.
+   */
+  readonly spare?: boolean | undefined
+  /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
    * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.
@@ -95,7 +101,7 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, strea
   }
   yield* checkHeaders(headers)
   yield* checkCa(ca)
-  if (streaming !== undefined && typeof streaming !== "boolean") return yield* invalidStreaming
+  const mayStream = yield* booleanOption("streaming", streaming)
   const credentials = key === undefined ? null : yield* credentialsOf(key, ca)
   const identity = yield* makeIdentity("holdfast-typescript", label)
   const withAuth = (transport: Layer.Layer<ClientTransport>) =>
@@ -104,24 +110,11 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, strea
     if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* keyWithoutTls
     const parsed = yield* parseAll(urls, (url) => parseNode(url, headers, identity))
     // The `node:http` of workerd cannot upgrade a connection.
-    return withAuth(HttpTransport.layer(parsed, { streaming: !isWorkerd && (streaming ?? (yield* streamingFromEnv)) }))
+    return withAuth(HttpTransport.layer(parsed, { streaming: !isWorkerd && mayStream }))
   }
   if (headers !== undefined) return yield* headersWithoutHttp
   return withAuth(RpcTransport.layer(yield* parseAll(given, parseAddress), identity))
 })
-
-const streamingFromEnv: Effect.Effect<boolean> = Effect.gen(function*() {
-  const value = (yield* Effect.orElseSucceed(Config.String("HOLDFAST_STREAMING"), () => "")).trim()
-  if (/^(false|0)$/i.test(value)) return false
-  if (!/^(true|1|)$/i.test(value)) {
-    yield* Effect.logWarning(`HOLDFAST_STREAMING is ignored: it must be true or false, not ${JSON.stringify(value)}`)
-  }
-  return true
-})
-
-const invalidStreaming = Effect.fail(
-  new InvalidRequest({ field: "streaming", detail: "`streaming` must be true or false." })
-)
 
 const keyWithoutTls = Effect.fail(
   new InvalidRequest({

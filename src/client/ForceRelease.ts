@@ -6,7 +6,6 @@ import type { LockView } from "../api/LockEndpoints.ts"
 import { InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems.ts"
 import type { Free } from "../api/rpc/StreamProtocol.ts"
 import type { AskError } from "./ClientErrors.ts"
-import type { Client } from "./engine/Client.ts"
 import { notHeldMessage } from "./LockErrorMessages.ts"
 import { type DurationInput, invalidField, isSendableString, isToken, millisOf } from "./LockOptionsValidation.ts"
 
@@ -66,8 +65,13 @@ export interface Freed {
 
 export type FreeError = AskError | NotHolder | NodeTooOld
 
+interface Client {
+  readonly get: (name: string) => Effect.Effect<LockView, AskError>
+  readonly free: (name: string, request: FreeRequest) => Effect.Effect<Freed, FreeError>
+}
+
 export const forceRelease = (
-  client: Client["Service"],
+  client: Client,
   name: string,
   options: FreeOptions = {}
 ): Effect.Effect<Freed, FreeError> =>

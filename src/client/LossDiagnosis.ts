@@ -12,7 +12,7 @@ export const Diagnosis = Schema.Struct({
   detail: Schema.String,
   /** The time since the client sent its last successful renewal. */
   sinceRenewalMs: Schema.Natural,
-  /** How long this process did not run during that time. */
+  /** How long this process was paused or blocked during that time. */
   pauseMs: Schema.Natural,
   /** The latest error of each node during that time. */
   failures: Schema.Record(Schema.String, Schema.String),
@@ -33,6 +33,9 @@ export interface ConnectionFacts {
   readonly sinceRenewalMs: number
   readonly pauseMs: number
   readonly failures: ReadonlyArray<NodeFailure>
+  /** The time since anything arrived on any connection, and the addresses that the client has tried since. */
+  readonly silenceMs: number
+  readonly silentAddresses: ReadonlyArray<string>
   /** Whether a stream or an RPC connection is open. */
   readonly hasStream: boolean
 }
@@ -56,7 +59,8 @@ interface ForceRelease {
   readonly reason?: string | null
 }
 
-export const diagnose = (facts: LossFacts): Diagnosis => {
+export const diagnose = (observed: LossFacts): Diagnosis => {
+  const facts = isSilent(observed) ? withSilentAddresses(observed) : observed
   const { failures, notice, pauseMs, problem, sinceRenewalMs } = facts
   const ofSession = problem?._tag === "SessionExpired" ? problem.forceRelease : undefined
   const forced: ForceRelease | undefined = facts.reason === "freed" ? notice ?? {} : ofSession
@@ -75,6 +79,16 @@ export const diagnose = (facts: LossFacts): Diagnosis => {
 export const lostMessage = (lock: string, token: number, { detail }: Diagnosis): string =>
   `Lost ${JSON.stringify(lock)} (token ${token}): ${detail}.`
 
+/** A renewal is due after a third of the TTL, so this silence means that no ping, dial or request had a response. */
+const isSilent = ({ failures, silenceMs, silentAddresses, ttlMillis }: SessionFacts): boolean =>
+  silentAddresses.length > 0 && silenceMs >= ttlMillis / 2 && failures.every(({ kind }) => kind !== "slow")
+
+const withSilentAddresses = (facts: LossFacts): LossFacts => {
+  const unexplained = facts.silentAddresses.filter((address) => facts.failures.every(({ node }) => node !== address))
+  const silent = unexplained.map((node): NodeFailure => ({ node, kind: "unreachable", text: "no response" }))
+  return { ...facts, failures: [...facts.failures, ...silent] }
+}
+
 type Explanation = readonly [cause: LossCause, detail: string]
 
 const explainForceRelease = ({ by, reason }: ForceRelease): Explanation => [
@@ -87,7 +101,10 @@ const explain = (facts: LossFacts): Explanation => {
   const has = (kind: NodeFailure["kind"]) => failures.some((failure) => failure.kind === kind)
   if (reason === "max-hold") return ["max-hold", `it reached its maximum hold${limit("of", maxHoldMillis)}`]
   if (pauseMs >= ttlMillis / 2) {
-    return ["paused", `this process did not run for ${seconds(pauseMs)}, and the TTL is ${seconds(ttlMillis)}`]
+    return [
+      "paused",
+      `this process was paused or blocked for ${seconds(pauseMs)}, and the TTL is ${seconds(ttlMillis)}`
+    ]
   }
   if (reason === "no-progress") return [reason, `its work reported no progress${limit("within", progressMillis)}`]
   const list = listOf(failures)
@@ -96,7 +113,7 @@ const explain = (facts: LossFacts): Explanation => {
   if (problem?._tag === "SessionExpired") return ["unknown", "the cluster ended its session, and the cause is unknown"]
   const expired = `no renewal succeeded for ${seconds(facts.sinceRenewalMs)}`
   if (has("no-leader")) return ["no-leader", `${expired}, and a node reported that it had no leader${list}`]
-  if (has("unreachable") && !has("slow") && !facts.hasStream) {
+  if (isSilent(facts) || (has("unreachable") && !has("slow") && !facts.hasStream)) {
     return ["unreachable", `${expired}, and no node was reachable${list}`]
   }
   return facts.isRenewing || failures.length > 0

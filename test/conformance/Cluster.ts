@@ -2,7 +2,7 @@
  * The cluster of the conformance suite: three real nodes that require TLS and an access key or identity token. The
  * suite inspects and changes the cluster as an operator, independently of the clients under test.
  */
-import { Context, Effect, Layer, Schedule } from "effect"
+import { Context, Effect, Layer, Schedule, Scope } from "effect"
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -46,12 +46,15 @@ const startNodes = Effect.fnUntraced(function*(release: Release) {
   writeFileSync(certificateFile, clusterKey.certificate)
   const oidc = [`--oidc-issuers=${issuer.url}`, `--oidc-ca-file=${issuer.caFile}`]
   const site = { ...loopback, release }
-  const nodes = yield* makeNodes([site, site, site], [...longTimeouts, `--cluster-key-file=${keyFile}`, ...oidc])
-  return { directory, issuer, nodes, clusterKey, certificateFile, proxy: { key: proxyKey, caFile } }
+  const flags = [...longTimeouts, `--cluster-key-file=${keyFile}`, ...oidc]
+  const nodes = yield* makeNodes([site, site, site], flags)
+  const startAlone = Effect.flatMap(makeNodes([site], flags), settled).pipe(Scope.provide(yield* Effect.scope))
+  const wipedNode = yield* Effect.cached(Effect.map(startAlone, ({ leader }) => leader))
+  return { directory, issuer, nodes, wipedNode, clusterKey, certificateFile, proxy: { key: proxyKey, caFile } }
 })
 
 export const make = Effect.fnUntraced(function*(release: Release) {
-  const { certificateFile, clusterKey, directory, issuer, nodes, proxy } = yield* startNodes(release)
+  const { certificateFile, clusterKey, directory, issuer, nodes, proxy, wipedNode } = yield* startNodes(release)
   let roles = yield* settled(nodes)
   /** Returns the nodes with the leader first, as of the last `refreshRoles`. */
   const byRole = (): ReadonlyArray<TestNode> => [roles.leader, ...roles.followers]
@@ -81,6 +84,8 @@ export const make = Effect.fnUntraced(function*(release: Release) {
     /** The certificate of a TLS proxy. Clients with an access key trust it in addition to the cluster's certificate. */
     proxy,
     nodes: byRole,
+    /** Starts, at its first use, a node that has the cluster key and has bootstrapped a cluster of its own. */
+    wipedNode,
     urls: () => byRole().map(({ httpPort }) => urlOf(httpPort)),
     refreshRoles: Effect.map(settled(nodes), (current) => void (roles = current)),
     /** Starts the nodes that were killed. */

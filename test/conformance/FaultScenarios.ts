@@ -4,7 +4,9 @@
 import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
-import type { Cluster } from "./Cluster.ts"
+import { relayTo } from "../support/Relay.ts"
+import { until } from "../support/Until.ts"
+import { type Cluster, urlOf } from "./Cluster.ts"
 import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"
 import {
@@ -80,6 +82,23 @@ export const impostor: Scenario = {
     yield* rejectsImpostor(context)
     const trusted = yield* Gateway.make(cluster)
     yield* finish(yield* hold(yield* adapter.open([trusted.url]), { name }))
+  })
+}
+
+export const wipedNode: Scenario = {
+  title: "wiped node: a client with an access key gets its locks from the cluster that knows the key",
+  only: ["typescript", "python", "asyncio"],
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const { httpPort } = yield* cluster.wipedNode
+    const lockWithNewClient = Effect.scoped(Effect.gen(function*() {
+      const wiped = yield* relayTo(httpPort)
+      const holder = yield* hold(yield* adapter.open([urlOf(wiped.port), ...cluster.urls().slice(0, 2)]), { name })
+      assert.deepEqual((yield* cluster.inspect(name)).holders.map(({ token }) => token), [holder.token])
+      yield* finish(holder)
+      return wiped.connections().accepted > 0 || null
+    }))
+    // A client may start at any address.
+    yield* Effect.replicateEffect(Effect.orDie(until("a client dials the wiped node", lockWithNewClient)), 3)
   })
 }
 

@@ -77,6 +77,7 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
   [Failover.deadPlaintextConnections],
   [Failover.staleConnections],
   [diagnosis],
+  [Faults.wipedNode],
   [Faults.pausedClient],
   [Faults.revokedKey],
   [Transports.expectedTransport],
@@ -127,7 +128,9 @@ export const assertConforms = Effect.fnUntraced(
   function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
     yield* cluster.refreshRoles
     const subjects = all.filter(({ library, mustFail }) =>
-      mustFail === undefined ? library !== scenario.except : mustFail.scenario === scenario
+      mustFail === undefined
+        ? library !== scenario.except && scenario.only?.includes(library) !== false
+        : mustFail.scenario === scenario
     )
     const prepare = ({ context: shared, overHttp }: Running) => {
       const context: Context = {

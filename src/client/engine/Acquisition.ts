@@ -25,6 +25,7 @@ export class Acquisition implements AttemptCaller {
   readonly #dispatcher: Dispatcher
   readonly #sessions: SessionPool
   readonly #listener: AcquireListener
+  readonly #earlierResponses: number
   #attempt: AcquireAttempt | null = null
   #isOver = false
 
@@ -33,10 +34,15 @@ export class Acquisition implements AttemptCaller {
     this.#sessions = sessions
     this.request = request
     this.#listener = listener
+    this.#earlierResponses = dispatcher.observations.activeResponses
     this.startedAt = dispatcher.now
     this.deadline = this.startedAt + (request.waitMillis ?? requestTimeoutMillis)
     if (dispatcher.isFull) this.#reject(overloadedError())
     else this.#start()
+  }
+
+  get isNodeSilent(): boolean {
+    return this.#dispatcher.observations.activeResponses === this.#earlierResponses
   }
 
   /** Cancels the acquire, unless it has been granted or rejected. Calls `done` when the waiter has left the queue. */
@@ -91,7 +97,9 @@ export class Acquisition implements AttemptCaller {
     const session = this.#sessions.sessionFor(this.request)
     const claim = owner === null ? null : session.claims.getOrCreate(name, owner)
     if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) return this.#readInstead(claim)
-    this.#attempt = claim?.attemptFor(this.request) ?? new AcquireAttempt(session, this.request, claim)
+    const shared = claim?.attempts.filter((attempt) => attempt instanceof AcquireAttempt)
+      .find((attempt) => attempt.satisfies(this.request))
+    this.#attempt = shared ?? new AcquireAttempt(session, this.request, claim)
     return this.#attempt.join(this)
   }
 

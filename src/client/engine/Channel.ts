@@ -2,7 +2,13 @@
  * The dispatcher's view of one connection. Its windows limit the requests in flight, so that a renewal never queues
  * behind a backlog, and a switch repeats few requests. Waits have no window, because a node does not acknowledge them.
  */
-import type { Call } from "./PendingCall.ts"
+
+/** What the windows need to know about a call. */
+interface Call {
+  readonly isBlocking: boolean
+  readonly kind?: "open" | "renewal" | "free" | undefined
+  readonly sentAt: number
+}
 
 const httpSockets = 64
 const streamRequestsMax = 4_096
@@ -57,13 +63,13 @@ export class Channel {
    * Yields the resent calls, then queued calls while their windows have space, and then the new calls. The caller
    * admits each before it takes the next.
    */
-  *mergeWithQueued(ready: ReadonlyArray<Call>): Iterable<Call> {
+  *mergeWithQueued<Admitted extends Call>(ready: ReadonlyArray<Admitted>): Iterable<Admitted> {
     yield* ready.filter(({ sentAt }) => sentAt >= 0)
     for (const window of [this.#renewals, this.#opens, this.#requests]) {
       for (const call of window.queued) {
         if (window.free === 0) break
         window.queued.delete(call)
-        yield call
+        yield call as Admitted
       }
     }
     yield* ready.filter(({ sentAt }) => sentAt < 0)

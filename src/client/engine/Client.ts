@@ -11,11 +11,12 @@ import type { LockView } from "../../api/LockEndpoints.ts"
 import type { InvalidRequest } from "../../api/Problems.ts"
 import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+import { booleanOption } from "../BooleanOption.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "../ClientErrors.ts"
-import type { EngineOptions } from "../ClientOptions.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
 import { LeaseClock } from "../LeaseClock.ts"
 import {
+  type DurationInput,
   invalidField,
   invalidName,
   isName,
@@ -40,7 +41,16 @@ import { SessionPool } from "./SessionPool.ts"
 /** Restores the caller's interruptibility, as in `Effect.uninterruptibleMask`. */
 type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 
+/** The part of `ClientOptions` that concerns no transport. */
+interface Options {
+  readonly label?: string | undefined
+  readonly spare?: boolean | undefined
+  readonly ttl?: DurationInput | undefined
+}
+
 interface Cancelable {
+  /** Whether the client's node has sent nothing since the acquire began. */
+  readonly isNodeSilent?: boolean
   readonly cancel: (done: () => void) => void
 }
 
@@ -55,8 +65,8 @@ export class Client extends Context.Service<Client, {
   /** The callback form of `acquire`. It needs no fiber, and creates no tracing span. */
   readonly begin: (request: AcquireRequest, listener: AcquireListener) => Cancelable
   /**
-   * Cancels an acquire, and waits up to `cancelMillisMax` until it has left the queue, because the process may exit
-   * next. The withdrawal then continues in the background.
+   * Cancels an acquire, and waits briefly until it has left the queue, because the process may exit next. The
+   * withdrawal then continues in the background.
    */
   readonly cancel: (acquisition: Cancelable, done: () => void) => void
   /**
@@ -86,7 +96,7 @@ export class Client extends Context.Service<Client, {
 }>()("client/engine/Client") {
   /** Creates the engine from the `ClientTransport` and `LeaseClock` services in the Effect context. */
   static readonly layer = (
-    options: EngineOptions
+    options: Options
   ): Layer.Layer<Client, InvalidRequest, ClientTransport | LeaseClock> => Layer.effect(Client, make(options))
 }
 
@@ -95,13 +105,15 @@ export const EnclosingWork = Context.Reference<ReadonlyArray<HeldLock>>("client/
   defaultValue: () => []
 })
 
+/** How long a canceled acquire waits for its withdrawal, and how long if the node has sent nothing since it began. */
 const cancelMillisMax = 500
+const silentCancelMillisMax = 100
 
-const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
+const make = Effect.fnUntraced(function*({ label = "", spare, ttl }: Options) {
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
   if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
   const transport = yield* ClientTransport
-  const { dispatcher, driver, fork, sessions } = yield* start(transport, label)
+  const { dispatcher, driver, fork, sessions } = yield* start(transport, label, yield* booleanOption("spare", spare))
   const shutdown = makeShutdown(dispatcher, sessions, yield* Clock.Clock)
   yield* Effect.addFinalizer(() => {
     driver.reportLosses()
@@ -114,7 +126,11 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
     if (transport.isRemote !== true || !dispatcher.isResponsive || dispatcher.isClosed || withdrawn.isOpen()) {
       return done()
     }
-    return void fork(Effect.ensuring(Effect.timeoutOption(withdrawn.await, cancelMillisMax), Effect.sync(done)))
+    const timeout = Effect.flatMap(
+      Effect.sleep(silentCancelMillisMax),
+      () => acquisition.isNodeSilent ? Effect.void : Effect.sleep(cancelMillisMax - silentCancelMillisMax)
+    )
+    return void fork(Effect.ensuring(Effect.raceFirst(withdrawn.await, timeout), Effect.sync(done)))
   }
   return Client.of({
     ttlMillis,
@@ -161,7 +177,8 @@ const warningIntervalMillis = 60_000
 const start = Effect.fnUntraced(
   function*(
     transport: ClientTransport["Service"],
-    label: string
+    label: string,
+    spare: boolean
   ): Effect.fn.Return<Engine, never, LeaseClock | Scope.Scope> {
     const context = yield* Effect.context<LeaseClock>()
     let warnAt = -Infinity
@@ -189,7 +206,7 @@ const start = Effect.fnUntraced(
     const sendAfterClose = (request: CleanupRequest, done: () => void) =>
       void Effect.runForkWith(context)(sendAlone(transport, request)).addObserver(done)
     const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, sendAfterClose })
-    const driver: Driver = new Driver(dispatcher, sessions, transport, fork)
+    const driver: Driver = new Driver(dispatcher, sessions, transport, fork, spare)
     driver.wake()
     return { dispatcher, driver, sessions, fork }
   }
@@ -197,7 +214,7 @@ const start = Effect.fnUntraced(
 
 /** Starts an engine for a single request, and stops it after the response or after `releaseMillisMax`. */
 const sendAlone = (transport: ClientTransport["Service"], request: CleanupRequest) =>
-  Effect.flatMap(start(transport, ""), ({ dispatcher }) =>
+  Effect.flatMap(start(transport, "", false), ({ dispatcher }) =>
     Effect.callback<void>((resume) => {
       dispatcher.submit({ ...request, deadline: Infinity, settle: () => resume(Effect.void) })
     })).pipe(Effect.timeoutOption(releaseMillisMax), Effect.scoped)

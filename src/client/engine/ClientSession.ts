@@ -9,7 +9,7 @@
 import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { SessionExpired } from "../../api/Problems.ts"
-import type { Notice, Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { unsupportedField } from "../../older/client/LegacyRequestTranslation.ts"
@@ -24,6 +24,7 @@ import {
   outageMillisMax
 } from "./Cleanup.ts"
 import type { Dispatcher } from "./Dispatcher.ts"
+import type { GrantId, Handle } from "./Handle.ts"
 import type { Call, CallResult, CallSession } from "./PendingCall.ts"
 import { OwnedClaims, type PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import { RevocationNotices } from "./RevocationNotices.ts"
@@ -49,24 +50,6 @@ export interface SessionOptions {
   readonly hasSurplus: () => boolean
   /** Called when the session is over, and again when it stops lingering. */
   readonly onOver: (session: ClientSession) => void
-}
-
-/** Identifies a grant in a release request. */
-export interface GrantId {
-  readonly name: string
-  readonly owner: string
-  readonly token: number
-}
-
-/** The interface through which a session notifies and releases the handle of one of its locks. */
-export interface Handle {
-  readonly grant: GrantId
-  readonly lose: (reason: LossReason) => void
-  /** Checks the clock, and reports the lock as lost if it has expired. */
-  readonly checkExpiry: () => void
-  readonly release: (done: () => void) => void
-  /** Delivers a revocation notice. `sentAt` is the send time of the renewal whose response contained the notice. */
-  readonly notify: (notice: Notice, sentAt: number) => void
 }
 
 /** The fraction of the TTL after which a lock is lost. The rest allows for clock drift and for the holder to stop. */

@@ -8,9 +8,9 @@ import { Effect, Random } from "effect"
 import type { NoAnswer } from "../ClientErrors.ts"
 import { ConnectionManager } from "../manager/ConnectionManager.ts"
 import { constants, never } from "../manager/Constants.ts"
-import type { Action, Event } from "../manager/Events.ts"
+import type { Action, Event, Failure } from "../manager/Events.ts"
 import { failureOf, type NetworkTransport } from "../transport/NetworkTransport.ts"
-import { fallbackMessage, unreachableMessage } from "./CallErrors.ts"
+import { fallbackMessage, twoClustersMessage, unreachableMessage } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
 import { type Dispatcher, drainMillis } from "./Dispatcher.ts"
 import { type Dial, NodeConnection } from "./NodeConnection.ts"
@@ -53,14 +53,20 @@ export class Driver {
   #warnAt: number | null = null
   /** Logged once plain HTTP has worked, because a wrong URL also refuses upgrades. */
   #fallbackWarning: string | null = null
+  #hasWarnedOfClusters = false
+  /** The connection that last completed an operation, and the addresses that have rejected the key since. */
+  #lastServing: NodeConnection | null = null
+  readonly #rejecting = new Set<string>()
 
-  constructor(dispatcher: Dispatcher, sessions: SessionPool, transport: NetworkTransport, fork: Fork) {
+  constructor(dispatcher: Dispatcher, sessions: SessionPool, transport: NetworkTransport, fork: Fork, spare: boolean) {
     this.#dispatcher = dispatcher
     this.#sessions = sessions
     this.#transport = transport
     this.#fork = fork
     const seed = 1 + Math.floor(dispatcher.options.random() * (2 ** 31 - 3))
-    this.#manager = new ConnectionManager({ ...transport.capabilities ?? customCapabilities, seed })
+    const capabilities = transport.capabilities ?? customCapabilities
+    this.#manager = new ConnectionManager({ ...capabilities, keepsSpare: spare && capabilities.keepsSpare, seed })
+    dispatcher.reports.onAdded = () => this.reportLosses()
   }
 
   /** Called at the start, and for each new or retried call. */
@@ -81,7 +87,7 @@ export class Driver {
       if (active.credentials !== "checking") return
       active.credentials = "current"
       if (active !== this.#active) return
-      if (!hasOtherKey) return this.#dispatcher.failUnauthenticated()
+      if (!hasOtherKey) return this.#onRejectedRequest(active)
       for (const connection of [...this.#others, active]) if (connection.link !== null) connection.outdate()
       this.#tickWithin(0)
     }
@@ -135,6 +141,10 @@ export class Driver {
     const { busy, dueAt, isUsed, load, undrained } = dispatcher.tick()
     const { now } = dispatcher
     const { inUse } = this.#sessions
+    if (load.hasProgress) {
+      this.#lastServing = this.#active
+      if (this.#rejecting.size > 0) this.#rejecting.clear()
+    }
     const hadWork = this.#hasWork
     this.#hasWork = inUse.length > 0 || !dispatcher.isIdle || this.#isStarting
     if (isUsed || inUse.length > 0) this.#usedAt = now
@@ -180,6 +190,16 @@ export class Driver {
     }
   }
 
+  /** Only connections that are in use together are compared, because a restore changes the cluster ID. */
+  #warnIfClustersDiffer(): void {
+    const clusterIds = [...this.#connections.values()].flatMap(({ clusterId, dial, drainsUntil }) =>
+      clusterId === undefined || drainsUntil < Infinity ? [] : [[dial.address, clusterId] as const]
+    )
+    if (this.#hasWarnedOfClusters || new Set(clusterIds.map(([, id]) => id)).size < 2) return
+    this.#hasWarnedOfClusters = true
+    this.#fork(Effect.logWarning(twoClustersMessage(clusterIds)))
+  }
+
   /** Looks up the addresses in the background. They are shuffled, because plain HTTP uses them in order. */
   #resolve(): void {
     if (this.#isResolving) return
@@ -212,6 +232,7 @@ export class Driver {
   #onEvent(connection: NodeConnection, event: Event): void {
     const { dial: { kind }, state: { leader } } = connection
     if (kind === "probe") this.#close(connection)
+    if (event.type !== "pong") this.#warnIfClustersDiffer()
     this.#report(event)
     // Connecting may have revealed that a host name has several addresses.
     if (event.type === "opened") this.#resolve()
@@ -221,14 +242,36 @@ export class Driver {
   }
 
   #onFailure(connection: NodeConnection, error: NoAnswer): void {
+    const failure = failureOf(error)
+    const isInconclusive = failure === "unauthenticated" && !this.#recordRejection(connection)
+    this.#abandon(connection, error.why, isInconclusive ? "unreachable" : failure)
+  }
+
+  #onRejectedRequest(active: NodeConnection): void {
+    if (active === this.#lastServing || this.#recordRejection(active)) this.#dispatcher.failUnauthenticated()
+    else this.#abandon(active, "rejected the credentials", "unreachable")
+  }
+
+  /**
+   * Records that a new connection has rejected the key, and returns whether that is conclusive. A wiped node knows no
+   * key, so the client first tries its other addresses.
+   */
+  #recordRejection(connection: NodeConnection): boolean {
+    const { address } = connection.dial
+    const isRepeated = this.#rejecting.has(address)
+    if (this.#rejecting.add(address).size > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
+    return isRepeated && this.#others.every((other) => other === connection || other.link !== null)
+  }
+
+  #abandon(connection: NodeConnection, why: string, failure: Failure): void {
     const { address, id } = connection.dial
-    this.#dispatcher.nodeErrors.set(address, error.why)
+    this.#dispatcher.nodeErrors.set(address, why)
     if (connection.link?.drained === undefined) this.#close(connection)
     else {
       this.#drain(connection)
       this.#dispatcher.channelLost(connection.channel)
     }
-    this.#report({ type: "closed", id, failure: failureOf(error) })
+    this.#report({ type: "closed", id, failure })
     if (this.#active === null) this.#tickWithin(0)
   }
 
@@ -255,6 +298,7 @@ export class Driver {
     const connection: NodeConnection = new NodeConnection(dial, {
       dispatcher: this.#dispatcher,
       transport: this.#transport,
+      fork: this.#fork,
       onEvent: (event) => this.#onEvent(connection, event),
       onFailure: (error) => this.#onFailure(connection, error)
     })

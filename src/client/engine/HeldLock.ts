@@ -11,7 +11,8 @@ import { diagnose, type Diagnosis, type LossFacts, lostMessage } from "../LossDi
 import type { Notice } from "../RevocationNotice.ts"
 import { failedAfterLossMessage, notKeptMessage } from "./CallErrors.ts"
 import { releaseMillisMax } from "./Cleanup.ts"
-import { type ClientSession, type GrantId, type Handle, lostFraction } from "./ClientSession.ts"
+import { type ClientSession, lostFraction } from "./ClientSession.ts"
+import type { GrantId, Handle } from "./Handle.ts"
 import type { CallResult } from "./PendingCall.ts"
 import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 

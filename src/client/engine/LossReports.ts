@@ -14,6 +14,8 @@ type Grant = Pick<LossReport, "name" | "token">
 const keyOf = ({ name, token }: Grant): string => `${token} ${name}`
 
 export class LossReports {
+  /** Called after a loss has been queued. */
+  onAdded = (): void => {}
   readonly #queued = new Map<string, Omit<LossReport, "agoMs"> & { readonly at: number }>()
 
   get isEmpty(): boolean {
@@ -24,10 +26,14 @@ export class LossReports {
     if (this.#queued.size >= queuedMax) return
     const { name, token } = grant
     this.#queued.set(keyOf(grant), { name, token, cause, detail: detail.slice(0, detailLengthMax).toWellFormed(), at })
+    this.onAdded()
   }
 
-  oldest(now: number): ReadonlyArray<LossReport> {
-    const losses = [...this.#queued.values()].slice(0, batchMax)
+  /** Returns the oldest losses that are not in flight. Together with those in flight, they are at most one batch. */
+  next(inFlight: ReadonlyArray<Grant>, now: number): ReadonlyArray<LossReport> {
+    if (inFlight.length >= batchMax) return []
+    const sent = new Set(inFlight.map(keyOf))
+    const losses = [...this.#queued.values()].filter((loss) => !sent.has(keyOf(loss))).slice(0, batchMax - sent.size)
     return losses.map(({ at, cause, detail, name, token }) => ({
       name,
       token,

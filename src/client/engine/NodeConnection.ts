@@ -4,7 +4,7 @@
  */
 import { Effect, Latch, type Scope } from "effect"
 import type { LossReport } from "../../api/LossReport.ts"
-import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
+import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
 import type { NodeFailure } from "../LossDiagnosis.ts"
 import { never } from "../manager/Constants.ts"
@@ -13,14 +13,16 @@ import type { Link } from "../transport/ClientTransport.ts"
 import { type DialOptions, failureOf, type NetworkTransport, NoCredentials } from "../transport/NetworkTransport.ts"
 import type { Batch } from "./Batches.ts"
 import { Channel } from "./Channel.ts"
+import type { Fork } from "./ClientSession.ts"
 import type { Dispatcher } from "./Dispatcher.ts"
-import { failureFrom } from "./Observations.ts"
+import { failureFrom, hostOf } from "./Observations.ts"
 
 export type Dial = Extract<Action, { readonly type: "dial" }>
 
 interface Owner {
   readonly dispatcher: Dispatcher
   readonly transport: NetworkTransport
+  readonly fork: Fork
   readonly onEvent: (event: Event) => void
   readonly onFailure: (error: NoAnswer) => void
 }
@@ -33,6 +35,7 @@ export class NodeConnection {
   channel = new Channel(false)
   state: NodeState = { node: "", leader: "", isReady: true, idleMillis: never }
   isLeaderless = false
+  clusterId: string | undefined
   credentials: "current" | "checking" | "outdated" = "current"
   /** When a draining connection closes at the latest. */
   drainsUntil = Infinity
@@ -41,9 +44,8 @@ export class NodeConnection {
   readonly #closed = Latch.makeUnsafe(false)
   #pingId = -1
   #isPingDue = false
-  #isReportDue = false
-  /** The report of losses that is in flight. */
-  #report: { readonly id: number; readonly losses: ReadonlyArray<LossReport> } | null = null
+  /** The reports of losses that are in flight, by request ID. */
+  readonly #reports = new Map<number, ReadonlyArray<LossReport>>()
 
   constructor(dial: Dial, owner: Owner) {
     this.dial = dial
@@ -53,7 +55,7 @@ export class NodeConnection {
 
   /** The node's ID if it is known, and otherwise its host and port. */
   get name(): string {
-    return this.state.node || this.dial.address.replace(/^https?:\/\/([^/ ]+)\S*/, "$1")
+    return this.state.node || hostOf(this.dial.address)
   }
 
   /** Dials and serves the connection. Its sockets outlive a failure until `close`, because they may have to drain. */
@@ -62,9 +64,8 @@ export class NodeConnection {
       const failure = failureOf(error)
       const kind = failure === "unauthenticated" ? "credentials" : "unreachable"
       // A refused upgrade explains no loss, because plain HTTP may work.
-      if (failure !== "refused") {
-        this.#observe({ kind: error instanceof NoCredentials ? "no-credentials" : kind, text: error.why })
-      }
+      if (failure === "refused") this.#recordArrival()
+      else this.#observe({ kind: error instanceof NoCredentials ? "no-credentials" : kind, text: error.why })
       this.#owner.onFailure(error)
     })
     return Effect.scoped(this.whileOpen(Effect.andThen(untilFailure, Effect.never)))
@@ -84,12 +85,15 @@ export class NodeConnection {
     this.wake()
   }
 
-  /** Sends the oldest queued losses, unless a report is in flight. A custom transport gets no reports. */
+  /** Writes queued losses before it returns, because the process may exit next. A custom transport gets no reports. */
   reportLosses(): void {
-    const { dispatcher: { active, reports }, transport } = this.#owner
-    if (reports.isEmpty || this.#report !== null || active !== this.channel || !transport.capabilities) return
-    this.#isReportDue = true
-    this.wake()
+    const { dispatcher, fork, transport } = this.#owner
+    if (this.link === null || dispatcher.active !== this.channel || !transport.capabilities) return
+    const losses = dispatcher.reports.next([...this.#reports.values()].flat(), dispatcher.now)
+    if (losses.length === 0) return
+    const id = dispatcher.nextId()
+    this.#reports.set(id, losses)
+    fork(this.whileOpen(Effect.ignore(this.link.send([{ operations: [{ _tag: "Ping", id, losses }] }]))))
   }
 
   /** Resumes this connection's sender, and the one that waits for the outbox, which may no longer be active. */
@@ -108,21 +112,21 @@ export class NodeConnection {
     const { dispatcher, onEvent, transport } = this.#owner
     const options: DialOptions = {
       kind,
-      onNode: (state) => this.#setState(state),
+      onNode: (state, clusterId) => this.#setState(state, clusterId),
       onRequestLost: (attempt, why) => {
-        // Any response to a ping shows that the stream works.
+        // On a stream, this is a response, and any response to a ping shows that the stream works.
+        if (kind === "stream") this.#recordArrival()
         if (attempt === this.#pingId) return onEvent({ type: "pong", id })
-        if (attempt === this.#report?.id) {
-          this.#report = null
-          return
-        }
+        if (this.#reports.delete(attempt)) return
         dispatcher.nodeErrors.set(address, why)
         this.#observe({ kind: "unreachable", text: why })
         dispatcher.attemptLost(attempt)
       }
     }
     return Effect.gen({ self: this }, function*() {
+      dispatcher.observations.recordSend(address, dispatcher.now)
       const link = yield* transport.connect(address, (outcomes) => this.#receive(outcomes), options)
+      this.#recordArrival()
       this.link = link
       this.channel = new Channel(link.isPooled ?? link.drained !== undefined)
       if (link.nodeId !== undefined) this.state = { ...this.state, node: link.nodeId }
@@ -136,7 +140,10 @@ export class NodeConnection {
   #sendForever(link: Link): Effect.Effect<never, NoAnswer> {
     const { dispatcher } = this.#owner
     const sendFrom = (batches: ReadonlyArray<Batch>, at: number): Effect.Effect<void, NoAnswer> => {
-      if (at < batches.length) return Effect.flatMap(link.send(batches[at]!), () => sendFrom(batches, at + 1))
+      if (at < batches.length) {
+        dispatcher.observations.recordSend(this.dial.address, dispatcher.now)
+        return Effect.flatMap(link.send(batches[at]!), () => sendFrom(batches, at + 1))
+      }
       if (dispatcher.active === this.channel) return dispatcher.options.outbox.ready
       return this.#woken.await
     }
@@ -146,12 +153,7 @@ export class NodeConnection {
   #takeBatches(): ReadonlyArray<Batch> {
     const { dispatcher } = this.#owner
     this.#woken.closeUnsafe()
-    let batches = dispatcher.active === this.channel ? dispatcher.takeBatches() : []
-    if (this.#isReportDue) {
-      this.#isReportDue = false
-      this.#report = { id: dispatcher.nextId(), losses: dispatcher.reports.oldest(dispatcher.now) }
-      batches = [...batches, [{ operations: [{ _tag: "Ping", ...this.#report }] }]]
-    }
+    const batches = dispatcher.active === this.channel ? dispatcher.takeBatches() : []
     if (!this.#isPingDue) return batches
     this.#isPingDue = false
     this.#pingId = dispatcher.nextId()
@@ -160,6 +162,8 @@ export class NodeConnection {
 
   #receive(outcomes: ReadonlyArray<Outcome>): void {
     const { dispatcher, onEvent, transport } = this.#owner
+    this.#recordArrival()
+    if (dispatcher.active === this.channel) dispatcher.observations.activeResponses += 1
     // A failure may end a session, whose diagnosis must include it.
     for (const outcome of outcomes) {
       if (outcome._tag === "Failed") this.#observe(failureFrom(outcome.problem, dispatcher.isRenewal(outcome.id)))
@@ -168,15 +172,26 @@ export class NodeConnection {
     for (const outcome of outcomes) {
       if (outcome._tag === "RenewNow") continue
       if (outcome._tag === "Leader") {
-        const { address, isDraining = false } = outcome
-        if (transport.followsLeader) this.#setState({ ...this.state, leader: address ?? "", isReady: !isDraining })
+        const state = { ...this.state, leader: outcome.address ?? "", isReady: outcome.isDraining !== true }
+        if (transport.followsLeader) this.#setState(state, outcome.clusterId)
       } else if (outcome.id === this.#pingId) onEvent({ type: "pong", id: this.dial.id })
-      else if (outcome.id === this.#report?.id) {
-        dispatcher.reports.remove(this.#report.losses)
-        this.#report = null
-      }
+      else if (this.#reports.size > 0) this.#settleReport(outcome)
     }
-    if (!dispatcher.reports.isEmpty && outcomes.some(isServed)) this.reportLosses()
+    if (!dispatcher.reports.isEmpty && this.#reports.size === 0 && outcomes.some(isServed)) this.reportLosses()
+  }
+
+  /** A report may meet the fault that caused its losses. They then stay queued until a node serves the client again. */
+  #settleReport(outcome: Extract<Outcome, { readonly id: number }>): void {
+    const losses = this.#reports.get(outcome.id) ?? []
+    this.#reports.delete(outcome.id)
+    if (outcome._tag !== "Failed" || !transientErrors.has(outcome.problem._tag)) {
+      this.#owner.dispatcher.reports.remove(losses)
+    }
+  }
+
+  #recordArrival(): void {
+    const { now, observations } = this.#owner.dispatcher
+    observations.receivedAt = now
   }
 
   #observe(failure: Omit<NodeFailure, "node"> | null): void {
@@ -185,16 +200,20 @@ export class NodeConnection {
     observations.recordFailure(this.dial.address, { node: this.name, ...failure }, now)
   }
 
-  #setState(state: NodeState): void {
+  #setState(state: NodeState, clusterId: string | undefined): void {
     const { dispatcher, onEvent } = this.#owner
+    this.#recordArrival()
     const hasNewLeader = state.leader !== "" && state.leader !== this.state.leader
     // RPC also names no leader to a caller that may not read the cluster's status.
     this.isLeaderless = state.leader === "" && (state.node !== "" || this.state.leader !== "")
     this.state = state
+    this.clusterId = clusterId
     if (hasNewLeader && dispatcher.active === this.channel) dispatcher.endBackoffs()
     if (this.link !== null) onEvent({ type: "node", id: this.dial.id, ...state })
   }
 }
+
+const transientErrors = new Set<Problem["_tag"]>(["Unauthenticated", "Overloaded", "NoLeader", "OutcomeUnknown"])
 
 /** Whether an outcome shows that the node serves this client's requests. */
 const isServed = (outcome: Outcome): boolean =>

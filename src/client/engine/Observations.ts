@@ -1,6 +1,5 @@
 /**
- * The pauses and failures from which a loss is diagnosed. Recording them takes no I/O or timer, and nothing is recorded
- * for a successful request.
+ * The pauses, failures and silences from which a loss is diagnosed. Recording them takes no I/O or timer.
  */
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { isProxyRejection } from "../ClientErrors.ts"
@@ -18,6 +17,12 @@ const noLeader: Failure = { kind: "no-leader", text: "no-leader" }
 export class Observations {
   /** The open streams and RPC connections. */
   readonly streams = new Set<{ readonly name: string; readonly isLeaderless: boolean }>()
+  /** How many batches of outcomes the client has received on its active connections. */
+  activeResponses = 0
+  /** When any connection last received anything. */
+  receivedAt = -Infinity
+  /** When each address was last dialed or sent a request. */
+  readonly #sentAt = new Map<string, number>()
   readonly #failures = new Map<string, NodeFailure & { readonly at: number }>()
   #pauses: ReadonlyArray<readonly [from: number, to: number]> = []
   #tickAt = Infinity
@@ -31,7 +36,11 @@ export class Observations {
   recordFailure(address: string, failure: NodeFailure, at: number): void {
     this.#failures.delete(address)
     this.#failures.set(address, { ...failure, at })
-    if (this.#failures.size > addressesMax) this.#failures.delete(this.#failures.keys().next().value!)
+    evictOldest(this.#failures)
+  }
+
+  recordSend(address: string, at: number): void {
+    evictOldest(this.#sentAt.set(address, at))
   }
 
   between(renewedAt: number, now: number): ConnectionFacts {
@@ -45,6 +54,8 @@ export class Observations {
       sinceRenewalMs: Math.max(0, Math.round(now - renewedAt)),
       pauseMs: Math.round(overlaps.reduce((sum, millis) => sum + millis, 0)),
       failures: [...failures.values()],
+      silenceMs: now - this.receivedAt,
+      silentAddresses: [...this.#sentAt].filter(([, at]) => at > this.receivedAt).map(([address]) => hostOf(address)),
       hasStream: this.streams.size > 0
     }
   }
@@ -55,6 +66,13 @@ export class Observations {
     return [...this.#pauses.slice(1 - pausesMax), [this.#tickAt, now]]
   }
 }
+
+const evictOldest = (byAddress: Map<string, unknown>): void => {
+  if (byAddress.size > addressesMax) byAddress.delete(byAddress.keys().next().value!)
+}
+
+/** Reduces a URL to its host and port. */
+export const hostOf = (address: string): string => address.replace(/^https?:\/\/([^/ ]+)\S*/, "$1")
 
 /** Classifies an error response. Returns null if it cannot explain a loss. */
 export const failureFrom = (problem: Problem, isRenewal: boolean): Failure | null => {

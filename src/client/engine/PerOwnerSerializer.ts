@@ -7,9 +7,15 @@
  */
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
-import type { AcquireAttempt } from "./AcquireAttempt.ts"
-import type { AcquireRequest } from "./AcquireRequestParams.ts"
-import type { Handle } from "./ClientSession.ts"
+import type { Handle } from "./Handle.ts"
+
+/** What a claim needs to know about an acquire attempt. */
+interface Attempt {
+  readonly isWaiting: boolean
+  readonly resend: () => void
+  readonly retryWithdrawal: () => void
+  readonly reject: (problem: Problem) => void
+}
 
 /**
  * One session's `PerOwnerSerializer` objects, by lock and owner. An entry is removed when it has no attempts or
@@ -36,8 +42,8 @@ const keyOf = (name: string, owner: string): string => JSON.stringify([name, own
 
 export class PerOwnerSerializer {
   readonly #onEmpty: () => void
-  #current: AcquireAttempt | null = null
-  readonly #queued = new Set<AcquireAttempt>()
+  #current: Attempt | null = null
+  readonly #queued = new Set<Attempt>()
   /** The handles whose lock is still held. */
   readonly #held = new Set<Handle>()
   /** The handles that have not been released, including those whose lock was lost. */
@@ -59,27 +65,25 @@ export class PerOwnerSerializer {
     return this.#held.size > 0
   }
 
-  /** Finds a pending acquire attempt that this request can share. */
-  attemptFor(request: AcquireRequest): AcquireAttempt | undefined {
-    if (this.#current?.satisfies(request) === true) return this.#current
-    for (const attempt of this.#queued) if (attempt.satisfies(request)) return attempt
-    return undefined
+  /** The pending attempts, in the order in which they are sent. */
+  get attempts(): ReadonlyArray<Attempt> {
+    return this.#current === null ? [...this.#queued] : [this.#current, ...this.#queued]
   }
 
-  addAttempt(attempt: AcquireAttempt): void {
+  addAttempt(attempt: Attempt): void {
     this.#queued.add(attempt)
     this.#current?.retryWithdrawal()
     this.#advance()
   }
 
   /** Removes an acquire attempt that has finished and has no request in flight. */
-  removeAttempt(attempt: AcquireAttempt): void {
+  removeAttempt(attempt: Attempt): void {
     this.#queued.delete(attempt)
     if (this.#current === attempt) this.#current = null
     this.#advance()
   }
 
-  isCurrent(attempt: AcquireAttempt): boolean {
+  isCurrent(attempt: Attempt): boolean {
     return this.#current === attempt
   }
 

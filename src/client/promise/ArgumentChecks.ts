@@ -17,6 +17,7 @@ export const clientOptionNames: Known<ClientOptions> = {
   nodes: true,
   headers: true,
   streaming: true,
+  spare: true,
   key: true,
   ca: true,
   ttl: true,

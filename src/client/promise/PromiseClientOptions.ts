@@ -32,6 +32,11 @@ export interface ClientOptions {
    */
   readonly streaming?: boolean | undefined
   /**
+   * Whether a client that holds or awaits a lock keeps a spare connection to another node. With `false`, it needs only
+   * one connection, but a failover takes a handshake. Default: `HOLDFAST_SPARE`, or true.
+   */
+  readonly spare?: boolean | undefined
+  /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
    * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.

@@ -306,7 +306,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         yield* hold(yield* RealNode.RealNode, "paused")
         yield* runs.kill("SIGCONT")
         assert.strictEqual(yield* codeOf(runs), 74)
-        assert.include(runs.stderr(), "this process did not run for")
+        assert.include(runs.stderr(), "this process was paused or blocked for")
       })
   )
 })

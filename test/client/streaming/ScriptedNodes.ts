@@ -4,8 +4,10 @@
  */
 import { type Cause, Context, Effect, Layer, Logger, Option, Queue, Random, Stream } from "effect"
 import { TestClock } from "effect/testing"
+import { kind } from "../../../src/api/ProblemKinds.ts"
 import type { Group, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { NoAnswer } from "../../../src/client/ClientErrors.ts"
+import type { EngineOptions } from "../../../src/client/ClientOptions.ts"
 import { LeaseClock, MachineUptime } from "../../../src/client/LeaseClock.ts"
 import { LockClient } from "../../../src/client/LockClient.ts"
 import { ClientTransport, type Link } from "../../../src/client/transport/ClientTransport.ts"
@@ -33,8 +35,9 @@ export const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(
 
 export class ScriptedNodes {
   readonly peers = new Set<Peer>()
-  /** A slow node responds only to pings, and a frozen node to nothing. */
-  readonly faults = new Map<string, "slow" | "frozen" | "unready">()
+  /** A slow node responds only to pings, and a frozen node to nothing. A wiped node rejects the key of each request. */
+  readonly faults = new Map<string, "slow" | "frozen" | "unready" | "wiped">()
+  readonly clusterIds = new Map<string, string>()
   readonly httpRequests: Array<Request> = []
   readonly logs: Array<string> = []
   readonly limits = { messageBytes: 1_048_576, messageRequests: 1_024, idleMs: 30_000 }
@@ -45,6 +48,7 @@ export class ScriptedNodes {
   /** Called for each HTTP connection, which fails if the result is false. */
   onHttp = (): boolean => true
   handshakeMillis = 0
+  isRemote = false
   dials = 0
   /** The requests on streams, without pings, and the node that received the latest. */
   requests = 0
@@ -63,14 +67,15 @@ export class ScriptedNodes {
   announce(peers: Iterable<Peer> = this.peers): void {
     const { leaderId, limits } = this
     for (const { nodeId, push } of peers) {
-      push({ event: "node", nodeId, leaderId, ready: this.faults.get(nodeId) !== "unready", limits })
+      const [clusterId, ready] = [this.clusterIds.get(nodeId), this.faults.get(nodeId) !== "unready"]
+      push({ event: "node", nodeId, clusterId, leaderId, ready, limits })
     }
   }
 
   /** Creates a client with a TTL of 5 seconds. */
-  client(nodes: ReadonlyArray<string> = ["balancer"]) {
+  client(nodes: ReadonlyArray<string> = ["balancer"], options: EngineOptions = {}) {
     const logger = Logger.make(({ logLevel, message }) => void this.logs.push(`${logLevel}: ${String(message)}`))
-    return LockClient.layer({ ttl: "5 seconds" }).pipe(
+    return LockClient.layer({ ttl: "5 seconds", ...options }).pipe(
       Layer.provide([Layer.succeed(ClientTransport, withStreaming(this.#http(nodes), this.#dial)), LeaseClock.layer]),
       Layer.provide([Layer.succeed(MachineUptime, () => 0), Logger.layer([logger])]),
       Layer.build,
@@ -114,13 +119,14 @@ export class ScriptedNodes {
     this.requests += count
     if (count > 0) this.active = nodeId
     const fault = this.faults.get(nodeId)
+    if (fault === "wiped") return requests.forEach(({ id }) => push({ id, ...kind("unauthenticated"), detail: "" }))
     const served = requests.filter(({ op }) => fault !== "frozen" && (fault !== "slow" || op === "ping"))
     for (const request of served) this.#respond(request).forEach(push)
   }
 
   #http(nodes: ReadonlyArray<string>): ClientTransport["Service"] {
     const connect: ClientTransport["Service"]["connect"] = (address, onOutcomes) =>
-      Effect.succeed<Link>({
+      this.faults.get(address) === "frozen" ? Effect.never : Effect.succeed<Link>({
         address,
         isPooled: true,
         ended: Effect.never,
@@ -130,6 +136,7 @@ export class ScriptedNodes {
       nodes: [...nodes],
       nodesNow: Effect.sync(() => [...nodes]),
       followsLeader: false,
+      isRemote: this.isRemote,
       connect,
       watch: () => Stream.never
     }

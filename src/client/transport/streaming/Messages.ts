@@ -47,6 +47,7 @@ const Positive = Schema.Int.check(Schema.isGreaterThan(0))
 
 const NodeEvent = Schema.Struct({
   nodeId: Schema.String,
+  clusterId: Schema.optionalKey(Schema.String),
   leaderId: Schema.NullOr(Schema.String),
   ready: Schema.Boolean,
   limits: Schema.Struct({

@@ -1,0 +1,28 @@
+/** A client whose addresses include nodes that do not know its key. Over RPC, only a request reveals that. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Exit } from "effect"
+import { pass, ScriptedNodes } from "./ScriptedNodes.ts"
+
+const acquireWith = Effect.fnUntraced(function*(wiped: ReadonlyArray<string>, frozen: ReadonlyArray<string> = []) {
+  const nodes = new ScriptedNodes()
+  for (const node of wiped) nodes.faults.set(node, "wiped")
+  for (const node of frozen) nodes.faults.set(node, "frozen")
+  const client = yield* nodes.client(["node1", "node2", "node3"])
+  const call = yield* Effect.forkChild(Effect.scoped(client.acquire("a")))
+  yield* pass(2_000)
+  return call.pollUnsafe()
+})
+
+it.effect.each(["node1", "node2", "node3"])(
+  "if only %s rejects the key, an acquire succeeds",
+  (node) => Effect.map(acquireWith([node]), (exit) => assert.isTrue(exit !== undefined && Exit.isSuccess(exit)))
+)
+
+it.effect.each([[["node1", "node2", "node3"], []], [["node1", "node2"], ["node3"]]])(
+  "if %j reject the key and %j do not respond, an acquire fails with Unauthenticated",
+  ([wiped, frozen]) =>
+    Effect.map(
+      acquireWith(wiped!, frozen),
+      (exit) => assert.containSubset(exit, { cause: { reasons: [{ error: { _tag: "Unauthenticated" } }] } })
+    )
+)
