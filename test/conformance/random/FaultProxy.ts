@@ -28,10 +28,16 @@ export type FaultProxy = Effect.Success<ReturnType<typeof make>>
 export const make = Effect.fnUntraced(function*({ nodes }: Testbed, history: History, rng: Rng) {
   const active = new Set<RequestFault>()
   const aborts = rng.chance(0.7)
+  const nodeEvents = new Map<number, Fields>()
+  let isLeaderHidden = true
   const gateways = yield* Effect.forEach([0, 1, 2], (index) => {
-    // A single node appears as three, so that the client hedges and fails over.
-    const mapEvent = (event: Fields) =>
-      nodes.length === 1 && event["event"] === "node" ? { ...event, nodeId: `node${index + 1}` } : event
+    const mapEvent = (event: Fields) => {
+      if (event["event"] !== "node") return event
+      // A single node appears as three, so that the client hedges and fails over.
+      const mapped = nodes.length === 1 ? { ...event, nodeId: `node${index + 1}` } : event
+      nodeEvents.set(index, mapped)
+      return isLeaderHidden ? { ...mapped, leaderId: null } : mapped
+    }
     return Gateway.serve(createServer(), nodes[index % nodes.length]!, { aborts, mapEvent })
   })
   let lastId = 0
@@ -55,7 +61,12 @@ export const make = Effect.fnUntraced(function*({ nodes }: Testbed, history: His
   const relays = yield* Effect.forEach(isBalanced ? gateways.slice(0, 1) : gateways, ({ port }) => relayTo(port))
   // The next connection to a load balancer can reach any node.
   if (isBalanced) relays[0]!.observe = () => (relays[0]!.target = rng.pick(gateways).port)
-  return { active, relays, urls: relays.map(({ port }) => `http://127.0.0.1:${port}`) }
+  /** Until this has run, the nodes name no leader, so that a busy client has no reason to move. */
+  const revealLeader = Effect.suspend(() => {
+    isLeaderHidden = false
+    return Effect.forEach(nodeEvents, ([index, event]) => gateways[index]!.push(event))
+  })
+  return { active, relays, revealLeader, urls: relays.map(({ port }) => `http://127.0.0.1:${port}`) }
 })
 
 /** Returns the renewals of a batch, or else the request itself. */

@@ -2,7 +2,7 @@
  * The faults of a random run. A phase of overlapping faults alternates with a phase without any, in which the client
  * must recover. Every fault is one that a node, a network or a proxy may cause under the documented protocols.
  */
-import { Effect, Fiber, type Scope } from "effect"
+import { Effect, Fiber, Latch, type Scope } from "effect"
 import { kind, type Slug } from "../../../src/api/ProblemKinds.ts"
 import { currentRelease } from "../../../src/data/Releases.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
@@ -12,7 +12,7 @@ import type { Relay } from "../../support/Relay.ts"
 import { type Fields, fieldsOf, ownResponse, type Request, type Response } from "../GatewayRule.ts"
 import type { Disruptions } from "./Disruptions.ts"
 import { type FaultProxy, itemsOf, type RequestFault } from "./FaultProxy.ts"
-import type { History } from "./History.ts"
+import type { History, Job } from "./History.ts"
 import type { Operator } from "./Operator.ts"
 
 interface Context {
@@ -195,8 +195,10 @@ const faults: Readonly<Record<string, Fault>> = {
     Effect.andThen(adapter.signal("SIGSTOP"), Effect.delay(adapter.signal("SIGCONT"), rng.between(100, 1_600)))
 }
 
-const revokeDormant = ({ operator }: Context) =>
-  operator.revoke(({ options, revocations }) => options.ttlMs >= 60_000 && revocations.length === 0)
+const isDormant = ({ doneAt, options, revocations }: Job): boolean =>
+  options.ttlMs >= 60_000 && revocations.length === 0 && doneAt === undefined
+
+const revokeDormant = ({ operator }: Context) => operator.revoke(isDormant)
 
 /** The notice is lost with the connection, so the client must fetch it after reconnecting. */
 const missedNotice: Fault = Effect.fnUntraced(function*(context) {
@@ -208,6 +210,41 @@ const missedNotice: Fault = Effect.fnUntraced(function*(context) {
     relay.heal()
   }
 })
+
+/**
+ * Withholds responses until the client has sent this many renewals of a dormant lock: one for a switch, and another for
+ * a resend. The force-release that follows is newer than all these responses, and the older connection is still open.
+ * For `sameNode`, pings are withheld too, so that the client dials, and every address reaches its current node.
+ */
+const overtakenRenewals = (renewals: number, target: "otherNode" | "sameNode"): Fault =>
+  Effect.fnUntraced(function*(context) {
+    const { history, proxy: { active, relays } } = context
+    const [renewed, revoked] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const ports = relays.map((relay) => relay.target)
+    const counts = new Map<string, number>()
+    let port: number | undefined
+    const fault: RequestFault = {
+      request: ({ op }, forward, via) => {
+        if (target === "sameNode" && op !== "ping") { for (const relay of relays) relay.target = port ??= via.port }
+        return forward
+      },
+      response: ({ fields, op }, response) => {
+        const session = String(fields["session"])
+        if (op === "renew" && [...history.jobs.values()].some((job) => isDormant(job) && job.sessions.has(session))) {
+          counts.set(session, (counts.get(session) ?? 0) + 1)
+          if (counts.get(session) === renewals) renewed.openUnsafe()
+        }
+        return op === "ping" && target === "otherNode" ? Effect.succeed(response) : Effect.as(revoked.await, response)
+      }
+    }
+    active.add(fault)
+    yield* Effect.timeoutOption(renewed.await, 3_000)
+    yield* Effect.replicateEffect(revokeDormant(context), 2, { concurrency: 2 })
+    active.delete(fault)
+    for (const [index, relay] of relays.entries()) relay.target = ports[index]!
+    // The notice events reach the client first.
+    yield* Effect.delay(revoked.open, 50)
+  })
 
 const inject = Effect.fnUntraced(function*(context: Context, name: string, fault: Fault) {
   context.history.log(null, `fault: ${name}`)
@@ -232,6 +269,19 @@ export const cycle = Effect.fnUntraced(function*(context: Context, calmMillis: n
   yield* inject(context, "forbidden renewals", onAllRenewals(forbiddenRenewals))
   yield* inject(context, "a missed notice", missedNotice)
   yield* Effect.delay(revokeDormant(context), 2_000)
+  return yield* calm(context, calmMillis)
+})
+
+/** Each of these faults needs its own calm phase, because any later switch or move would fetch the notice. */
+export const revokeAfterFailovers = Effect.fnUntraced(function*(context: Context, calmMillis: number) {
+  yield* inject(context, "a revocation after a switch", overtakenRenewals(1, "otherNode"))
+  yield* calm(context, calmMillis)
+  yield* inject(context, "a revocation after a resend to the same node", overtakenRenewals(2, "sameNode"))
+  yield* calm(context, calmMillis)
+  yield* context.proxy.revealLeader
+})
+
+const calm = Effect.fnUntraced(function*(context: Context, calmMillis: number) {
   const calmAt = nowMillis()
   const isComplete = () => context.disruptions.healthyMillis(calmAt, nowMillis()) > calmMillis
   yield* Effect.repeat(Effect.sleep(250), { until: () => isComplete() || nowMillis() > calmAt + calmMillis + 8_000 })

@@ -49,7 +49,7 @@ export class History {
   readonly forbiddenAt = new Map<string, number>()
   /** The session in which the client was sent a revocation notice, by token. */
   readonly sessionByNotice = new Map<number, string>()
-  readonly counts: Record<string, number> = {}
+  counts: Record<string, number> = {}
   /** When the client last sent a plain HTTP request. */
   httpAt = -Infinity
   readonly #entries: Array<Entry> = []

@@ -59,7 +59,7 @@ export const run = Effect.fnUntraced(
       Effect.tap((taken) => Effect.sync(() => checker.check(taken)))
     )
 
-    const startedAt = nowMillis()
+    let startedAt = nowMillis()
     const countsAt = (time: number) => ({
       ...history.counts,
       "healthy seconds": Math.floor(disruptions.healthyMillis(startedAt, time) / 1_000)
@@ -68,6 +68,11 @@ export const run = Effect.fnUntraced(
     const hasLowCounts = () => lowCounts(countsAt(nowMillis() - 500)).length > 0
     let isOver = false
     const faults = Effect.gen(function*() {
+      // Only a stream delivers a revocation before the next renewal. The delay lets all workers start.
+      if (transport === "stream") yield* Effect.delay(Faults.revokeAfterFailovers(context, calmMillis.short), 3_500)
+      // The minimum duration and counts apply to the cycles alone.
+      startedAt = nowMillis()
+      history.counts = {}
       let calm = calmMillis.long
       do if (yield* Faults.cycle(context, calm)) calm = calmMillis.short
       while (nowMillis() < startedAt + millis + (hasLowCounts() ? extensionMillis : 0))

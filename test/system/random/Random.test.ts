@@ -22,8 +22,8 @@ const selected = subjects
   .filter(({ library, mustFail }) => !mustFail && Options.string("client", library).split(",").includes(library))
   .filter(({ name, needs }) => canRunPart(`the random test of ${name}`, ...needs))
 
-/** The time that a run needs beyond its minimum duration, to finish its last cycle of faults and its jobs. */
-const overrunMillis = 50_000
+/** The time that a run needs beyond its minimum duration: for its first revocations, last cycle and last jobs. */
+const overrunMillis = 65_000
 const reserveMillis = 300_000
 
 /**
