@@ -9,6 +9,7 @@ import type { HostAndPort } from "../../api/Address.ts"
 import { type InvalidRequest, Overloaded } from "../../api/Problems.ts"
 import { Forbidden } from "../../api/ProblemsAfterFirstRelease.ts"
 import { statusOf } from "../../client/AdminClient.ts"
+import { booleanOption } from "../../client/BooleanOption.ts"
 import type { AcquireError } from "../../client/ClientErrors.ts"
 import { processLabel } from "../../client/DefaultLabel.ts"
 import { Client } from "../../client/engine/Client.ts"
@@ -56,7 +57,8 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
     mayExpire ? withCredentials(rpc, lookup) : rpc,
     requireReachable(addresses)
   )
-  const client = Layer.provide(Client.layer({ label: holder }), [transport, LeaseClock.layer])
+  const spare = yield* Effect.provide(booleanOption("spare", undefined), warningsIf(() => true))
+  const client = Layer.provide(Client.layer({ label: holder, spare }), [transport, LeaseClock.layer])
   let isReached = false
   const useIfReached = Effect.andThen(reached, () => {
     isReached = true
