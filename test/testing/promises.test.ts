@@ -82,7 +82,8 @@ describe("The promise test cluster with fake timers", () => {
     assert.strictEqual(lock.state, "lost")
     client.reconnect()
     const again = client.acquire("a")
-    await vi.advanceTimersByTimeAsync(2000)
+    // The next dial follows a random backoff of up to 2 s, and the tick after it.
+    await vi.advanceTimersByTimeAsync(3000)
     assert.strictEqual((await again).state, "held")
   })
 
