@@ -1,4 +1,4 @@
-/** Generates the table of releases in `docs/operate/upgrade.md`. The rest of that page is written by hand. */
+/** Generates the table of releases in `docs/internals/protocol.md`. The rest of that page is written by hand. */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { type Release, releases } from "../../src/data/Releases.ts"
@@ -14,8 +14,8 @@ const table = [
   ...releases.map(rowOf)
 ].join("\n")
 
-export const upgradePage = (root: string): string => {
-  const [before, after] = readFileSync(join(root, "docs/operate/upgrade.md"), "utf8").split(marker)
-  if (after === undefined) throw new Error(`the upgrade page lacks the line ${marker}`)
+export const protocolPage = (root: string): string => {
+  const [before, after] = readFileSync(join(root, "docs/internals/protocol.md"), "utf8").split(marker)
+  if (after === undefined) throw new Error(`the protocol page lacks the line ${marker}`)
   return before + marker + table + after.slice(after.indexOf("\n\n"))
 }

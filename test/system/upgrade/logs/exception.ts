@@ -1,6 +1,6 @@
 /**
- * The one released log entry whose effect has changed, as `docs/operate/upgrade.md` describes. Since 0.3.0, a retried
- * acquire that declares other locks stores the lock's permit limit in place of the requested one.
+ * The one released log entry whose effect has changed, as `docs/internals/protocol.md` describes. Since 0.3.0, a
+ * retried acquire that declares other locks stores the lock's permit limit in place of the requested one.
  *
  * The check makes that change in the source of the earlier releases, so that the comparison itself excuses nothing.
  */
