@@ -13,11 +13,13 @@ import type { SessionId } from "../../api/FieldSchemas.ts"
 import { NoLeader, SessionExpired } from "../../api/Problems.ts"
 import { connectToAny } from "../../client/AdminClient.ts"
 import type { CredentialsError } from "../../client/ClientErrors.ts"
+import { userLabel } from "../../client/DefaultLabel.ts"
 import { invalidName, isName } from "../../client/LockOptionsValidation.ts"
 import { describeCredentialsError } from "../../client/transport/ConnectionErrorHints.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { expandNodes } from "../../client/transport/DnsDiscovery.ts"
 import { makeApiClient, problemOf } from "../../client/transport/HttpOperations.ts"
+import { version } from "../../config/ReleaseVersion.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, lost, noCluster, notInTime } from "../ExitCodes.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
@@ -77,9 +79,14 @@ const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>
     const http = status.members.find(({ self }) => self)?.http
     return {
       at: addresses.find((one) => formatAddress(one) === address)!,
-      client: yield* makeApiClient(yield* urlOf(http), Effect.succeed({}), directHttp)
+      client: yield* makeApiClient(yield* urlOf(http), Effect.sync(identity), directHttp)
     }
   }))
+
+/** Names the CLI in `holdfast clients`. A random ID would list every command of a script as another client. */
+const identity = () => ({
+  "holdfast-client": String(new URLSearchParams({ library: "holdfast-cli", version, label: userLabel() }))
+})
 
 /** Returns the base URL of a node's HTTP API. It uses HTTPS if there are credentials, which require TLS. */
 export const urlOf = (http: string | null | undefined): Effect.Effect<string, CredentialsError> =>
