@@ -11,9 +11,10 @@ import { keepOnFailure } from "../support/Logs.ts"
 import { start, untilPrints } from "../support/Process.ts"
 import { until } from "../support/Until.ts"
 
-/** Removes what differs between runs: durations, column widths, and the terms and log positions of `status`. */
+/** Removes what differs between runs: durations, column widths, and the terms, positions and cluster ID of `status`. */
 const normalized = (line: string): string =>
-  line.replaceAll(/ +/g, " ").replaceAll(/(\d+m )?\d+(ms|m|s)\b/g, "TIME").replace(/\d+ (node\d)( \d+){3}/, "$1").trim()
+  line.replaceAll(/ +/g, " ").replaceAll(/(\d+m )?\d+(ms|m|s)\b/g, "TIME").replace(/\d+ (node\d)( \d+){3}/, "$1")
+    .replace(/^Cluster ID: \S+$/, "ID").trim()
 
 /** Commands that a user would repeat if the cluster had not reached the expected state yet. */
 const isRepeatable = (command: string): boolean => /holdfast (status|locks)$/.test(command)

@@ -13,9 +13,10 @@ import { expandNodes } from "../../client/transport/DnsDiscovery.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration } from "../output/Format.ts"
-import { show } from "../output/Print.ts"
+import { show, warn } from "../output/Print.ts"
 import { type Color, styleFor } from "../output/Style.ts"
 import { type Row, table } from "../output/Table.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
 
 export const status = Command.make(
   "status",
@@ -28,8 +29,12 @@ export const status = Command.make(
         const failures = given.flatMap(({ status }) => Result.isFailure(status) ? [status.failure] : [])
         if (failures.length === given.length) return yield* unreachableError(failures)
         const responses = [...given, ...(yield* queryAll(othersOf(given)))]
+        const mismatch = mismatchOf(responses)
+        if (json && mismatch !== "") yield* warn(mismatch)
         const sections = [
+          () => mismatch === "" ? "" : `${styleFor(process.stdout)(["bold", "red"], mismatch)}\n\n`,
           statusTable,
+          clusterIdOf,
           diagnosesOf,
           waitingOf,
           restoreDelayOf,
@@ -78,6 +83,31 @@ const entryOf = ({ address, status, ...more }: NodeResponse) =>
   Result.isSuccess(status)
     ? { address, status: Struct.omit(status.success, ["hints"]), ...more }
     : { address, status: null, error: status.failure.why }
+
+/** Groups the nodes by cluster ID. A node of an older release, or one that has yet to join a cluster, has none. */
+const clustersOf = (responses: ReadonlyArray<NodeResponse>) => [...Map.groupBy(
+  responses.flatMap(({ address, status }) =>
+    Result.isSuccess(status) && status.success.clusterId !== undefined
+      ? [{ clusterId: status.success.clusterId, node: `${status.success.nodeId} (${address})` }]
+      : []
+  ),
+  ({ clusterId }) => clusterId
+)]
+
+const clusterIdOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  const [first, ...others] = clustersOf(responses)
+  return first === undefined || others.length > 0 ? "" : `\n\nCluster ID: ${escapeForTerminal(first[0])}`
+}
+
+const mismatchOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  const clusters = clustersOf(responses)
+  return clusters.length < 2 ? "" : [
+    `WARNING: these addresses reach ${clusters.length} different clusters.`,
+    ...clusters.map(([id, nodes]) => escapeForTerminal(`  Cluster ${id}: ${nodes.map(({ node }) => node).join(", ")}`)),
+    "Each cluster grants locks on its own, so a lock can have a holder in each.",
+    "Stop the nodes that do not belong, or remove them from your clients' addresses."
+  ].join("\n")
+}
 
 /** Formats a warning if lock memory is nearly full. All nodes store the same locks, so the fullest node is reported. */
 const memoryOf = (responses: ReadonlyArray<NodeResponse>): string => {
