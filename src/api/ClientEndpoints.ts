@@ -1,5 +1,5 @@
 /**
- * The HTTP endpoints that list clients and the losses that they have reported.
+ * The HTTP endpoints that list clients and the locks that they have lost.
  *
  * Each node keeps this data in memory, for its own clients. The node that receives a request for the whole cluster
  * queries the others under `/cluster/view`, so no request needs a leader.
@@ -72,20 +72,54 @@ const Loss = Schema.Struct({ ...LossReport.fields, label: Schema.String, account
 })
 export type Loss = typeof Loss.Type
 
-export const NodeLosses = Schema.Struct({ losses: Schema.Array(Loss) }).annotate({ identifier: "NodeLosses" })
+/** Selects losses. An absent field matches every loss. */
+export interface LossFilter {
+  readonly name?: string
+  readonly prefix?: string
+  readonly periodMs?: number
+}
+export type LossQuery = LossFilter & { readonly limit?: number }
+
+/** Nodes before release 0.6.0 send only `losses`. */
+export const NodeLosses = Schema.Struct({
+  losses: Schema.Array(Loss),
+  expiries: Schema.optionalKey(Schema.Array(Loss)),
+  truncated: Schema.optionalKey(Schema.Boolean)
+}).annotate({ identifier: "NodeLosses" })
 export type NodeLosses = typeof NodeLosses.Type
 
-export const Losses = Schema.Struct({ ...NodeLosses.fields, missingNodes: Schema.Array(MissingNode) }).annotate({
-  identifier: "Losses"
-})
+const LossGroup = Schema.Struct({
+  cause: Schema.String,
+  reported: Schema.Boolean,
+  count: Schema.Natural,
+  agoMs: Schema.Natural,
+  detail: Schema.String,
+  names: Schema.Array(Schema.String),
+  nameCount: Schema.Natural,
+  labels: Schema.Array(Schema.String),
+  labelCount: Schema.Natural
+}).annotate({ identifier: "LossGroup" })
+export type LossGroup = typeof LossGroup.Type
+
+export const Losses = Schema.Struct({
+  causes: Schema.optionalKey(Schema.Array(LossGroup)),
+  ...NodeLosses.fields,
+  missingNodes: Schema.Array(MissingNode)
+}).annotate({ identifier: "Losses" })
 export type Losses = typeof Losses.Type
 
-export const makeClientsGroup = ({ limit, losses, name }: Fields) =>
+const lossFilter = ({ name, periodMs, prefix }: Fields) => ({
+  name: Schema.optionalKey(name),
+  prefix: Schema.optionalKey(prefix),
+  periodMs: Schema.optionalKey(periodMs)
+})
+
+export const makeClientsGroup = (fields: Fields) =>
   HttpApiGroup.make("clients")
     .annotate(OpenApi.Description, "Connected clients, and the locks that they have lost.")
     .add(
       HttpApiEndpoint.get("list", "/cluster/clients", {
-        query: { ...ClientFilter.fields, limit, cursor: Schema.optionalKey(clientCursor) },
+        query: { ...ClientFilter.fields, limit: fields.limit, cursor: Schema.optionalKey(clientCursor) },
         success: ClientPage,
         error: InvalidRequest
       }).annotate(OpenApi.Summary, "List the clients of all nodes"),
@@ -95,17 +129,17 @@ export const makeClientsGroup = ({ limit, losses, name }: Fields) =>
         error: InvalidRequest
       }).annotate(OpenApi.Summary, "List this node's client connections"),
       HttpApiEndpoint.post("reportLosses", "/v1/losses", {
-        payload: Schema.Struct({ losses }).annotate({ identifier: "LossReports" }),
+        payload: Schema.Struct({ losses: fields.losses }).annotate({ identifier: "LossReports" }),
         error: bodyErrors
       }).annotate(OpenApi.Summary, "Report locks that this client has lost"),
       HttpApiEndpoint.get("losses", "/v1/losses", {
-        query: { name: Schema.optionalKey(name) },
+        query: { ...lossFilter(fields), limit: Schema.optionalKey(fields.limitWithoutDefault) },
         success: Losses,
         error: InvalidRequest
-      }).annotate(OpenApi.Summary, "List the losses that clients have reported to any node"),
+      }).annotate(OpenApi.Summary, "List the recent losses of all nodes"),
       HttpApiEndpoint.get("viewLosses", "/cluster/view/losses", {
-        query: { name: Schema.optionalKey(name) },
+        query: lossFilter(fields),
         success: NodeLosses,
         error: InvalidRequest
-      }).annotate(OpenApi.Summary, "List the losses that clients have reported to this node")
+      }).annotate(OpenApi.Summary, "List this node's recent losses")
     )

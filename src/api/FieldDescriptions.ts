@@ -11,6 +11,8 @@ export const fieldDescription = (schema: string, field: string): string | undefi
 
 const libraryVersion = "The version of the client's library; empty if it is unknown."
 
+const causeOfLoss = `In a report: ${lossCauses.join(", ")}. In an expiry: session-expired, max-hold or force-released.`
+
 const descriptions: Readonly<Record<string, string>> = {
   // Problems.
   type: "The problem type: the path of a page on this node that explains the problem and the remedy.",
@@ -294,6 +296,21 @@ const descriptions: Readonly<Record<string, string>> = {
   "MissingNode.reason": "Whether the node did not respond, or runs a release before 0.5.0.",
   losses: "Lost locks, as their clients reported them.",
   cause: `The cause according to the client: ${lossCauses.join(", ")}. Any other value counts as unknown.`,
+  "Losses.expiries": "Grants that the cluster ended without a release, and that no client has reported. Newest first.",
+  "NodeLosses.expiries": "Grants that the cluster ended without a release, reported or not.",
+  truncated: "Whether the period has more losses than the nodes keep.",
+  periodMs: "Selects only the losses of this many past milliseconds.",
+  causes: "All matching losses and expiries by cause, regardless of `limit`. Absent before release 0.6.0.",
+  reported: "True for losses that clients reported, and false for expiries.",
+  names: "The locks of the latest losses, at most three.",
+  nameCount: "The number of distinct locks.",
+  labels: "The clients of the latest losses, at most three.",
+  labelCount: "The number of distinct client labels.",
+  "LossGroup.cause": causeOfLoss,
+  "LossGroup.count": "The number of losses.",
+  "LossGroup.agoMs": "Milliseconds since the latest loss.",
+  "LossGroup.detail": "The explanation of the latest loss.",
+  "Loss.cause": causeOfLoss,
   "Loss.agoMs": "Milliseconds since the loss.",
   "LossReport.agoMs": "Milliseconds since the loss.",
   forceRelease: "Who force-released the session (`by`) and why (`reason`), if the node remembers that.",

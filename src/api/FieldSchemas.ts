@@ -62,6 +62,7 @@ const clientConstraints = {
   losses:
     `a list of at most ${lossesPerRequestMax} objects, each with a lock's \`name\`, its \`token\`, a \`cause\`, ` +
     `\`agoMs\`, and a \`detail\` of at most ${detailLengthMax} characters`,
+  periodMs: "a positive integer (milliseconds)",
   search: "a string",
   transport: `"stream", "rpc", "http", "redis" or "etcd"`
 }
@@ -170,6 +171,7 @@ export const makeFields = (limits: Limits) => {
     takeBackMs: described("takeBackMs", integer(0, withinMillisMax)),
     holding: described("holding", heldLocks(limits.nameBytesMax)),
     losses: described("losses", lossReports(limits.nameBytesMax)),
+    periodMs: described("periodMs", integer(1, Number.MAX_SAFE_INTEGER)),
     withinMs: described("withinMs", integer(0, withinMillisMax)),
     reason: described("reason", text(0, reasonBytesMax)),
     scope: described("scope", Schema.Literals(["lock", "session"])),
@@ -185,16 +187,14 @@ export const makeFields = (limits: Limits) => {
     holder: described("holder", text(0, limits.labelBytesMax)),
     order: described("order", LockOrder),
     limit: orElse(described("limit", integer(1, limits.pageLengthMax)), limits.pageLengthDefault),
+    limitWithoutDefault: described("limit", integer(1, limits.pageLengthMax)),
     consistency: orElse(described("consistency", Consistency), "linearizable"),
     lastEventId: described("last-event-id", EventId),
     id: described("id", NodeId),
     nodeId: described("nodeId", NodeId),
     account: described("account", Schema.String.check(Schema.isPattern(/^(?!operator$)[A-Za-z0-9][\w.-]{0,63}$/))),
     key: described("key", Schema.String.check(Schema.isPattern(/^[0-9a-f]{8}$/))),
-    may: described(
-      "may",
-      Schema.Array(Schema.String.check(isPermission)).check(Schema.isBetweenLength(1, permissionsMax))
-    ),
+    may: described("may", permissionList()),
     expiresInMs: described("expiresInMs", integer(1, 3_650 * 86_400_000)),
     limits: described("limits", AccountLimits),
     issuer: described("issuer", Schema.String.check(Schema.isPattern(/^(kubernetes|https:\/\/[!-~]{1,1024})$/))),
@@ -234,6 +234,9 @@ const heldLocks = (nameLengthMax: number) =>
   )
 
 const isPermission = Schema.makeFilter((text: string) => Result.isSuccess(checked(text)))
+
+const permissionList = () =>
+  Schema.Array(Schema.String.check(isPermission)).check(Schema.isBetweenLength(1, permissionsMax))
 
 const pollMillisMin = 1_000
 

@@ -26,6 +26,7 @@ export const LossReport = Schema.Struct({
 }).annotate({ identifier: "LossReport" })
 export type LossReport = typeof LossReport.Type
 
+export const lossesListedDefault = 32
 export const lossesPerRequestMax = 100
 export const detailLengthMax = 1_000
 

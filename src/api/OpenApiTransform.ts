@@ -47,7 +47,7 @@ const withSecurity = (operation: Json): Json => ({
 
 /** Adds the operation's description, and the examples that `/docs` prefills. */
 const withDescription = (operation: Json): Json => {
-  const { about, example } = operationDescriptions[String(operation["operationId"])] ?? {}
+  const { about, example, limitDefault } = operationDescriptions[String(operation["operationId"])] ?? {}
   const { parameters, requestBody } = operation as {
     readonly parameters: ReadonlyArray<Json>
     readonly requestBody?: { readonly content: Record<string, Json> }
@@ -58,6 +58,8 @@ const withDescription = (operation: Json): Json => {
     parameters: parameters.map((parameter) =>
       parameter["required"] === true
         ? { ...parameter, examples: namedExample(parameterExamples[String(parameter["name"])]) }
+        : parameter["name"] === "limit" && limitDefault !== undefined
+        ? { ...parameter, schema: { ...parameter["schema"] as Json, default: limitDefault } }
         : parameter
     ),
     ...(requestBody === undefined || example === undefined ? {} : {
@@ -84,6 +86,7 @@ const schemaOverrides = (limits: Limits): ReadonlyMap<string, Json> => {
       default: limits.pageLengthDefault,
       description: constraints.limit
     }],
+    ["periodMs", { type: "integer", minimum: 1, description: constraints.periodMs }],
     ["retry-after", { type: "integer", minimum: 0 }]
   ])
 }

@@ -2,11 +2,14 @@
  * The OpenAPI description of each operation, with a working example that `/docs` prefills. A test checks that every
  * operation has an entry.
  */
+import { lossesListedDefault } from "./LossReport.ts"
 
 export interface Entry {
   readonly about: string
   /** An example request body. */
   readonly example?: Readonly<Record<string, unknown>>
+  /** The default of `limit`, if it is not the usual page length. */
+  readonly limitDefault?: number
 }
 
 const name = "nightly-report"
@@ -75,8 +78,13 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
     about: "For diagnostics only: it releases nothing. Duplicates and locks that you may not acquire are ignored.",
     example: { losses: [{ name, token: 1, cause: "paused", detail: "this process was paused for 16 s", agoMs: 0 }] }
   },
-  "clients.losses": { about: "The 32 most recent losses of one lock or, without `name`, of all locks." },
-  "clients.viewLosses": { about: "A node keeps its last 4,096 reports in memory." },
+  "clients.losses": {
+    about: "The losses that clients reported, and the expiries that none reported. `limit` applies to each list.",
+    limitDefault: lossesListedDefault
+  },
+  "clients.viewLosses": {
+    about: "A node keeps its last 4,096 reports and 1,024 expiries. Without `periodMs`, it lists the latest 32 of each."
+  },
 
   "access.whoAmI": { about: "Without a key, it shows the permissions of unauthenticated requests." },
   "access.logIn": { about: "For the dashboard. Send the key as a bearer token, from the browser to log in." },

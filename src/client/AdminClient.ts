@@ -7,7 +7,7 @@
 import { Context, Effect, Layer, Result, type Scope, Stream } from "effect"
 import type { RpcClientError } from "effect/rpc"
 import type { HostAndPort } from "../api/Address.ts"
-import type { ClientPage, ClientQuery, Losses } from "../api/ClientEndpoints.ts"
+import type { ClientPage, ClientQuery, Losses, LossQuery } from "../api/ClientEndpoints.ts"
 import {
   firstRelease,
   type Leadership,
@@ -56,6 +56,9 @@ export class AdminClient extends Context.Service<AdminClient, {
   readonly listsClients: boolean
   readonly listClients: (query: ClientQuery) => Effect.Effect<ClientPage, NotAllowed | NodeLost>
   readonly lockLosses: (name: string) => Effect.Effect<Losses, NotAllowed | NodeLost>
+  /** Whether the node supports `listLosses`, which release 0.6.0 added. */
+  readonly listsLosses: boolean
+  readonly listLosses: (query: Required<Omit<LossQuery, "name">>) => Effect.Effect<Losses, NotAllowed | NodeLost>
   readonly addMember: (member: { readonly nodeId: NodeId; readonly raft: string }) => Effect.Effect<void, NotChanged>
   readonly removeMember: (nodeId: NodeId) => Effect.Effect<void, NotFound | NotChanged>
   readonly transferLeadership: (to: NodeId | null) => Effect.Effect<Leadership, NotFound | NotChanged>
@@ -123,6 +126,8 @@ const clientOf = ({ address, rpc, status }: RpcNode): AdminClient["Service"] => 
     listsClients: !/^0\.[1-4]\./.test(status.version),
     listClients: (query) => read(rpc.listClients(query)),
     lockLosses: (name) => read(rpc.lockLosses({ name })),
+    listsLosses: !/^0\.[1-5]\./.test(status.version),
+    listLosses: (query) => read(rpc.listLosses(query)),
     addMember: (member) => change(rpc.addMember(member)),
     removeMember: (nodeId) => change(rpc.removeMember({ nodeId })),
     transferLeadership: (to) => change(rpc.transferLeadership(to === null ? {} : { to })),

@@ -130,7 +130,7 @@ export const queries = {
   lock: (name: string) => get<LockView>(`${lockPath(name)}?consistency=stale`),
   explanation: (name: string) => get<Explanation>(`${lockPath(name)}/explain?consistency=stale`),
   lockHistory: (name: string) => get<History>(`${lockPath(name)}/history?consistency=stale${enumVersionParam()}`),
-  losses: (name: string) => get<Losses>(`v1/losses?name=${encodeURIComponent(name)}`),
+  losses: (query: Readonly<Record<string, string>>) => get<Losses>(`v1/losses?${new URLSearchParams(query)}`),
   clients: (query: Readonly<Record<string, string>>) =>
     get<ClientPage>(`cluster/clients?${new URLSearchParams(Object.entries(query).filter(([, value]) => value))}`),
   sessions: (limit: number) => get<SessionPage>(`v1/sessions?consistency=stale&limit=${limit}`)

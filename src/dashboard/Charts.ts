@@ -172,7 +172,7 @@ const optionsOf = (
       // A label at the right edge would be clipped.
       values: (plot, times) =>
         times.map((at) => plot.valToPos(at, "x") > plot.over.clientWidth - 24 ? "" : timeOfDay(at * 1000)),
-      space: 60,
+      space: 72,
       size: 24,
       incrs: timeTicks
     }, {

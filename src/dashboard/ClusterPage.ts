@@ -1,6 +1,6 @@
 /**
- * The first page, ordered by the questions of an on-call engineer: is the cluster healthy, which lock is stuck and who
- * holds it, what is each node doing, and what happened recently.
+ * The first page, ordered by the questions of an on-call engineer: is the cluster healthy, which locks were lost, which
+ * lock is stuck and who holds it, what is each node doing, and what happened recently.
  */
 import { html } from "htm/preact"
 import { h } from "preact"
@@ -17,14 +17,17 @@ import { describeAbsence, lagOf, leaderOf, type Member, type Members, type View,
 import { HealthBanner } from "./HealthBanner.ts"
 import { describeRole, Timeline } from "./LeaderTimeline.ts"
 import { LockTable } from "./LockTable.ts"
+import { RecentLosses } from "./Losses.ts"
 import { NodeList } from "./NodeList.ts"
-import { usePolling } from "./Polling.ts"
+import { type Polled, usePolling } from "./Polling.ts"
 import { errorAlert, note } from "./SharedComponents.ts"
 import { nodeLink, Staleness } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
+import { type TopLocks, topLocks } from "./TopLocks.ts"
 
 export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { readonly isLoggedIn: boolean }) => {
   const nodes = overview.data
+  const waits = usePolling(topLocks(queries.locks, "waited"), 1000)
   const banner = h(HealthBanner, { overview })
   if (nodes === undefined) return banner
   const views = viewsOf(nodes)
@@ -33,8 +36,9 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
   const isUsed = views.some(({ counts, lockCount, sessionCount }) => counts.grants + lockCount + sessionCount > 0)
   return html`
     ${banner}
-    <div class="top">${h(TopLocks, { newest, isLoggedIn })}${h(NodeList, { nodes })}</div>
-    ${isUsed && totals(newest, samples.at(-1)?.rates)}
+    ${h(RecentLosses, {})}
+    <div class="top">${h(LongestWaits, { newest, isLoggedIn, waits })}${h(NodeList, { nodes })}</div>
+    ${isUsed && totals(newest, samples.at(-1)?.rates, waits.data)}
     ${isUsed && h(Charts, { samples })}
     ${h(Timeline, { nodes, samples })}
     <section class="card"><h2>Raft state</h2>${
@@ -43,30 +47,33 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
     ${h(ClusterEventFeed, {})}`
 }
 
-const topLockCount = 5
-
 /** The minimum wait for a lock to appear in the list of longest waits. Shorter waits would make the list flicker. */
 const longWaitMsMin = 2000
 
 /** Lists the locks with the longest waits or, if no client has waited long, the locks that have been held longest. */
-const TopLocks = ({ isLoggedIn, newest }: { readonly newest: View | undefined; readonly isLoggedIn: boolean }) => {
-  const waits = usePolling(queries.locks({ order: "waited", limit: topLockCount }), 1000)
+const LongestWaits = (
+  { isLoggedIn, newest, waits }: {
+    readonly newest: View | undefined
+    readonly isLoggedIn: boolean
+    readonly waits: Polled<TopLocks>
+  }
+) => {
   const longWaits = waits.data?.locks.filter(({ longestWaitMs = 0 }) => longestWaitMs >= longWaitMsMin)
   const isCalm = longWaits?.length === 0
   const isIdle = newest?.lockCount === 0
   // This query scans all locks, so it runs rarely unless there are few.
   const holdsIntervalMs = (newest?.lockCount ?? 0) < 100 ? 1000 : 10_000
-  const holds = usePolling(isCalm ? queries.locks({ order: "held", limit: topLockCount }) : null, holdsIntervalMs)
+  const holds = usePolling(isCalm ? topLocks(queries.locks, "held") : null, holdsIntervalMs)
   const source = isCalm ? holds : waits
   const rows = isCalm ? holds.data?.locks : longWaits
   const [forceRelease, feedback] = useForceRelease()
   const heading = isCalm || rows === undefined
     ? html`Longest holds <small>${isCalm && "no long waits"}</small>`
-    : html`Longest waits <small>${waitSummary(newest?.waitingCount ?? 0, rows)}</small>`
+    : html`Longest waits <small>${waitSummary(blockedCount(newest, waits.data), rows)}</small>`
   const content = rows === undefined
     ? source.error === undefined && note("Loading…")
     : rows.length === 0
-    ? note("No locks are held.")
+    ? note(holds.data?.elections.length ? "Only leader elections are held." : "No locks are held.")
     : h(Staleness, { source }, h(LockTable, { id: "waits", rows, forceRelease }))
   const isEmpty = isIdle && rows?.length === 0
   return html`<section class="card waits">
@@ -77,10 +84,18 @@ const TopLocks = ({ isLoggedIn, newest }: { readonly newest: View | undefined; r
   </section>`
 }
 
+const waiterCount = (locks: ReadonlyArray<LockView>) => locks.reduce((sum, { queueLength }) => sum + queueLength, 0)
+
+/** The number of waiters that are not standbys of an election. */
+const blockedCount = (view: View | undefined, waits: TopLocks | undefined) =>
+  waits?.locks.length === 0
+    ? 0
+    : Math.max(waiterCount(waits?.locks ?? []), (view?.waitingCount ?? 0) - waiterCount(waits?.elections ?? []))
+
 /** Summarizes the number of waiters. If one client blocks all listed locks, the summary names that client. */
 const waitSummary = (waitingCount: number, locks: ReadonlyArray<LockView>) => {
   const blockers = new Set(locks.map(({ holders, waitingOn }) => clientName(waitingOn?.at(-1) ?? holders[0] ?? {})))
-  const listedCount = locks.reduce((sum, { queueLength }) => sum + queueLength, 0)
+  const listedCount = waiterCount(locks)
   const waiting = `${plural(waitingCount, "client")} waiting`
   if (locks.length < 2 || blockers.size > 1) return waiting
   return html`${waiting}, ${listedCount >= waitingCount ? "all" : count(listedCount)} blocked by <strong>${
@@ -88,10 +103,15 @@ const waitSummary = (waitingCount: number, locks: ReadonlyArray<LockView>) => {
   }</strong>`
 }
 
-const totals = (view: View | undefined, rates: Rates | undefined) =>
+const totals = (view: View | undefined, rates: Rates | undefined, waits: TopLocks | undefined) =>
   html`<dl class="totals">
     ${total("Locks held", view?.heldCount, { href: "#/locks?order=held" })}
-    ${total("Waiting", view?.waitingCount, { href: "#/locks?order=waiting", tone: view?.waitingCount ? "warn" : "" })}
+    ${
+    total("Waiting", view?.waitingCount, {
+      href: "#/locks?order=waiting",
+      tone: blockedCount(view, waits) ? "warn" : ""
+    })
+  }
     ${total("Grants per second", rates?.grants)}
     ${total("Commit latency", rates?.commitMs, { unit: " ms" })}
     ${total("Sessions", view?.sessionCount, { href: "#/sessions" })}

@@ -45,9 +45,13 @@ export const Timeline = ({ nodes, samples }: { readonly nodes: Members; readonly
     html`<line class="election" x1=${x(at)} x2=${x(at)} y1="0" y2=${height - 18}>
       <title>${`Term ${term}, first seen at ${timeOfDay(at * 1000)}`}</title></line>`
   )
-  const ticks = ticksOf(now - seconds, now, (width - nameWidth) / tickSpacingMin).map((at) =>
-    html`<text class="time" x=${x(at)} y=${height - 3} text-anchor="middle">${timeOfDay(at * 1000).slice(0, 5)}</text>`
-  )
+  // A label at the right edge would be clipped.
+  const ticks = ticksOf(now - seconds, now, (width - nameWidth) / tickSpacingMin).filter((at) => x(at) < width - 20)
+    .map((at) =>
+      html`<text class="time" x=${x(at)} y=${height - 3} text-anchor="middle">${
+        timeOfDay(at * 1000).slice(0, 5)
+      }</text>`
+    )
   return html`<section class="card"><h2>Leader history</h2>
     <svg ref=${svg} class="timeline" viewBox=${`0 0 ${width} ${height}`} role="img"
       aria-label=${summaryOf(samples, seconds)}>

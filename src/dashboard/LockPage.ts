@@ -1,18 +1,18 @@
 /**
- * The page of one lock: its holders, queue, reported losses, history and events.
+ * The page of one lock: its holders, queue, losses, history and events.
  */
 import { html } from "htm/preact"
 import { h } from "preact"
 import { useState } from "preact/hooks"
-import type { Loss } from "../api/ClientEndpoints.ts"
 import type { Explanation, Hold } from "../api/ExplainAndHistorySchemas.ts"
 import type { Holder } from "../api/Holder.ts"
 import { queries } from "./Api.ts"
 import { isDev, LockControls } from "./DevControls.ts"
 import { EventFeed, useEvents } from "./EventFeed.ts"
 import { useForceRelease } from "./ForceRelease.ts"
-import { clientName, count, dateTime, duration, enumerate, expiry, plural, shortDuration } from "./Format.ts"
+import { clientName, count, dateTime, duration, expiry, plural, shortDuration } from "./Format.ts"
 import { ClientNetwork, lockLink, permitsTaken, waitChain } from "./LockTable.ts"
+import { LossesOfLock } from "./Losses.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
 import { button, errorAlert, note } from "./SharedComponents.ts"
@@ -37,7 +37,7 @@ export const LockPage = ({ name }: { readonly name: string }) => {
       ${isDev && canAcquire && h(LockControls, { name })}
     </section>
     ${lock && lock.queue.length > 0 && h(Staleness, { source, isQuiet: true }, h(Queue, lock))}
-    ${h(ReportedLosses, { name })}
+    ${h(LossesOfLock, { name })}
     <section class="card"><h2>History</h2>${
     holds.length === 0
       ? note("No recorded grants.")
@@ -138,23 +138,6 @@ const Queue = (lock: Explanation) => {
       : queueLength > queue.length && note(`Showing the first ${count(queue.length)} of ${count(queueLength)}.`)
   }</section>`
 }
-
-const ReportedLosses = ({ name }: { readonly name: string }) => {
-  const { losses = [], missingNodes = [] } = usePolling(queries.losses(name), 5000).data ?? {}
-  const silent = missingNodes.filter(({ reason }) => reason !== "too-old").map(({ nodeId }) => nodeId)
-  if (losses.length + silent.length === 0) return null
-  return html`<section class="card"><h2>Losses <small>as reported by the clients</small></h2>
-    ${losses.length > 0 && h(Table<Loss>, { id: "losses", columns: lossColumns, items: losses })}
-    ${silent.length > 0 && note(`${enumerate(silent)} did not respond, so losses may be missing.`)}
-  </section>`
-}
-
-const lossColumns: ReadonlyArray<Column<Loss>> = [
-  { name: "Token", isNumeric: true, cell: ({ token }) => token },
-  { name: "Held by", cell: (loss) => h(ClientNetwork, { ...loss, owner: "" }) },
-  { name: "Cause", cell: ({ cause, detail }) => [colored(cause, "bad"), ": ", detail] },
-  { name: "Lost", isNumeric: true, cell: ({ agoMs }) => `${shortDuration(agoMs)} ago` }
-]
 
 const timestamp = (time: string | null) => html`<span title=${time}>${dateTime(time)}</span>`
 

@@ -75,6 +75,7 @@ export const groupedLocks = (
       const rows = rowsOf(runs)
       return { ageMs, data: { rows: rows.slice(0, limit), hasMore: cursor !== null || rows.length > limit } }
     }
-    return readFrom({ ...(parent === "" ? {} : { prefix: parent }), limit }, requestsMax)
+    // An explicit order makes this a search, whose results include the longest wait.
+    return readFrom({ ...(parent === "" ? {} : { prefix: parent }), order: "name", limit }, requestsMax)
   }
 })

@@ -8,7 +8,7 @@ import type { Claim, Notice } from "./Claim.ts"
 import { type EndReason, losses } from "./EndReason.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import { LockHistory } from "./LockHistory.ts"
-import { accountField } from "./ReplyBuilders.ts"
+import { accountField, minimumHoldField } from "./ReplyBuilders.ts"
 
 /** Metadata that the leader adds to a log entry for events and history. It never affects who holds a lock. */
 export interface Note {
@@ -64,7 +64,8 @@ export class EventRecorder {
       if (hasQueuedEvent(claim)) this.#emit("left", claim, reason, millis)
       return
     }
-    this.#emit(lost.has(reason) ? "expired" : "released", claim, reason, millis)
+    if (lost.has(reason)) this.#emit("expired", claim, reason, millis, minimumHoldField(claim.session))
+    else this.#emit("released", claim, reason, millis)
     if (this.history.max > 0) this.#addToHistory(claim, reason, millis)
   }
 
@@ -73,7 +74,7 @@ export class EventRecorder {
     claim: Claim,
     reason: EndReason | null,
     millis: number,
-    more?: Pick<LockEvent, "notice">
+    more?: Pick<LockEvent, "kept" | "notice">
   ): void {
     const { lock, mode, owner, session, token = null } = claim
     // This counts an acquire that revokes a grant even before its own `queued` event, as released entries always have.

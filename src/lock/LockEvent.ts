@@ -33,6 +33,8 @@ export interface LockEvent {
   readonly wallMillis: number
   /** For a force-release: who requested it, and why. */
   readonly notice?: Notice
+  /** Marks the expiry of a grant whose holder had finished, and which was kept only for its minimum hold. */
+  readonly kept?: true
   /** The client's authenticated account, if any. */
   readonly account?: string
 }

@@ -4,6 +4,8 @@
  * Each event has a position, `<log index>.<n>`, that is the same on every node. Each reader tracks its own position, so
  * a slow reader needs no extra memory, and adding an event never blocks. If a reader's next events have been evicted,
  * the reader is notified of a gap.
+ *
+ * The latest expiries are also kept separately, because other events would displace them within seconds.
  */
 import type { LockEvent } from "../lock/LockEvent.ts"
 import type { Term } from "../raft/Entry.ts"
@@ -38,11 +40,15 @@ export interface Read {
   readonly upTo: Position
 }
 
+export const expiriesKeptMax = 1_024
+
 export class EventLog {
   // Parallel arrays, because the garbage collector would copy a wrapper object per event twice.
   readonly #events: Array<ClusterEvent> = []
   readonly #indexes: Array<number> = []
   readonly #ns: Array<number> = []
+  readonly #expiries: Array<LockEvent> = []
+  #expiryCount = 0
   readonly #countMax: number
   readonly #listeners = new Set<() => void>()
   /** The sequence numbers of the oldest event in the ring buffer and of the next event to be added. */
@@ -74,6 +80,11 @@ export class EventLog {
     return this.#isSuspended
   }
 
+  /** The latest grants that ended without a release before their holders had finished, in no particular order. */
+  get expiries(): ReadonlyArray<LockEvent> {
+    return this.#expiries
+  }
+
   suspend(): void {
     this.#isSuspended = true
     this.wake()
@@ -88,7 +99,9 @@ export class EventLog {
     for (let at = 0; at < events.length; at++) {
       if (this.#next - this.#first === this.#countMax) this.#completeAfter = this.#positionAt(this.#first++)
       const slot = this.#next++ % this.#countMax
-      this.#events[slot] = events[at]!
+      const event = events[at]!
+      if (event.kind === "expired" && !event.kept) this.#expiries[this.#expiryCount++ % expiriesKeptMax] = event
+      this.#events[slot] = event
       this.#indexes[slot] = index
       this.#ns[slot] = at + 1
     }

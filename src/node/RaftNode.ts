@@ -147,7 +147,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   /** The next chunk of locks after this name, in this node's applied state. Empty at the end. */
   readonly lockSummaries: (after: LockName | undefined) => ReadonlyArray<LockSummary>
   /** Lock and leader events, as this node applies them. */
-  readonly events: Pick<EventLog, "read" | "end" | "listen" | "isSuspended">
+  readonly events: Pick<EventLog, "read" | "end" | "listen" | "isSuspended" | "expiries">
   /** A snapshot that contains everything this node had applied at the time of the call. */
   readonly takeSnapshot: Effect.Effect<StoredSnapshot, SnapshotStoreError | SnapshotRefused>
   /** The bytes of a snapshot file. Fails with `gone` if a newer snapshot has replaced it. */

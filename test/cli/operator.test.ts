@@ -76,6 +76,39 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       assert.match(silent ?? "", /^- {6}127\.0\.0\.1:1 +connection refused *$/)
     }))
 
+  it.effect("status shows the cluster ID, and ignores a node without one", () =>
+    Effect.gen(function*() {
+      const ports = yield* Effect.all([portOf({ clusterId: "aaaa" }), portOf({}), portOf({ clusterId: "aaaa" })])
+      const { stdout } = yield* holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`)
+      assert.match(stdout, /^node .*\n\nCluster ID: aaaa$/s)
+    }))
+
+  it.effect("status names each cluster if the addresses reach several, and keeps its exit code and JSON", () =>
+    Effect.gen(function*() {
+      const ports = yield* Effect.forEach(
+        ["aaaa", "bbbb", "aaaa"],
+        (clusterId, at) => portOf({ clusterId, nodeId: `n${at}` })
+      )
+      const addresses = ports.map((port) => `127.0.0.1:${port}`)
+      const warning = "WARNING: these addresses reach 2 different clusters.\n" +
+        `  Cluster aaaa: n0 (${addresses[0]}), n2 (${addresses[2]})\n  Cluster bbbb: n1 (${addresses[1]})\n`
+      const text = yield* holdfast("status", `--nodes=${addresses.join()}`)
+      assert.deepStrictEqual([text.code, text.stdout.slice(0, warning.length)], [0, warning])
+      assert.notInclude(text.stdout, "Cluster ID")
+      const json = yield* holdfast("status", "--json", `--nodes=${addresses.join()}`)
+      assert.deepStrictEqual([json.code, Object.keys(JSON.parse(json.stdout))], [0, ["nodes"]])
+      assert.include(json.stderr, warning)
+    }))
+
+  it.effect("losses fails with advice on a node of release 0.5.0, and succeeds on a later one", () =>
+    Effect.gen(function*() {
+      const old = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version: "0.5.0" })}`)
+      assert.strictEqual(old.code, 1)
+      assert.match(old.stderr, /requires release 0\.6\.0 or later.*holdfast explain/)
+      const current = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version: "0.6.0" })}`)
+      assert.deepStrictEqual(current, { code: 0, stdout: "No lost locks in the last 1h.", stderr: "" })
+    }))
+
   it.effect("status reports that a restored cluster grants no locks yet", () =>
     Effect.gen(function*() {
       // The lagging node has not applied that entry yet.

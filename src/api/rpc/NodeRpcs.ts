@@ -67,6 +67,7 @@ const error = Schema.Union([NoLeader, Overloaded])
 const oneLock = { name: Schema.String, consistency: Consistency }
 /** The page size of a list request. A node may reduce it to the node's own limit. */
 const limit = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 }))
+const periodMs = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }))
 
 /** The read RPCs, equivalent to the HTTP GET endpoints for locks, sessions and clients. */
 export class ReadRpcs extends RpcGroup.make(
@@ -87,7 +88,9 @@ export class ReadRpcs extends RpcGroup.make(
     payload: { ...ClientFilter.fields, limit, cursor: Schema.optionalKey(Schema.String) },
     success: ClientPage
   }),
-  Rpc.make("lockLosses", { payload: { name: Schema.String }, success: Losses })
+  Rpc.make("lockLosses", { payload: { name: Schema.String }, success: Losses }),
+  // Nodes before release 0.6.0 lack this request.
+  Rpc.make("listLosses", { payload: { prefix: Schema.String, periodMs, limit }, success: Losses })
 ) {}
 
 /** The watch RPC, equivalent to `GET /v1/events`. After a disconnect, a watcher can resume on any node. */

@@ -1,7 +1,7 @@
 /**
- * `holdfast explain`: shows a lock's holders, its queue, the estimated wait, and the losses that clients reported.
+ * `holdfast explain`: shows a lock's holders, its queue, the estimated wait, and its latest losses.
  */
-import { Effect } from "effect"
+import { Effect, Struct } from "effect"
 import { Command } from "effect/cli"
 import type { Losses } from "../../api/ClientEndpoints.ts"
 import type { Explanation } from "../../api/ExplainAndHistorySchemas.ts"
@@ -11,6 +11,7 @@ import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration, expiry } from "../output/Format.ts"
 import { localTime } from "../output/LocalTime.ts"
+import { latestLosses } from "../output/LossList.ts"
 import { show } from "../output/Print.ts"
 import { type Style, styleFor } from "../output/Style.ts"
 import { accountColumn, clientName, table } from "../output/Table.ts"
@@ -33,12 +34,12 @@ export const explain = Command.make(
       withAdminClient(nodes, (client) =>
         Effect.gen(function*() {
           const lock = yield* client.explainLock(name)
-          const reported = client.listsClients ? yield* client.lockLosses(name) : {}
-          const explained = { ...lock, ...reported }
+          const list: Partial<Losses> = client.listsClients ? yield* client.lockLosses(name) : {}
+          const explained = { ...lock, ...Struct.omit(list, ["causes", "truncated"]) }
           yield* show(json, explained, textOf(explained, styleFor(process.stdout)))
         }))
     )
-).pipe(Command.withDescription("Show a lock's holders, waiters, estimated wait and reported losses"))
+).pipe(Command.withDescription("Show a lock's holders, waiters, estimated wait and latest losses"))
 
 const textOf = (explained: Explanation & Partial<Losses>, style: Style): string =>
   [
@@ -128,12 +129,12 @@ const queueOf = ({ queue }: Explanation, style: Style): string => {
 
 const lossesShownMax = 5
 
-const lossesOf = ({ losses = [], missingNodes = [] }: Partial<Losses>, style: Style): string => {
-  const lines = losses.slice(0, lossesShownMax).map(({ account, agoMs, cause, detail, label, token }) => {
+const lossesOf = ({ missingNodes = [], ...list }: Partial<Losses>, style: Style): string => {
+  const lines = latestLosses(list, lossesShownMax).map(({ account, agoMs, cause, detail, label, token }) => {
     const client = `${label || "a client"}${account === undefined ? "" : ` (account ${account})`}`
     return escapeForTerminal(`  ${duration(agoMs)} ago, ${client} lost token ${token} (${cause}): ${detail}`)
   })
-  if (lines.length > 0) lines.unshift(style("bold", "Latest losses, as reported by the clients:"))
+  if (lines.length > 0) lines.unshift(style("bold", "Latest losses:"))
   const silent = missingNodes.filter(({ reason }) => reason !== "too-old").map(({ nodeId }) => nodeId)
   if (silent.length > 0) lines.push(style("dim", `${silent.join(", ")} did not respond, so losses may be missing.`))
   return lines.join("\n")

@@ -27,6 +27,7 @@ const commands = {
   status: () => import("./Status.ts").then(({ status }) => status),
   locks: () => import("./Locks.ts").then(({ locks }) => locks),
   clients: () => import("./Clients.ts").then(({ clients }) => clients),
+  losses: () => import("./Losses.ts").then(({ losses }) => losses),
   explain: () => import("./Explain.ts").then(({ explain }) => explain),
   watch: () => import("./Watch.ts").then(({ watch }) => watch),
   history: () => import("./History.ts").then(({ history }) => history),

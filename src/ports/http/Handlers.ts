@@ -144,8 +144,8 @@ const clientHandlers = (api: Api) =>
         list: ({ query }) => clients.clients(query),
         viewConnections: ({ query }) => clients.viewConnections(query.cursor),
         reportLosses: ({ payload }) => clients.reportLosses(payload.losses),
-        losses: ({ query }) => clients.losses(query.name),
-        viewLosses: ({ query }) => clients.viewLosses(query.name)
+        losses: ({ query }) => clients.losses(query),
+        viewLosses: ({ query }) => clients.viewLosses(query)
       })))
 
 const revoked = { revoked: true as const }

@@ -4,8 +4,9 @@
  *
  * On shutdown, requests in flight get a bounded time to finish before their connections are closed.
  */
-import { Effect, Layer, Stream } from "effect"
+import { Effect, Layer, Schema, Stream } from "effect"
 import { RpcServer } from "effect/rpc"
+import { makeFields } from "../../api/FieldSchemas.ts"
 import { Limits } from "../../api/Limits.ts"
 import { AdminRpcs, NodeRpcs, ReadRpcs, RpcAuthentication, WatchRpcs } from "../../api/rpc/NodeRpcs.ts"
 import { layerSerialization } from "../../api/rpc/Wire.ts"
@@ -79,16 +80,21 @@ const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
 const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
   const locks = yield* Locks
   const { clients, losses } = yield* Clients
-  const { pageLengthMax } = yield* Limits
+  const limits = yield* Limits
+  const { pageLengthMax } = limits
+  const fields = makeFields(limits)
+  const [isName, isPrefix] = [Schema.is(fields.name), Schema.is(fields.prefix)]
+  const noLosses = Effect.succeed({ causes: [], losses: [], expiries: [], truncated: false, missingNodes: [] })
   return ReadRpcs.of({
     explainLock: ({ consistency, name }) => locks.explain(name, consistency),
     lockHistory: ({ consistency, name }, request) => {
       const history = locks.history(name, consistency)
       return enumVersionOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
     },
-    // The other members would reject an invalid name, and then appear to be missing.
-    lockLosses: ({ name }) =>
-      locks.checkLimits({ lock: name }) === null ? losses(name) : Effect.succeed({ losses: [], missingNodes: [] }),
+    // The other members would reject an invalid name or prefix, and then appear to be missing.
+    lockLosses: ({ name }) => isName(name) ? losses({ name }) : noLosses,
+    listLosses: ({ limit, ...filter }) =>
+      isPrefix(filter.prefix) ? losses({ ...filter, limit: Math.min(limit, pageLengthMax) }) : noLosses,
     listClients: ({ limit, ...query }) => clients({ ...query, limit: Math.min(limit, pageLengthMax) }),
     listLocks: ({ limit, ...options }) => locks.list({ ...options, limit: Math.min(limit, pageLengthMax) }),
     listSessions: ({ limit, ...options }) => locks.sessions({ ...options, limit: Math.min(limit, pageLengthMax) })

@@ -5,6 +5,7 @@
 import { Context, Effect, Layer } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Permissions } from "../../access/Permissions.ts"
+import type { LossFilter } from "../../api/ClientEndpoints.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { Clients } from "../clients/Clients.ts"
 import { ClusterAdmin } from "../cluster/ClusterAdmin.ts"
@@ -113,10 +114,12 @@ const guardView = (protect: Protect, view: DashboardOverview["Service"]): Dashbo
 const guardClients = (guard: Guard["Service"], protect: Protect, clients: Clients["Service"]): Clients["Service"] => ({
   clients: (query) => protect("clients", clients.clients(query)),
   viewConnections: (cursor) => protect("viewConnections", clients.viewConnections(cursor)),
-  losses: (name) => allowed(guard, "losses", name ?? "*", clients.losses(name)),
-  viewLosses: (name) => allowed(guard, "viewLosses", name ?? "*", clients.viewLosses(name)),
+  losses: (query) => allowed(guard, "losses", scopeOf(query), clients.losses(query)),
+  viewLosses: (filter) => allowed(guard, "viewLosses", scopeOf(filter), clients.viewLosses(filter)),
   reportLosses: (losses) => protect("reportLosses", clients.reportLosses(losses))
 })
+
+const scopeOf = ({ name, prefix = "" }: LossFilter): string => name ?? `${prefix}*`
 
 const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAdmin["Service"] => ({
   whoAmI: protect("whoAmI", access.whoAmI),

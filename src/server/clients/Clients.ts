@@ -1,19 +1,20 @@
 /**
- * Lists the clients and the reported losses of the whole cluster, by querying each member over HTTP. The result names
+ * Lists the clients and the losses of the whole cluster, by querying each member over HTTP. The result names
  * every member whose data is missing.
  */
-import { Context, Effect, Fiber, FiberSet, Layer, Schema } from "effect"
+import { Clock, Context, Effect, Fiber, FiberSet, Layer, Schema } from "effect"
 import { HttpClientRequest, HttpClientResponse } from "effect/http"
 import {
   type ClientPage,
   type ClientQuery,
   ConnectionPage,
-  type Loss,
   type Losses,
+  type LossFilter,
+  type LossQuery,
   type MissingNode,
   NodeLosses
 } from "../../api/ClientEndpoints.ts"
-import type { LossReport } from "../../api/LossReport.ts"
+import { lossesListedDefault, type LossReport } from "../../api/LossReport.ts"
 import { connectionCursor } from "../../api/Pagination.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { CurrentCaller } from "../access/Caller.ts"
@@ -21,15 +22,14 @@ import { PeerHttp } from "../cluster/PeerHttp.ts"
 import { parseIdentity } from "./ClientIdentity.ts"
 import { ClientList } from "./ClientList.ts"
 import { CurrentClientRegistry } from "./ClientRegistry.ts"
-import { newestLosses } from "./LossLog.ts"
+import { expiryOf, mergeLosses, selectLosses } from "./LossList.ts"
 
 export class Clients extends Context.Service<Clients, {
   readonly clients: (query: ClientQuery) => Effect.Effect<ClientPage>
-  /** Returns the newest losses of one lock, or of all locks. */
-  readonly losses: (name: string | undefined) => Effect.Effect<Losses>
+  readonly losses: (query: LossQuery) => Effect.Effect<Losses>
   /** Returns only this node's data, as does `viewLosses`. */
   readonly viewConnections: (cursor: number | undefined) => Effect.Effect<ConnectionPage>
-  readonly viewLosses: (name: string | undefined) => Effect.Effect<NodeLosses>
+  readonly viewLosses: (filter: LossFilter) => Effect.Effect<NodeLosses>
   readonly reportLosses: (losses: ReadonlyArray<LossReport>) => Effect.Effect<void>
 }>()("server/Clients") {
   static readonly layer = Layer.effect(Clients, Effect.suspend(() => make))
@@ -48,11 +48,15 @@ const encodeCursor = Schema.encodeSync(connectionCursor)
 
 const make = Effect.gen(function*() {
   const registry = (yield* CurrentClientRegistry) ?? (yield* Effect.die("Clients requires a client registry"))
-  const { status } = yield* RaftNode
+  const { events, status } = yield* RaftNode
   const forEachMember = yield* makeForEachMember
   const fork = yield* FiberSet.makeRuntime()
   const viewConnections = (cursor?: number) => Effect.map(status, ({ nodeId }) => registry.page(nodeId, cursor))
-  const viewLosses = (name?: string) => Effect.sync(() => ({ losses: registry.losses.list(name, registry.now()) }))
+  const viewLosses = (filter: LossFilter) =>
+    Effect.map(Clock.currentTimeMillis, (wallNow) => {
+      const expiries = events.expiries.map((event) => expiryOf(event, wallNow))
+      return selectLosses(registry.losses.list(registry.now()), expiries, filter)
+    })
 
   const collect = Effect.gen(function*() {
     const list = new ClientList()
@@ -79,15 +83,13 @@ const make = Effect.gen(function*() {
       const { list, missingNodes } = yield* Fiber.join(collection ??= fork(collect))
       return { ...yield* list.page(query), missingNodes }
     }),
-    losses: Effect.fnUntraced(function*(name) {
-      const all: Array<Loss> = []
+    losses: Effect.fnUntraced(function*({ limit = lossesListedDefault, periodMs = Number.MAX_SAFE_INTEGER, ...locks }) {
+      const filter = { ...locks, periodMs }
+      const views: Array<NodeLosses> = []
       const missingNodes = yield* forEachMember((get) =>
-        Effect.map(
-          get === null ? viewLosses(name) : get("/cluster/view/losses", { name }, NodeLosses, lossesTimeoutMillis),
-          ({ losses }) => void all.push(...losses)
-        )
+        Effect.map(get === null ? viewLosses(filter) : lossesOfPeer(get, filter), (view) => void views.push(view))
       )
-      return { losses: newestLosses(all), missingNodes }
+      return { ...mergeLosses(views, filter, limit), missingNodes }
     }),
     reportLosses: (losses) =>
       Effect.map(CurrentCaller, (caller) => void registry.report(caller, parseIdentity(caller.agent).label, losses))
@@ -96,10 +98,19 @@ const make = Effect.gen(function*() {
 
 type Get = <A>(
   path: string,
-  query: Readonly<Record<string, string | undefined>>,
+  query: Readonly<Record<string, string | number | undefined>>,
   schema: Schema.Codec<A, unknown>,
   timeoutMillis: number
 ) => Effect.Effect<A, MissingNode["reason"]>
+
+/** An older node responds with 404 to an unknown route, and with 400 to an unknown parameter. */
+const isUnsupported = (status: number): boolean => status === 404 || status === 400
+
+/** A node of release 0.5.0 accepts only `name`. */
+const lossesOfPeer = (get: Get, filter: LossFilter) => {
+  const query = (params: Parameters<Get>[1]) => get("/cluster/view/losses", params, NodeLosses, lossesTimeoutMillis)
+  return Effect.catchIf(query({ ...filter }), (reason) => reason === "too-old", () => query({ name: filter.name }))
+}
 
 /** Creates a function that queries all members concurrently, and returns those that failed. */
 const makeForEachMember = Effect.gen(function*() {
@@ -109,7 +120,7 @@ const makeForEachMember = Effect.gen(function*() {
     Effect.gen(function*() {
       const response = yield* peers.send(yield* Effect.fromNullishOr(http), HttpClientRequest.get(path, { urlParams }))
       // Reading the body frees the connection.
-      if (response.status === 404) return yield* Effect.andThen(response.text, Effect.fail("too-old" as const))
+      if (isUnsupported(response.status)) return yield* Effect.andThen(response.text, Effect.fail("too-old" as const))
       return yield* HttpClientResponse.schemaBodyJson(schema)(response)
     }).pipe(Effect.timeout(timeoutMillis), Effect.mapError((error) => error === "too-old" ? error : "no-response"))
   // `get` is null for this node.

@@ -5,16 +5,9 @@ import type { Loss } from "../../api/ClientEndpoints.ts"
 import { type LossCause, lossCauses } from "../../api/LossReport.ts"
 
 export const lossesKeptMax = 4_096
-const lossesListedMax = 32
 
-/** Includes the account, so that one account's report cannot suppress another's. */
-const keyOf = ({ account = "", name, token }: Loss): string => `${token} ${account} ${name}`
-
-/** Returns the newest losses first, without duplicates. */
-export const newestLosses = (losses: ReadonlyArray<Loss>): ReadonlyArray<Loss> =>
-  [...new Map(losses.map((loss) => [keyOf(loss), loss])).values()]
-    .toSorted((left, right) => left.agoMs - right.agoMs)
-    .slice(0, lossesListedMax)
+/** Identifies a loss. It includes the account, so that one account's report cannot suppress another's loss. */
+export const keyOf = ({ account = "", name, token }: Loss): string => `${token} ${account} ${name}`
 
 export class LossLog {
   /** Every cause starts at 0, because Prometheus does not count the first sample of a series as an increase. */
@@ -31,12 +24,11 @@ export class LossLog {
     if (this.#reports.size > lossesKeptMax) this.#reports.delete(this.#reports.keys().next().value!)
   }
 
-  /** Returns the newest losses of one lock, or of all locks. */
-  list(name: string | undefined, now: number): ReadonlyArray<Loss> {
-    const reports = [...this.#reports.values()].filter(({ loss }) => name === undefined || loss.name === name)
-    return newestLosses(reports.map(({ loss, receivedAt }) => ({
+  /** Returns all reports, in the order of their arrival. */
+  list(now: number): ReadonlyArray<Loss> {
+    return Array.from(this.#reports.values(), ({ loss, receivedAt }) => ({
       ...loss,
       agoMs: Math.min(loss.agoMs + now - receivedAt, Number.MAX_SAFE_INTEGER)
-    })))
+    }))
   }
 }

@@ -38,6 +38,16 @@ describe("A minimum hold", () => {
     assert.deepInclude(ended, { kind: "released", label: "ann", reason: "session-ended", millis: hour + 1_001 })
   })
 
+  it("the expiry event of a maximum hold is marked as `kept` only during a minimum hold", () => {
+    const working = new Story({ ann: hour })
+    working.at(0, acquire("a", "ann", { maxHoldMs: 5_000 }))
+    const marks = [left({ maxHoldMs: 5_000 }), working].map((story) => {
+      story.at(5_001)
+      return story.table.takeEvents().filter(({ kind }) => kind === "expired").map(({ kept }) => kept)
+    })
+    assert.deepStrictEqual(marks, [[true], [undefined]])
+  })
+
   it("a minimum hold is not extended by a delayed duplicate of any renewal", () => {
     const story = left()
     assert.deepStrictEqual(story.at(5_000, renew("ann"), renew("ann", "ttl", 2 * hour), leave("ann", 2 * hour)), [

@@ -223,6 +223,7 @@ layer(server, live)("The OpenAPI description", (it) => {
       const text = JSON.stringify(yield* readDescription)
       const { pageLengthDefault, pageLengthMax } = defaults
       assert.include(text, `"minimum":1,"maximum":${pageLengthMax},"default":${pageLengthDefault}`)
+      assert.match(text, /"operationId":"clients\.losses"((?!"operationId").)*"default":32/)
       assert.include(text, `"retry-after":{"schema":{"type":"integer","minimum":0`)
       assert.notInclude(text, "pattern")
       assert.notInclude(text, "Encoded\"")

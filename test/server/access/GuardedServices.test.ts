@@ -17,14 +17,14 @@ import { Metrics } from "../../../src/server/metrics/Metrics.ts"
 import { stub } from "../../support/Stub.ts"
 import { denial, makeGuard } from "./ScriptedGuard.ts"
 
-const services = [ClusterAdmin, ClusterStatus, DashboardOverview, AccessAdmin, Metrics]
+const services = [ClusterAdmin, ClusterStatus, DashboardOverview, AccessAdmin, Metrics, Clients]
 
 /** Guards services that have only this operation, on a node whose access table is not confirmed. */
 const setUp = Effect.fnUntraced(function*(name: string, operation: unknown) {
   const scripted = makeGuard()
   scripted.guard.isConfirmed.mockReturnValue(false)
   const inner = new Map<string, unknown>([[Guard.key, scripted.guard]])
-  for (const { key } of [...services, Clients, Events, Locks, RaftNode]) inner.set(key, { [name]: operation })
+  for (const { key } of [...services, Events, Locks, RaftNode]) inner.set(key, { [name]: operation })
   const context = yield* Layer.build(GuardedServices.layer).pipe(
     Effect.provide(Context.makeUnsafe<Layer.Services<typeof GuardedServices.layer>>(inner))
   )
@@ -72,6 +72,18 @@ it.effect.each([
       const { audited, checks, guarded } = yield* setUp(name, () => Effect.succeed(result))
       yield* guarded(...args) as Effect.Effect<unknown>
       expect([checks, audited()]).toEqual([["confirmation", name], [{ does: name, to, outcome: "done" }]])
+    })
+)
+
+it.effect.each(["losses", "viewLosses"])(
+  "%s requires permission for the name, the prefix or all locks",
+  (name) =>
+    Effect.gen(function*() {
+      const { checks, guarded } = yield* setUp(name, () => Effect.void)
+      for (const filter of [{ name: "a", prefix: "b" }, { prefix: "b" }, {}]) {
+        yield* guarded(filter) as Effect.Effect<void>
+      }
+      expect(checks).toEqual([`${name} a`, `${name} b*`, `${name} *`])
     })
 )
 

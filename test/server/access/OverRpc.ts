@@ -29,6 +29,7 @@ const calls: Readonly<Record<Call, Case>> = {
   listSessions: ["sessions", (node) => node.listSessions(page)],
   listClients: ["clients", (node) => node.listClients({ limit: 10 })],
   lockLosses: ["losses", (node) => node.lockLosses({ name: lock.name })],
+  listLosses: ["losses", (node) => node.listLosses({ prefix: "jobs/", periodMs: 1, limit: 10 })],
   watch: ["watch", (node) => Stream.runHead(node.watch({ prefix: "jobs/", after: "0.0" }))]
 }
 

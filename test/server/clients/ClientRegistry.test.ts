@@ -66,9 +66,9 @@ it("a loss counts once per account, and only if the caller may acquire the lock"
   clock.now = 10
   registry.report(callerWith("", "ops"), "second", [{ ...loss, cause: "any text" }])
   expect([...registry.losses.counts].filter(([, count]) => count > 0)).toEqual([["paused", 1], ["unknown", 1]])
-  expect(registry.losses.list(undefined, 20)).toEqual([
-    { ...loss, cause: "unknown", label: "second", account: "ops", agoMs: 15 },
-    { ...loss, label: "first", account: "app", agoMs: 25 }
+  expect(registry.losses.list(20)).toEqual([
+    { ...loss, label: "first", account: "app", agoMs: 25 },
+    { ...loss, cause: "unknown", label: "second", account: "ops", agoMs: 15 }
   ])
 })
 
@@ -76,5 +76,5 @@ it("at the limit, a new loss displaces the oldest one", () => {
   const { registry } = setUp()
   const losses = Array.from({ length: lossesKeptMax + 1 }, (_, at) => ({ ...loss, name: `jobs/${at}` }))
   registry.report(callerWith(), "", losses)
-  expect(["jobs/0", "jobs/1", undefined].map((name) => registry.losses.list(name, 0).length)).toEqual([0, 1, 32])
+  expect(registry.losses.list(0).map(({ name }) => name)).toEqual(losses.slice(1).map(({ name }) => name))
 })

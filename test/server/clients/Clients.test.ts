@@ -1,4 +1,4 @@
-/** Collecting the clients of all members. */
+/** Collecting the clients and losses of all members. */
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { type HttpClientRequest, HttpClientResponse } from "effect/http"
@@ -10,21 +10,28 @@ import { Clients } from "../../../src/server/clients/Clients.ts"
 import { PeerHttp } from "../../../src/server/cluster/PeerHttp.ts"
 import { stub } from "../../support/Stub.ts"
 
-/** The peer `old` responds with 404, and any other peer never responds. */
+const report = { name: "jobs/a", token: 1, cause: "paused", detail: "", agoMs: 5, label: "web" }
+
+/** The peer `old` responds with 404, `0.5.0` lists losses only by name, and any other peer never responds. */
+const send = (http: string, request: HttpClientRequest.HttpClientRequest) => {
+  const respond = (status: number, body = {}) =>
+    Effect.succeed(HttpClientResponse.fromWeb(request, Response.json(body, { status })))
+  if (http !== "0.5.0") return http === "old" ? respond(404) : Effect.never
+  return [...request.urlParams].every(([key]) => key === "name")
+    ? respond(200, { losses: [report, { ...report, name: "other" }] })
+    : respond(400)
+}
+
 const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
   const registry = new ClientRegistry(stub({ now: () => 0, accountOf: () => null }))
   const members = peers.map((nodeId) => ({ nodeId, http: nodeId }))
-  const send = (http: string, request: HttpClientRequest.HttpClientRequest) =>
-    http === "old"
-      ? Effect.succeed(HttpClientResponse.fromWeb(request, new Response("", { status: 404 })))
-      : Effect.never
   const context = yield* Layer.build(Layer.provide(Clients.layer, [
     Layer.succeed(CurrentClientRegistry, registry),
-    Layer.succeed(RaftNode, stub({ status: Effect.succeed({ nodeId: "self", members }) })),
+    Layer.succeed(RaftNode, stub({ status: Effect.succeed({ nodeId: "self", members }), events: { expiries: [] } })),
     Layer.succeed(PeerHttp, { send })
   ]))
-  const list = Context.get(context, Clients).clients({ limit: 1 })
-  return { list, connect: () => registry.add("rpc", { caller: noCredentials }) }
+  const { clients, losses } = Context.get(context, Clients)
+  return { list: clients({ limit: 1 }), losses, connect: () => registry.add("rpc", { caller: noCredentials }) }
 })
 
 it.effect("the list names a member of an older release", () =>
@@ -42,6 +49,17 @@ it.effect("the list names a silent member after two seconds, even if the first r
     assert.isUndefined(listing.pollUnsafe())
     yield* TestClock.adjust(1)
     assert.deepStrictEqual((yield* Fiber.join(listing)).missingNodes, [{ nodeId: "frozen", reason: "no-response" }])
+  }))
+
+it.effect("the losses include those of a member of release 0.5.0, and name the members that are missing", () =>
+  Effect.gen(function*() {
+    const { losses } = yield* setUp("0.5.0", "old", "frozen")
+    const listing = yield* Effect.forkChild(losses({ prefix: "jobs/", periodMs: 1_000 }))
+    yield* TestClock.adjust(800)
+    assert.deepInclude(yield* Fiber.join(listing), {
+      losses: [report],
+      missingNodes: [{ nodeId: "old", reason: "too-old" }, { nodeId: "frozen", reason: "no-response" }]
+    })
   }))
 
 it.effect("a list of 1,000 clients is reused for three seconds", () =>
