@@ -13,8 +13,13 @@ import type { Build } from "./Build.ts"
 import * as Cluster from "./Cluster.ts"
 import type { Figures } from "./Measure.ts"
 
-/** Under Valgrind, timeouts would expire that a process at full speed never reaches. */
-const withoutTimeouts = `const timers = require("node:timers")
+/**
+ * Under Valgrind, timeouts would expire that a process at full speed never reaches. `holdfast run` would also try to
+ * pass Valgrind's own descriptors to its command.
+ */
+const preload = `const [fs, timers] = [require("node:fs"), require("node:timers")]
+const { readdirSync } = fs
+fs.readdirSync = (path, ...rest) => path === "/proc/self/fd" ? [] : readdirSync(path, ...rest)
 const { setTimeout } = timers
 globalThis.setTimeout = timers.setTimeout = (callback) => setTimeout(callback, 3_600_000)
 `
@@ -25,7 +30,7 @@ export const counts = Effect.fnUntraced(
   function*(build: Build) {
     const { addresses: { rpc, url }, round } = yield* Cluster.start(build, { pattern: "once", roundMillis: 1 })
     const directory = yield* tempDir
-    writeFileSync(join(directory, "preload.cjs"), withoutTimeouts)
+    writeFileSync(join(directory, "preload.cjs"), preload)
     writeFileSync(join(directory, "once.mjs"), typescriptSource(pathToFileURL(build.library).href))
     const programs = {
       rpc: ["once.mjs", rpc],
