@@ -1,3 +1,4 @@
+/** Tests how the start benchmark compares its results with the targets. */
 import { assert, describe, it } from "@effect/vitest"
 import { cellsOf, misses, names, type Row } from "../../bench/start/Targets.ts"
 

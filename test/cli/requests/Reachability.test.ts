@@ -1,5 +1,6 @@
+/** Tests when a command probes the nodes, with a transport whose dials succeed, fail or hang. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Layer, Stream } from "effect"
+import { Effect, Exit, Fiber, Layer, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { observeDials } from "../../../src/cli/requests/Reachability.ts"
 import { NoAnswer } from "../../../src/client/ClientErrors.ts"
@@ -34,7 +35,7 @@ describe("observeDials", () => {
     Effect.gen(function*() {
       const { dial, reached } = yield* observe(Effect.fail("probed"))
       yield* dial("up")
-      yield* Fiber.join(reached)
+      assert.isTrue(Exit.isSuccess(yield* Fiber.await(reached)))
     }))
 
   it.effect("fails with the probe's error as soon as a dial fails", () =>
@@ -61,6 +62,6 @@ describe("observeDials", () => {
       yield* TestClock.adjust("1 second")
       assert.isUndefined(reached.pollUnsafe())
       yield* dial("up")
-      yield* Fiber.join(reached)
+      assert.isTrue(Exit.isSuccess(yield* Fiber.await(reached)))
     }))
 })
