@@ -12,13 +12,14 @@ import { cost } from "./cost/Command.ts"
 import { failover } from "./failover/Command.ts"
 import { gray, stability } from "./gray/Command.ts"
 import { peers } from "./peers/Command.ts"
+import { previous } from "./previous/Command.ts"
 import { scale } from "./scale/Command.ts"
 import { standing } from "./standing/Command.ts"
 import { start } from "./start/Command.ts"
 
 const benchmarks = Command.make("bench").pipe(
   Command.withSubcommands([
-    { group: "Compare", commands: [cost, peers, standing, start] },
+    { group: "Compare", commands: [cost, peers, previous, standing, start] },
     { group: "Analyze", commands: [scale, stability] },
     { group: "Inject faults", commands: [failover, gray] },
     { group: "Write docs/performance/report.md", commands: [all, report] }

@@ -6,6 +6,7 @@ import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Client } from "../support/adapters/Adapter.ts"
+import { withHosts } from "../support/Namespaces.ts"
 import { succeeds } from "../support/Prerequisite.ts"
 import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"
@@ -46,19 +47,6 @@ export const slowNode: Scenario = {
 }
 
 const addresses = ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
-
-/** Runs a command in a mount namespace in which this file is `/etc/hosts`. */
-const withHosts = (
-  file: string
-): ReadonlyArray<string> => [
-  "unshare",
-  "--map-root-user",
-  "--mount",
-  "sh",
-  "-c",
-  "mount --bind \"$0\" /etc/hosts && exec \"$@\"",
-  file
-]
 
 export const oneName: Scenario = {
   title: "DNS: if one address of a name freezes, the holder keeps its lock",

@@ -92,3 +92,16 @@ const hostMacAddress = "02:00:00:00:00:fe"
 
 /** An Ethernet address that does not exist. */
 const unusedMacAddress = "02:00:00:00:00:01"
+
+/** Runs a command in a mount namespace in which this file is `/etc/hosts`. */
+export const withHosts = (
+  file: string
+): ReadonlyArray<string> => [
+  "unshare",
+  "--map-root-user",
+  "--mount",
+  "sh",
+  "-c",
+  "mount --bind \"$0\" /etc/hosts && exec \"$@\"",
+  file
+]

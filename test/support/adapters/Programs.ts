@@ -65,15 +65,17 @@ export const releasedJavaClientJar = Effect.fnUntraced(function*(release: Releas
   return yield* buildClientJar(join(directory, "clients/java"))
 }, Effect.orDie)
 
-export const javaAdapter = Effect.gen(function*() {
+/** Compiles the adapter in a copy of `test/system/java` against this JAR. */
+export const javaAdapterOf = Effect.fnUntraced(function*(jar: string, programs: string) {
   const directory = yield* tempDir
-  const jar = yield* buildClientJar(copyJavaSources(directory))
-  const source = join(javaPrograms, "src/main/java/holdfast/conformance/Adapter.java")
+  const source = join(programs, "src/main/java/holdfast/conformance/Adapter.java")
   yield* runIn(directory)("javac", ...jvmOptions.map((option) => `-J${option}`), "-cp", jar, "-d", "classes", source)
   const classPath = [jar, join(directory, "classes")].join(delimiter)
   const program: Program = { command: "java", args: [...jvmOptions, "-cp", classPath, "holdfast.conformance.Adapter"] }
   return program
-}).pipe(Effect.orDie)
+}, Effect.orDie)
+
+export const javaAdapter = Effect.flatMap(javaClientJar, (jar) => javaAdapterOf(jar, javaPrograms))
 
 const etcdSources = "/usr/share/gocode"
 

@@ -1,0 +1,130 @@
+/**
+ * The situations of the client packages. Each runs on a new cluster, with the old and new packages at the same time.
+ */
+import { Effect, Fiber, type Scope } from "effect"
+import type { Roles } from "../../test/support/Cluster.ts"
+import type { Command } from "../../test/support/Process.ts"
+import type * as HAProxy from "../../test/support/servers/HAProxy.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
+import type { Application } from "./Application.ts"
+import { dropIPv6, dualStackName, withDualStackName } from "./DroppedIPv6.ts"
+
+type Step = Effect.Effect<unknown, never, Scope.Scope>
+
+export interface Stage extends Roles {
+  readonly nodes: ReadonlyArray<TestNode>
+  /** Runs a step in all applications concurrently. */
+  readonly each: (step: (application: Application) => Step) => Step
+}
+
+export interface Situation {
+  /** The default is three. */
+  readonly nodeCount?: number
+  /** Gives each application its own HAProxy instead of the nodes' addresses. */
+  readonly balancer?: Omit<HAProxy.Options, "upstreams">
+  /** The clients' environment variables. */
+  readonly variables?: Readonly<Record<string, string>>
+  /** A wrapper command that execs the clients' process. */
+  readonly launcher?: Effect.Effect<Command, never, Scope.Scope>
+  readonly run: (stage: Stage) => Step
+}
+
+/** Enough jobs to tell a failure rate of 10% from none. */
+const manyJobs = 80
+const fewJobs = 15
+
+const jobsWithFrozen = (count: number): Situation["run"] =>
+  Effect.fnUntraced(function*({ each, followers }) {
+    for (const node of followers.slice(0, count)) yield* node.kill("SIGSTOP")
+    yield* each((application) => application.runJobs(manyJobs))
+  })
+
+const jobs: Situation["run"] = ({ each }) => each((application) => application.runJobs(fewJobs))
+
+const jobsWithoutIPv6 = Effect.fnUntraced(function*(application: Application) {
+  application.host = dualStackName
+  yield* dropIPv6(application.relays.map(({ port }) => port))
+  yield* application.runJobs(manyJobs / 2)
+})
+
+const contend = (application: Application): Step => {
+  const worker = Effect.flatMap(
+    application.open,
+    (client) => Effect.replicateEffect(application.record(application.cycle(client, 10_000, "shared")), 10)
+  )
+  return Effect.replicateEffect(worker, 4, { concurrency: "unbounded" })
+}
+
+/** A client that has a connection and an idle session. */
+const usedClient = (application: Application) =>
+  Effect.tap(application.open, (client) => Effect.replicateEffect(application.cycle(client, 10_000), 10))
+
+/** A serverless function is frozen between its calls, and a NAT forgets its connections meanwhile. */
+const thaw = Effect.fnUntraced(function*(application: Application) {
+  const client = yield* usedClient(application)
+  for (let call = 0; call < 4; call++) {
+    yield* application.adapter.signal("SIGSTOP")
+    for (const relay of application.relays) relay.breakOpen("drop all")
+    yield* Effect.sleep("2 seconds")
+    yield* application.adapter.signal("SIGCONT")
+    yield* application.record(application.cycle(client, 10_000))
+  }
+})
+
+/** The nodes stop responding, and the caller cancels its acquire after 100 ms. */
+const missDeadline = Effect.fnUntraced(function*(application: Application) {
+  const client = yield* usedClient(application)
+  for (const relay of application.relays) relay.hold("onward")
+  const canceled = Effect.flatMap(application.start(client, 10_000), ({ cancel }) => Effect.delay(cancel, 100))
+  yield* application.record(Effect.map(canceled, (error) => error === "cancelled" ? null : error ?? "granted"))
+})
+
+/** Long enough for clients to open their spare connections. */
+const settle = Effect.sleep("8 seconds")
+
+const fillProxy = (application: Application): Step =>
+  Effect.all([application.startHolders(10), settle, application.runJobs(5)])
+
+const stayQuiet: Situation["run"] = Effect.fnUntraced(function*({ each }) {
+  yield* each((application) => application.startHolders(40))
+  yield* settle
+  yield* each((application) => Effect.sync(() => application.resetConnections()))
+  yield* Effect.sleep("15 seconds")
+})
+
+const shortTtlMs = 8_000
+
+/** Each application has holders and a busy client. A lease that the fault costs has ended when this returns. */
+const through = (fault: (stage: Stage) => Step): Situation["run"] =>
+  Effect.fnUntraced(function*(stage) {
+    yield* stage.each((application) => application.startHolders(5, shortTtlMs))
+    const faulting = yield* Effect.forkScoped(Effect.all([Effect.sleep(500), fault(stage), Effect.sleep(shortTtlMs)]))
+    yield* stage.each(Effect.fnUntraced(function*(application) {
+      const client = yield* application.open
+      while (faulting.pollUnsafe() === undefined) {
+        yield* Effect.delay(application.record(application.cycle(client, 5_000)), 200)
+      }
+    }))
+    yield* Fiber.join(faulting)
+  })
+
+export const situations = {
+  "short-lived": { run: jobs },
+  "contention": { run: ({ each }) => each(contend) },
+  "no-upgrades": { balancer: { more: "http-request deny if { path /v1/stream }" }, run: jobs },
+  "two-silent-nodes": { nodeCount: 5, run: jobsWithFrozen(2) },
+  "frozen-behind-balancer": { balancer: { mode: "tcp", more: "balance random(1)" }, run: jobsWithFrozen(1) },
+  "dropped-ipv6": { launcher: withDualStackName, run: ({ each }) => each(jobsWithoutIPv6) },
+  "thawed-function": { run: ({ each }) => each(thaw) },
+  "missed-deadline": { run: ({ each }) => each(missDeadline) },
+  "full-proxy": {
+    balancer: { mode: "tcp", more: "maxconn 16" },
+    variables: { HOLDFAST_SPARE: "false" },
+    run: ({ each }) => each(fillProxy)
+  },
+  "quiet-fleet": { run: stayQuiet },
+  "killed-leader": { run: through(({ leader }) => leader.kill("SIGKILL")) },
+  "frozen-leader": { run: through(({ leader }) => leader.kill("SIGSTOP")) },
+  // A node's launcher takes precedence over its release.
+  "rolling-restart": { run: through(({ nodes }) => Effect.forEach(nodes, (node) => node.restartWith("current"))) }
+} satisfies Record<string, Situation>
