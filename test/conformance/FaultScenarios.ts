@@ -87,7 +87,6 @@ export const impostor: Scenario = {
 
 export const wipedNode: Scenario = {
   title: "wiped node: a client with an access key gets its locks from the cluster that knows the key",
-  only: ["typescript", "python", "asyncio"],
   run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
     const { httpPort } = yield* cluster.wipedNode
     const lockWithNewClient = Effect.scoped(Effect.gen(function*() {

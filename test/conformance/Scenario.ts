@@ -44,8 +44,6 @@ export type Scenario =
     readonly isSerial?: true
     /** A client library to which the scenario does not apply. */
     readonly except?: string
-    /** The client libraries to which the scenario applies. The default is all. */
-    readonly only?: ReadonlyArray<string>
   }
   & (
     | { readonly run: (context: Context) => Step }

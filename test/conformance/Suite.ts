@@ -128,9 +128,7 @@ export const assertConforms = Effect.fnUntraced(
   function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
     yield* cluster.refreshRoles
     const subjects = all.filter(({ library, mustFail }) =>
-      mustFail === undefined
-        ? library !== scenario.except && scenario.only?.includes(library) !== false
-        : mustFail.scenario === scenario
+      mustFail === undefined ? library !== scenario.except : mustFail.scenario === scenario
     )
     const prepare = ({ context: shared, overHttp }: Running) => {
       const context: Context = {

@@ -256,11 +256,10 @@ export class Driver {
    * Records that a new connection has rejected the key, and returns whether that is conclusive. A wiped node knows no
    * key, so the client first tries its other addresses.
    */
-  #recordRejection(connection: NodeConnection): boolean {
-    const { address } = connection.dial
+  #recordRejection({ dial: { address } }: NodeConnection): boolean {
     const isRepeated = this.#rejecting.has(address)
     if (this.#rejecting.add(address).size > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
-    return isRepeated && this.#others.every((other) => other === connection || other.link !== null)
+    return isRepeated && this.#connections.size === 1
   }
 
   #abandon(connection: NodeConnection, why: string, failure: Failure): void {
