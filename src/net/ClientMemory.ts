@@ -95,9 +95,9 @@ export class ClientMemory {
 }
 
 /** Null if the node has no memory limit. */
-export const CurrentClientMemory = Context.Reference<ClientMemory | null>("net/ClientMemory", {
-  defaultValue: () => null
-})
+export class CurrentClientMemory
+  extends Context.Service<CurrentClientMemory, ClientMemory | null>()("net/ClientMemory")
+{}
 
 /** Reports the buffers of one connection to the budget. The socket must already have its reader. */
 export class ConnectionBuffers {

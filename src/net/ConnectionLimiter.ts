@@ -11,9 +11,9 @@ import { makeIsAbandoned } from "./AbandonedConnections.ts"
 export type Negotiate = (net: Socket, idle: IdleConnections) => Effect.Effect<Socket | null>
 
 /** The limit of a port without a configured one. A node that owns its process derives it from its resources. */
-export const DefaultConnectionsMax = Context.Reference<number>("net/DefaultConnectionsMax", {
-  defaultValue: () => defaultConnectionsMin
-})
+export class DefaultConnectionsMax
+  extends Context.Service<DefaultConnectionsMax, number>()("net/DefaultConnectionsMax")
+{}
 export const defaultConnectionsMin = 10_000
 
 export interface Options {

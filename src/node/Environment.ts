@@ -24,7 +24,9 @@ export interface Environment {
 /** Supervised background fibers. A defect in any of these fibers stops the node, so that no failure goes unnoticed. */
 export interface Fibers {
   /** Forks a fiber that lives until the current scope closes. */
-  readonly forkScoped: (effect: Effect.Effect<unknown>) => Effect.Effect<Fiber.Fiber<unknown>, never, Scope.Scope>
+  readonly forkScoped: <R>(
+    effect: Effect.Effect<unknown, never, R>
+  ) => Effect.Effect<Fiber.Fiber<unknown>, never, R | Scope.Scope>
   /** Forks a named fiber that may live as long as the node. Interrupts any earlier fiber with the same name. */
   readonly run: (name: string, effect: Effect.Effect<unknown>) => Effect.Effect<void>
   readonly interrupt: (name: string) => Effect.Effect<void>

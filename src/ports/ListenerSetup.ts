@@ -23,7 +23,7 @@ export interface Options
 export const makeLimiter = Effect.fnUntraced(function*(
   protocol: Protocol,
   { alwaysRequestsCertificate = false, ...options }: Options
-): Effect.fn.Return<ConnectionLimiter.ConnectionLimiter, never, ClusterKeys | OwnCertificate | Scope.Scope | Traffic> {
+) {
   const keys = yield* ClusterKeys
   const certificate = alwaysRequestsCertificate ? null : yield* OwnCertificate
   const enter = keys === null && certificate === null

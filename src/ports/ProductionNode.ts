@@ -1,6 +1,6 @@
 /**
  * Assembles a production node: the SQLite log, the TCP peer transport, the access-controlled services and the client
- * ports. The only dependencies are `NodeConfig` and `MemoryLimit`.
+ * ports. The process provides `NodeConfig`, its limits, its measurements and the reload signal.
  */
 import { Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -152,6 +152,6 @@ const layer = leadershipTransfer.pipe(
 )
 
 /** Moves the clients of a built node to other nodes. Run it before closing the node's scope. */
-const drainOf = (built: Context.Context<RaftNode>): Effect.Effect<void> => Context.get(built, ClientDrain).run
+const drainOf = (built: Context.Context<ClientDrain>): Effect.Effect<void> => Context.get(built, ClientDrain).run
 
 export const ProductionNode = { layer, drainOf }

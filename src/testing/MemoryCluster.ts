@@ -12,18 +12,22 @@ import type { EngineOptions } from "../client/ClientOptions.ts"
 import { Client } from "../client/engine/Client.ts"
 import { LeaseClock, MachineUptime } from "../client/LeaseClock.ts"
 import { ClientTransport } from "../client/transport/ClientTransport.ts"
+import { CurrentClientMemory } from "../net/ClientMemory.ts"
 import type { EventLog, Position } from "../node/EventLog.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { ClientStreams } from "../ports/rpc/ClientStreams.ts"
 import { Guard } from "../server/access/AuthorizationGuard.ts"
 import * as GuardedLocks from "../server/access/GuardedLocks.ts"
+import { CurrentClientRegistry } from "../server/clients/ClientRegistry.ts"
 import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
 import { Events } from "../server/events/Events.ts"
 import { PaceMillis } from "../server/events/FanOut.ts"
+import { noIssuers, TokenVerifier } from "../server/identity/TokenVerifier.ts"
 import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
 import { Locks } from "../server/locks/Locks.ts"
 import { hashOf } from "../server/locks/SessionIds.ts"
 import { layerTraffic } from "../server/metrics/TrafficCounters.ts"
+import { ClientDrain, noDrain } from "../server/streams/ClientDrain.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { HeldLocks } from "./HeldLocks.ts"
 import * as MemoryNode from "./MemoryNode.ts"
@@ -94,7 +98,8 @@ const services = Layer.mergeAll(Layer.provide(ClientStreams.layer, guardedLocks)
   ),
   Layer.provideMerge(ClusterLocks.layer),
   Layer.provideMerge(MemoryNode.layer),
-  Layer.provide(layerDefaultLimits),
+  Layer.provide([layerDefaultLimits, Layer.succeed(ClientDrain, noDrain), Layer.succeed(TokenVerifier, noIssuers)]),
+  Layer.provide([Layer.succeed(CurrentClientMemory, null), Layer.succeed(CurrentClientRegistry, null)]),
   Layer.provide(Layer.sync(SecureRandom.SecureRandom, countedBytes))
 )
 

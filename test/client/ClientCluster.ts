@@ -79,7 +79,8 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
       const { locks, node } = cluster.at(id)
       const context = yield* Layer.build(
         Layer.fresh(ClientStreams.layer).pipe(
-          Layer.provide([ClusterStatus.layer, serverDefaults]),
+          Layer.provide(ClusterStatus.layer),
+          Layer.provide(serverDefaults),
           Layer.provide([Layer.succeed(RaftNode, node), Layer.succeed(Locks, locks)]),
           Layer.provide(Layer.succeed(Tracing, tracing(id)))
         )

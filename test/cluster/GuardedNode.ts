@@ -15,6 +15,6 @@ export const portsOf = Effect.fnUntraced(function*({ locks, node }: Pick<Running
     Layer.succeed(Locks, locks),
     Layer.succeed(ClusterKeys, Effect.succeed([]))
   )
-  const context = yield* Layer.build(Layer.provide(Layer.provideMerge(Guard.layer, dependencies), serverDefaults))
+  const context = yield* Layer.build(Layer.provideMerge(Layer.provideMerge(Guard.layer, dependencies), serverDefaults))
   return { guard: Context.get(context, Guard), locks: yield* Effect.provide(GuardedLocks.make, context) }
 })

@@ -35,7 +35,8 @@ const adminOf = (node: RaftNode["Service"]) =>
   Effect.provide(
     ClusterAdmin,
     ClusterAdmin.layer.pipe(
-      Layer.provide([ClusterStatus.layer, serverDefaults]),
+      Layer.provide(ClusterStatus.layer),
+      Layer.provide(serverDefaults),
       Layer.provide(Layer.succeed(RaftNode, node)),
       Layer.fresh
     )

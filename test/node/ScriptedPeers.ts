@@ -21,6 +21,7 @@ import { PeerVersionStore } from "../../src/storage/PeerVersionStore.ts"
 import * as SnapshotStoreMemory from "../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import type { PeerMessage } from "../../src/transport/PeerMessage.ts"
 import { type OpenOptions, Transport, TransportEvent } from "../../src/transport/Transport.ts"
+import { processDefaults } from "../support/ProcessDefaults.ts"
 import { tlsDefaults } from "../support/TlsDefaults.ts"
 
 export const self = NodeId.make("node1")
@@ -109,7 +110,7 @@ export const layer = (timings: Timings) =>
     return RaftNode.layer.pipe(
       Layer.provide([LockStore.layer, logStore(state), SnapshotStoreMemory.layer(), transport(state), config(timings)]),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make((size) => new Uint8Array(size)))),
-      Layer.provide([PeerVersionStore.layerMemory(), Layer.succeed(MemoryLimit, 0), tlsDefaults]),
+      Layer.provide([PeerVersionStore.layerMemory(), Layer.succeed(MemoryLimit, 0), processDefaults, tlsDefaults]),
       Layer.merge(wire(state))
     )
   }))

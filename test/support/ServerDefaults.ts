@@ -2,17 +2,21 @@
  * Default settings and counters that the server's layers require. A test overrides a default by providing that service
  * around this layer.
  */
-import { type Context, Effect, Layer, Option } from "effect"
+import { Effect, Layer } from "effect"
 import { defaults, Limits } from "../../src/api/Limits.ts"
+import { CurrentClientMemory } from "../../src/net/ClientMemory.ts"
 import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"
+import { StreamingEnabled } from "../../src/ports/http/streaming/WebSocketRoute.ts"
 import { PlainHttp } from "../../src/server/access/Caller.ts"
+import { CurrentClientRegistry } from "../../src/server/clients/ClientRegistry.ts"
 import { Clients } from "../../src/server/clients/Clients.ts"
+import { StatusHints } from "../../src/server/cluster/StatusHints.ts"
+import { noIssuers, TokenVerifier } from "../../src/server/identity/TokenVerifier.ts"
 import { makeTraffic, Traffic } from "../../src/server/metrics/TrafficCounters.ts"
+import { ClientDrain, noDrain } from "../../src/server/streams/ClientDrain.ts"
+import { orDefault, processDefaults } from "./ProcessDefaults.ts"
 import { tlsDefaults } from "./TlsDefaults.ts"
-
-const orDefault = <I, S>(service: Context.Key<I, S>, fallback: () => NoInfer<S>): Layer.Layer<I> =>
-  Layer.effect(service, Effect.map(Effect.serviceOption(service), Option.getOrElse(fallback)))
 
 const noClients = Clients.of({
   clients: () => Effect.succeed({ total: 0, summary: [], missingNodes: [], clients: [], cursor: null }),
@@ -23,7 +27,14 @@ const noClients = Clients.of({
 })
 
 export const serverDefaults = Layer.fresh(Layer.mergeAll(
+  processDefaults,
   tlsDefaults,
+  orDefault(ClientDrain, () => noDrain),
+  orDefault(TokenVerifier, () => noIssuers),
+  orDefault(CurrentClientMemory, () => null),
+  orDefault(CurrentClientRegistry, () => null),
+  orDefault(StatusHints, () => ({ read: Effect.succeed({}) })),
+  orDefault(StreamingEnabled, () => true),
   orDefault(Clients, () => noClients),
   orDefault(Limits, () => defaults),
   orDefault(MemoryLimit, () => 0),

@@ -10,7 +10,7 @@ import { ReloadRequested } from "../../transport/keys/WatchedKeyFiles.ts"
 export interface ReloadSignal {
   /** Triggers a reload and returns true, or returns false if the signal should stop the node. */
   readonly handles: (signal: NodeJS.Signals) => boolean
-  readonly layer: Layer.Layer<never>
+  readonly layer: Layer.Layer<ReloadRequested>
 }
 
 export const make = (

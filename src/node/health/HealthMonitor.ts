@@ -20,36 +20,38 @@ import type { Survey } from "./Survey.ts"
 const sampleMillis = 250
 const checkMillis = 1_000
 
-export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Return<never> {
-  const { comparison, env: { config, now, wallNow }, health, healthExchange, logWriter, repair } = replica
-  const [cpuMillis, files] = [yield* CpuMillis, yield* FileStates]
-  const place = makePlacer(replica)
-  let checked = { atMillis: now(), cpuMillis: cpuMillis() }
-  while (true) {
-    const pauseMillis = CoalescedTimers.pauseMillis(now(), sampleMillis)
-    const dueMillis = now() + pauseMillis
-    yield* Effect.sleep(pauseMillis)
-    healthExchange.vitals.sample(Math.max(0, now() - dueMillis), logWriter.syncMillis)
-    if (now() - checked.atMillis < checkMillis - sampleMillis / 2) continue
-    const previous = checked
-    checked = { atMillis: now(), cpuMillis: cpuMillis() }
-    healthExchange.vitals.sampleCpu((checked.cpuMillis - previous.cpuMillis) / (checked.atMillis - previous.atMillis))
-    const survey = healthExchange.exchange()
-    const local = [
-      ...certificateDiagnoses(config.nodeId, files, wallNow()),
-      ...replica.corruptions.diagnoses,
-      ...repair.diagnoses,
-      ...comparison.diagnoses
-    ]
-    yield* logChanges(health.check(survey, local))
-    const impairments = impairmentsIn(survey)
-    // If the inbox is full, the next check finds the same difference.
-    if (!Equal.equals(impairments, replica.state.impairments)) {
-      Queue.offerUnsafe(replica.inbox, Event.HealthChanged({ impairments }))
+export const run = Effect.fnUntraced(
+  function*(replica: Replica): Effect.fn.Return<never, never, CpuMillis | FileStates> {
+    const { comparison, env: { config, now, wallNow }, health, healthExchange, logWriter, repair } = replica
+    const [cpuMillis, files] = [yield* CpuMillis, yield* FileStates]
+    const place = makePlacer(replica)
+    let checked = { atMillis: now(), cpuMillis: cpuMillis() }
+    while (true) {
+      const pauseMillis = CoalescedTimers.pauseMillis(now(), sampleMillis)
+      const dueMillis = now() + pauseMillis
+      yield* Effect.sleep(pauseMillis)
+      healthExchange.vitals.sample(Math.max(0, now() - dueMillis), logWriter.syncMillis)
+      if (now() - checked.atMillis < checkMillis - sampleMillis / 2) continue
+      const previous = checked
+      checked = { atMillis: now(), cpuMillis: cpuMillis() }
+      healthExchange.vitals.sampleCpu((checked.cpuMillis - previous.cpuMillis) / (checked.atMillis - previous.atMillis))
+      const survey = healthExchange.exchange()
+      const local = [
+        ...certificateDiagnoses(config.nodeId, files, wallNow()),
+        ...replica.corruptions.diagnoses,
+        ...repair.diagnoses,
+        ...comparison.diagnoses
+      ]
+      yield* logChanges(health.check(survey, local))
+      const impairments = impairmentsIn(survey)
+      // If the inbox is full, the next check finds the same difference.
+      if (!Equal.equals(impairments, replica.state.impairments)) {
+        Queue.offerUnsafe(replica.inbox, Event.HealthChanged({ impairments }))
+      }
+      if (config.leaderPlacement !== "off") yield* place(survey)
     }
-    if (config.leaderPlacement !== "off") yield* place(survey)
   }
-})
+)
 
 const logChanges = Effect.fnUntraced(function*({ began, ended }: Changes) {
   for (const { cause, message } of began) yield* Effect.annotateLogs(Effect.logWarning(message), { cause })

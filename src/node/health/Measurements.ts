@@ -6,7 +6,7 @@ import { Context } from "effect"
 import type { HealthReport } from "../../transport/HealthReport.ts"
 
 /** The CPU time of this process in milliseconds. An embedded node does not own its process, and reports none. */
-export const CpuMillis = Context.Reference<() => number>("node/health/CpuMillis", { defaultValue: () => () => 0 })
+export class CpuMillis extends Context.Service<CpuMillis, () => number>()("node/health/CpuMillis") {}
 
 export type Vitals = Pick<HealthReport, "isBusy" | "lagMillis" | "syncMillis">
 

@@ -176,9 +176,9 @@ export class ClientRegistry {
 }
 
 /** Null in an in-memory cluster, which lists no clients. */
-export const CurrentClientRegistry = Context.Reference<ClientRegistry | null>("server/ClientRegistry", {
-  defaultValue: () => null
-})
+export class CurrentClientRegistry
+  extends Context.Service<CurrentClientRegistry, ClientRegistry | null>()("server/ClientRegistry")
+{}
 
 export const layerClientRegistry = Layer.effect(
   CurrentClientRegistry,

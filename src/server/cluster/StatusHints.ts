@@ -6,12 +6,9 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { StoreOrigin } from "../../storage/StoreOrigin.ts"
 import { Traffic } from "../metrics/TrafficCounters.ts"
 
-/** The default reports no hints, as earlier releases do. */
-export const StatusHints = Context.Reference<{
+export class StatusHints extends Context.Service<StatusHints, {
   readonly read: Effect.Effect<Pick<RpcStatus, "hints">>
-}>("server/StatusHints", {
-  defaultValue: () => ({ read: Effect.succeed({}) })
-})
+}>()("server/StatusHints") {}
 
 export const layer = Layer.effect(
   StatusHints,

@@ -13,7 +13,7 @@ import { wallTime } from "../TimestampFormat.ts"
 import { fetchKeys, quoted } from "./IssuerClient.ts"
 import { type Candidate, IssuerKeys, type SigningKey } from "./IssuerKeys.ts"
 import * as IssuerKeysFile from "./IssuerKeysFile.ts"
-import { TokenVerifier, type Verification, type Verified } from "./TokenVerifier.ts"
+import { noIssuers, TokenVerifier, type Verification, type Verified } from "./TokenVerifier.ts"
 
 /**
  * The tolerance for an issuer whose clock is ahead of this node's, so that newly issued tokens are accepted. The
@@ -31,8 +31,11 @@ const cachedMax = 10_000
 const otherPurposes =
   /^(application\/)?(logout|secevent|dpop|oauth-authz-req|token-introspection|client-authentication)\+jwt$/i
 
-export const layer = (settings: IdentitySettings | null, dataDir: string): Layer.Layer<never> =>
-  settings === null ? Layer.empty : Layer.effect(TokenVerifier, make(settings, IssuerKeysFile.inDirectory(dataDir)))
+export const layer = (settings: IdentitySettings | null, dataDir: string): Layer.Layer<TokenVerifier> =>
+  Layer.effect(
+    TokenVerifier,
+    settings === null ? Effect.succeed(noIssuers) : make(settings, IssuerKeysFile.inDirectory(dataDir))
+  )
 
 /** Saved keys are used only while the settings name the same source. */
 const sourceOf = (issuer: Issuer): string =>
@@ -41,7 +44,7 @@ const sourceOf = (issuer: Issuer): string =>
 export const make = Effect.fnUntraced(function*(
   settings: IdentitySettings,
   keysFile: IssuerKeysFile.TextFile
-): Effect.fn.Return<TokenVerifier, never, Scope.Scope> {
+): Effect.fn.Return<TokenVerifier["Service"], never, Scope.Scope> {
   const file = yield* IssuerKeysFile.open(keysFile, settings.issuers.map(sourceOf))
   const issuers = yield* Effect.forEach(settings.issuers, (issuer) =>
     IssuerKeys.make({

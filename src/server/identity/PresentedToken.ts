@@ -24,7 +24,7 @@ export class PresentedToken {
    * new, so `catchUp` runs first.
    */
   verify<E>(
-    verifier: TokenVerifier,
+    verifier: TokenVerifier["Service"],
     access: () => AccessTable,
     catchUp: Effect.Effect<void, E>
   ): Effect.Effect<void, E | Overloaded> {

@@ -37,20 +37,14 @@ export interface IssuerState {
   readonly isFresh: boolean
 }
 
-export interface TokenVerifier {
+export class TokenVerifier extends Context.Service<TokenVerifier, {
   readonly issuers: ReadonlyArray<IssuerState>
   /**
    * Verifies an identity token. Fails if the node cannot verify the token because it lacks the issuer's current keys.
    */
   readonly verify: (token: string) => Effect.Effect<Verification, Overloaded>
-}
+}>()("server/identity/TokenVerifier") {}
 
-const noIssuers = Effect.succeed<Verification>({
-  _tag: "Foreign",
-  detail: "this node accepts no identity tokens: start it with --oidc-issuers, or use an access key"
-})
+const detail = "this node accepts no identity tokens: start it with --oidc-issuers, or use an access key"
 
-/** The token verifier service. The default trusts no issuer; `JwtVerifier.layer` provides the real implementation. */
-export const TokenVerifier = Context.Reference<TokenVerifier>("server/identity/TokenVerifier", {
-  defaultValue: () => ({ issuers: [], verify: () => noIssuers })
-})
+export const noIssuers = TokenVerifier.of({ issuers: [], verify: () => Effect.succeed({ _tag: "Foreign", detail }) })

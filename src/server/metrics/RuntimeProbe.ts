@@ -16,8 +16,6 @@ export interface RuntimeReading {
   readonly lagSeconds: { readonly p50: number; readonly p99: number; readonly max: number }
 }
 
-export type RuntimeProbe = () => RuntimeReading | null
-
-export const RuntimeProbe = Context.Reference<RuntimeProbe>("server/metrics/RuntimeProbe", {
-  defaultValue: () => () => null
-})
+export class RuntimeProbe
+  extends Context.Service<RuntimeProbe, () => RuntimeReading | null>()("server/metrics/RuntimeProbe")
+{}

@@ -7,16 +7,14 @@ import { Context, Effect, Layer } from "effect"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { Traffic } from "../metrics/TrafficCounters.ts"
 
-export interface ClientDrain {
+export class ClientDrain extends Context.Service<ClientDrain, {
   readonly isActive: () => boolean
   readonly millisMax: number
   /** Returns when few clients remain, when no other node could serve them, or after `millisMax`. */
   readonly run: Effect.Effect<void>
-}
+}>()("server/ClientDrain") {}
 
-export const ClientDrain = Context.Reference<ClientDrain>("server/ClientDrain", {
-  defaultValue: () => ({ isActive: () => false, millisMax: 0, run: Effect.void })
-})
+export const noDrain = ClientDrain.of({ isActive: () => false, millisMax: 0, run: Effect.void })
 
 /** The other nodes can accept this many connections in about a second. */
 export const remainingConnectionsMax = 200

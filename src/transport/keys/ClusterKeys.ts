@@ -6,7 +6,7 @@ import { Context, Effect, Layer, Result } from "effect"
 import { type ClusterKey, parse } from "../../net/ClusterKeyFile.ts"
 import { TransportError } from "../Transport.ts"
 import { type AuthorityFiles, authorityFiles } from "./PkiPeerAuthentication.ts"
-import { type Options, watch } from "./WatchedKeyFiles.ts"
+import { type KeyFileServices, type Options, watch } from "./WatchedKeyFiles.ts"
 
 /** The node's current cluster keys, newest first; null if no key is configured. */
 export class ClusterKeys
@@ -20,7 +20,7 @@ export class ClusterKeys
 export const layer = (
   clusterKeyFile: string | null,
   authority: AuthorityFiles | null
-): Layer.Layer<ClusterKeys, TransportError> => {
+): Layer.Layer<ClusterKeys, TransportError, KeyFileServices> => {
   const files = authority === null
     ? clusterKeyFile === null ? null : keyFile(clusterKeyFile)
     : authorityFiles(authority)

@@ -8,7 +8,7 @@ import { isIP } from "node:net"
 import { contextWith, type MinVersion, type SecureContext } from "../../net/SecureContexts.ts"
 import { TransportError } from "../Transport.ts"
 import { type CertificateExpiry, firstExpiry } from "./CertificateExpiry.ts"
-import { type Options, watch } from "./WatchedKeyFiles.ts"
+import { type KeyFileServices, type Options, watch } from "./WatchedKeyFiles.ts"
 
 export interface Certificate {
   readonly context: SecureContext
@@ -31,7 +31,7 @@ export class OwnCertificate
 }
 
 /** Loads the certificate files and reloads them on change. Fails if the files are unusable at startup. */
-export const layer = (files: CertificateFiles | null): Layer.Layer<OwnCertificate, TransportError> =>
+export const layer = (files: CertificateFiles | null): Layer.Layer<OwnCertificate, TransportError, KeyFileServices> =>
   files === null ? OwnCertificate.layerNone : Layer.effect(OwnCertificate, watch(certificateFiles(files)))
 
 export interface CertificateFiles {

@@ -22,14 +22,14 @@ export interface FileState {
 }
 
 /** The status of each set of files, for metrics. */
-export const FileStates = Context.Reference<Map<string, FileState>>("node/keys/FileStates", {
-  defaultValue: () => new Map()
-})
+export class FileStates extends Context.Service<FileStates, Map<string, FileState>>()("node/keys/FileStates") {}
 
 /** An effect that completes when an immediate reload of the key files is requested. */
-export const ReloadRequested = Context.Reference<Effect.Effect<void>>("node/keys/LookNow", {
-  defaultValue: () => Effect.never
-})
+export class ReloadRequested
+  extends Context.Service<ReloadRequested, Effect.Effect<void>>()("node/keys/ReloadRequested")
+{}
+
+export type KeyFileServices = FileStates | ReloadRequested
 
 export interface Options<A> {
   /** The metric label for this set of files. */
@@ -51,7 +51,7 @@ export interface Watched<A> {
 
 /** Loads the key files. Fails if the files are unusable. */
 export const open = Effect.fnUntraced(
-  function*<A>(options: Options<A>): Effect.fn.Return<Watched<A>, TransportError> {
+  function*<A>(options: Options<A>): Effect.fn.Return<Watched<A>, TransportError, FileStates> {
     const warnings = makeWarningDedup()
     const state: FileState = { isRefused: false, expiry: null }
     let content = yield* read(options, null)
@@ -82,7 +82,7 @@ export const open = Effect.fnUntraced(
 
 /** Like `open`, and keeps reloading the files until the scope closes. */
 export const watch = Effect.fnUntraced(
-  function*<A>(options: Options<A>): Effect.fn.Return<() => A, TransportError, Scope.Scope> {
+  function*<A>(options: Options<A>): Effect.fn.Return<() => A, TransportError, KeyFileServices | Scope.Scope> {
     const { look, now } = yield* open(options)
     const reloadRequested = yield* ReloadRequested
     const pause = Effect.raceFirst(Effect.sleep(reloadIntervalMillis), reloadRequested)

@@ -9,6 +9,7 @@ import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ProductionNode } from "../../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../support/FreePorts.ts"
+import { processDefaults } from "../../support/ProcessDefaults.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { untilResult } from "../../support/Until.ts"
 
@@ -30,6 +31,7 @@ export const start = Effect.fnUntraced(
     const ports = { httpPort: `${http}`, raftPort: `${raft}`, rpcPort: `${rpc}`, ...compatPorts }
     const { config } = yield* NodeConfig.load([flags({ nodeId: "solo", dataDir, peers, ...ports, ...more })])
     const node = yield* Layer.build(ProductionNode.layer).pipe(
+      Effect.provide(processDefaults),
       Effect.provideService(NodeConfig, config),
       Effect.provideService(MemoryLimit, memoryLimit)
     )

@@ -5,7 +5,7 @@ import * as EtcdPort from "../../../src/ports/etcd/EtcdPort.ts"
 import { LeaseKeepAliveResponse, LeaseRequest } from "../../../src/ports/etcd/Messages.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { freePorts } from "../../support/FreePorts.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { memoryCluster, memoryPort } from "./support/MemoryPort.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -21,4 +21,4 @@ it.live("1,100 renewals on one stream each get their own response, although one 
     yield* Effect.promise(() => renewals.until(({ length }) => length >= ids.length, 60_000))
     const expected = ids.map((id) => [id, id === unknown ? 0 : 600])
     assert.deepStrictEqual(renewals.responses.map(({ id, ttl }) => [id, ttl]), expected)
-  }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])])))
+  }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), serverDefaults, Logger.layer([])])))

@@ -8,13 +8,13 @@ import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { freePorts } from "../../support/FreePorts.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { memoryCluster } from "./support/MemoryPort.ts"
 import { open } from "./support/RawEtcd.ts"
 
 const healthy = { leaderId: "other", leaderlessMillis: 0, isCaughtUp: true, tooSlow: null } as NodeStatus
 
-const provideNode = Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])])
+const provideNode = Effect.provide([memoryCluster, FakeGuard.layer(), serverDefaults, Logger.layer([])])
 
 const start = Effect.fnUntraced(function*(status: () => NodeStatus) {
   const [port = 0] = yield* freePorts(1)

@@ -9,12 +9,12 @@ import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { freePorts } from "../../support/FreePorts.ts"
-import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { untilResult } from "../../support/Until.ts"
 import { memoryCluster, memoryPort } from "./support/MemoryPort.ts"
 import { open } from "./support/RawEtcd.ts"
 
-const withServices = Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])])
+const withServices = Effect.provide([memoryCluster, FakeGuard.layer(), serverDefaults, Logger.layer([])])
 
 const key = Buffer.from("job")
 

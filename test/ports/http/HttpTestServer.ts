@@ -18,6 +18,7 @@ import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../../../src/server/cluster/DashboardOverview.ts"
 import { Events, makeEvents } from "../../../src/server/events/Events.ts"
+import type { TokenVerifier } from "../../../src/server/identity/TokenVerifier.ts"
 import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Metrics } from "../../../src/server/metrics/Metrics.ts"
@@ -88,7 +89,7 @@ export interface Options extends Partial<HttpServerLayer.Options> {
   /** Default: fake locks. */
   readonly locks?: Layer.Layer<Locks, never, Limits | RaftNode | SecureRandom.SecureRandom>
   /** Default: a guard that allows everything. */
-  readonly guard?: Layer.Layer<Guard, never, Traffic | RaftNode | ClusterKeys>
+  readonly guard?: Layer.Layer<Guard, never, ClusterKeys | RaftNode | TokenVerifier | Traffic>
   /** Supplies the accounts. Default: none. */
   readonly node?: Layer.Layer<RaftNode>
 }

@@ -11,6 +11,7 @@ import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { RateLimiter } from "../../../src/server/access/RateLimiter.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { cluster, connect } from "./support/MemoryPort.ts"
 
 /** A connection behind a guard. `revoke` denies its pending acquires. */
@@ -27,6 +28,7 @@ const connectGuarded = Effect.fnUntraced(
       ...rules
     }
     const guarded = yield* GuardedLocks.make.pipe(
+      Effect.provide(serverDefaults),
       Effect.provideService(Guard, guard),
       Effect.provideService(Locks, { ...yield* Locks, ...overrides })
     )

@@ -9,6 +9,7 @@ import { ClientMemory, CurrentClientMemory } from "../../../src/net/ClientMemory
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { stub } from "../../support/Stub.ts"
 import { denial, makeGuard } from "./ScriptedGuard.ts"
 
@@ -17,6 +18,7 @@ const setUp = Effect.fnUntraced(function*(may: ReadonlyArray<string> | null = nu
   const perform = vi.fn((_operation: object, _session: object, _settle: (result: object) => void) => canceled)
   const inner = stub<Locks["Service"]>({ perform, isWaiting: () => Effect.succeed(false), ...service })
   const locks = yield* GuardedLocks.make.pipe(
+    Effect.provide(serverDefaults),
     Effect.provideService(Guard, stub<Guard["Service"]>(scripted.guard)),
     Effect.provideService(Locks, inner)
   )

@@ -41,7 +41,7 @@ const setUp = Effect.gen(function*() {
   )
   const services = [node, serverDefaults, Layer.succeed(ClusterKeys, Effect.succeed([]))] as const
   const guard = Context.get(yield* makeLogs().keep(Layer.build(Layer.provide(Guard.layer, [...services]))), Guard)
-  return { apply, guard, leader, status, table, ...yield* Effect.provide(makeAccessSync(true), node) }
+  return { apply, guard, leader, status, table, ...yield* Effect.provide(makeAccessSync(true), [node, serverDefaults]) }
 })
 
 /** Runs an effect while the clock advances. Returns its duration, and `done` or its error. */

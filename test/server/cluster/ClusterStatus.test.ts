@@ -5,7 +5,11 @@ import { earlierReleases } from "../../../src/data/Releases.ts"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { stub } from "../../support/Stub.ts"
+
+const layerWith = (node: object) =>
+  Layer.fresh(Layer.provide(ClusterStatus.layer, [Layer.succeed(RaftNode, stub(node)), serverDefaults]))
 
 const healthy = { leaderId: "node1", isCaughtUp: true, stalled: null, tooSlow: null, waitsFor: null }
 const notReady = "This node has no leader, or has not caught up with it."
@@ -23,7 +27,7 @@ it.effect.each([
   ({ faults, reason }) =>
     Effect.gen(function*() {
       const status = Effect.succeed({ ...healthy, ...faults } as NodeStatus)
-      const layer = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, { status } as RaftNode["Service"]))
+      const layer = layerWith({ status })
       assert.strictEqual(yield* Effect.provide(Effect.flatMap(ClusterStatus, ({ unready }) => unready), layer), reason)
     })
 )
@@ -33,7 +37,7 @@ it.effect.each([[null, []], ["c1", ["c1"]]] as const)(
   ([clusterId, expected]) =>
     Effect.gen(function*() {
       const own = { ...healthy, clusterId, members: [], diagnoses: [], memory: { maxBytes: null } }
-      const layer = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, stub({ status: Effect.succeed(own) })))
+      const layer = layerWith({ status: Effect.succeed(own) })
       const status = yield* Effect.provide(Effect.flatMap(ClusterStatus, ({ status }) => status), layer)
       assert.deepStrictEqual("clusterId" in status ? [status.clusterId] : [], [...expected])
     })
@@ -42,9 +46,8 @@ it.effect.each([[null, []], ["c1", ["c1"]]] as const)(
 it.effect("goesBackTo is the oldest release that can read the node's state format, or null", () =>
   Effect.gen(function*() {
     const releaseWith = (stateFormat: number) => {
-      const node = { status: Effect.succeed({ stateFormat } as NodeStatus) } as RaftNode["Service"]
-      const status = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, node))
-      return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), Layer.fresh(status))
+      const layer = layerWith({ status: Effect.succeed({ stateFormat }) })
+      return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), layer)
     }
     const unreleased = earlierReleases.at(-1)!.lockSnapshot + 1
     assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5, 6, unreleased], releaseWith), [

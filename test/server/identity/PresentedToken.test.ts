@@ -7,7 +7,7 @@ import type { TokenVerifier } from "../../../src/server/identity/TokenVerifier.t
 
 const pod = { issuer: "kubernetes", subject: "pod" }
 
-const verifier: TokenVerifier = {
+const verifier: TokenVerifier["Service"] = {
   issuers: [],
   verify: () => Effect.succeed({ _tag: "Verified", ...pod, expiresAt: 60_000, signingKey: { isWithdrawn: false } })
 }

@@ -4,10 +4,11 @@ import { Array, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { ClientDrain } from "../../../src/server/streams/ClientDrain.ts"
 import { batchSize, make } from "../../../src/server/streams/StatePublisher.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 
 const setUp = Effect.fnUntraced(function*(batches: number) {
   const node = { leader: "a" }
-  const subscribe = yield* make(Effect.sync(() => ({ ...node })))
+  const subscribe = yield* Effect.provide(make(Effect.sync(() => ({ ...node }))), serverDefaults)
   const received = Array.replicate("", batches * batchSize)
   yield* Effect.forEach(received, (_, at) => subscribe(({ leader }) => received[at] += leader))
   /** The states that the last client of each batch has received. */

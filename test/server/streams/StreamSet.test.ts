@@ -6,6 +6,7 @@ import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import type { StreamOperation } from "../../../src/server/streams/ClientStream.ts"
 import * as StreamSet from "../../../src/server/streams/StreamSet.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { stub } from "../../support/Stub.ts"
 
 const setUp = Effect.fnUntraced(function*(service: object = {}) {
@@ -15,7 +16,10 @@ const setUp = Effect.fnUntraced(function*(service: object = {}) {
   const perform = vi.fn((_operation: object, _session: object, _settle: (result: object) => void) => cancel)
   const sessionOf = (id: Redacted.Redacted) => ({ session: `hash of ${Redacted.value(id)}` })
   const locks = stub<Locks["Service"]>({ onSettled, onNotice, perform, sessionOf, ...service })
-  const streams = yield* Effect.provideService(StreamSet.make<unknown>("rpc", 1_000), Locks, locks)
+  const streams = yield* StreamSet.make<unknown>("rpc", 1_000).pipe(
+    Effect.provideService(Locks, locks),
+    Effect.provide(serverDefaults)
+  )
   const add = streams.add({
     caller: noCredentials,
     encoding: { response: (_, result) => result, notice: (session) => `notice for ${session}` },

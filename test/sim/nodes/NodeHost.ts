@@ -36,6 +36,7 @@ import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
 import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import * as TransportMemory from "../../../src/transport/TransportMemory.ts"
+import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { ClientAuth, guarded, isSecure, open } from "./ClientAuth.ts"
 import type { NodeDisk } from "./NodeDisk.ts"
 import type { Checkers, Run } from "./NodeHarness.ts"
@@ -300,6 +301,7 @@ export class NodeHost implements ObservedNode {
         Layer.succeed(CpuMillis, () => this.cpuMillis),
         Layer.succeed(RenewalPace.UnpacedMax, scenario.unpacedMax)
       ]),
+      Layer.provide(serverDefaults),
       Layer.provide(Layer.succeed(ClusterKeys, this.keys === null ? null : keys)),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng))))
     )

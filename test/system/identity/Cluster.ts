@@ -12,6 +12,7 @@ import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { ProductionNode } from "../../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../support/FreePorts.ts"
 import { keepOnFailure } from "../../support/Logs.ts"
+import { processDefaults } from "../../support/ProcessDefaults.ts"
 import { tempDir } from "../../support/TempDir.ts"
 
 export const startCluster = Effect.fnUntraced(function*(settings: Readonly<Record<string, string>>) {
@@ -35,6 +36,7 @@ export const startCluster = Effect.fnUntraced(function*(settings: Readonly<Recor
       flags(Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)])))
     ])
     yield* Layer.build(Layer.fresh(ProductionNode.layer)).pipe(
+      Effect.provide(processDefaults),
       Effect.provideService(NodeConfig, config),
       Effect.provideService(MemoryLimit, 0)
     )

@@ -10,6 +10,7 @@ import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { curlPin, format, parse } from "../../../src/net/ClusterKeyFile.ts"
 import { keyFile } from "../../../src/transport/keys/ClusterKeys.ts"
 import { open } from "../../../src/transport/keys/WatchedKeyFiles.ts"
+import { processDefaults } from "../../support/ProcessDefaults.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { makeLogs } from "../Logs.ts"
 
@@ -77,7 +78,7 @@ describe("A node's cluster key file", () => {
       const file = join(yield* tempDir, "cluster.pem")
       writeFileSync(file, format([first]))
       const logs = makeLogs()
-      const { look } = yield* open(keyFile(file))
+      const { look } = yield* Effect.provide(open(keyFile(file)), processDefaults)
       const pins = logs.keep(Effect.map(look, (all) => all.map(({ pin }) => pin)))
       assert.deepStrictEqual(yield* pins, [first.pin])
       writeFileSync(file, whole)
@@ -94,7 +95,7 @@ describe("A node's cluster key file", () => {
 
   it.live("a node fails to start if its key file is missing", () =>
     Effect.gen(function*() {
-      const { message } = yield* Effect.flip(open(keyFile("/nowhere/cluster.pem")))
+      const { message } = yield* Effect.flip(Effect.provide(open(keyFile("/nowhere/cluster.pem")), processDefaults))
       assert.strictEqual(
         message,
         "the cluster key file /nowhere/cluster.pem cannot be read: " +

@@ -9,6 +9,7 @@ import { join } from "node:path"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { certificateFiles, parse } from "../../../src/transport/keys/OperatorCertificate.ts"
 import { FileStates, open, ReloadRequested, watch } from "../../../src/transport/keys/WatchedKeyFiles.ts"
+import { processDefaults } from "../../support/ProcessDefaults.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { untilTrue } from "../../support/Until.ts"
 import { makeLogs } from "../Logs.ts"
@@ -74,7 +75,7 @@ describe("A PEM file", () => {
       writeFileSync(certFile, `\uFEFF${first.certificate}`)
       writeFileSync(keyFile, `\uFEFF${first.privateKey}`, "utf16le")
       assert.isTrue((yield* open(certificateFiles({ certFile, keyFile }))).now().isFor("10.0.0.1"))
-    }).pipe(Effect.provideService(FileStates, new Map())))
+    }).pipe(Effect.provide(processDefaults)))
 })
 
 describe("A node whose certificate changes", () => {
@@ -92,7 +93,7 @@ describe("A node whose certificate changes", () => {
       writeFileSync(keyFile, second.privateKey)
       yield* advanceUntil(() => now().chain === second.certificate)
       assert.isFalse(states.get("certificate")?.isRefused)
-    }).pipe(Effect.provideService(FileStates, new Map()), makeLogs().keep))
+    }).pipe(Effect.provide(processDefaults), makeLogs().keep))
 
   it.live("a node reloads its certificate immediately on request", () =>
     Effect.gen(function*() {
@@ -109,7 +110,7 @@ describe("A node whose certificate changes", () => {
       writeFileSync(keyFile, second.privateKey)
       yield* untilTrue(() => now().chain !== first.certificate)
       assert.strictEqual(now().chain, second.certificate)
-    }).pipe(Effect.provideService(FileStates, new Map()), makeLogs().keep))
+    }).pipe(Effect.provide(processDefaults), makeLogs().keep))
 })
 
 /**

@@ -23,7 +23,7 @@ import { closeCodes, StreamingApi } from "./StreamingApi.ts"
 export const route = { method: "GET", path: "/v1/stream" } as const
 
 /** The `streamingApi` setting. */
-export const StreamingEnabled = Context.Reference<boolean>("server/http/StreamingEnabled", { defaultValue: () => true })
+export class StreamingEnabled extends Context.Service<StreamingEnabled, boolean>()("server/http/StreamingEnabled") {}
 
 export class StreamLimit
   extends Context.Service<StreamLimit, Pick<ConnectionLimiter, "admitStream">>()("server/http/StreamLimit")

@@ -2,7 +2,6 @@
 import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { type Cause, Context, Effect, Exit, Layer, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { defaults, Limits } from "../../../../src/api/Limits.ts"
 import { Overloaded } from "../../../../src/api/Problems.ts"
 import { StreamingApi } from "../../../../src/ports/http/streaming/StreamingApi.ts"
 import { Guard } from "../../../../src/server/access/AuthorizationGuard.ts"
@@ -12,6 +11,7 @@ import { Locks } from "../../../../src/server/locks/Locks.ts"
 import type { Settle } from "../../../../src/server/locks/Propose.ts"
 import { makeTraffic, Traffic } from "../../../../src/server/metrics/TrafficCounters.ts"
 import { makeGuard } from "../../../server/access/ScriptedGuard.ts"
+import { serverDefaults } from "../../../support/ServerDefaults.ts"
 import { stub } from "../../../support/Stub.ts"
 import type { Item } from "./RawWebSocket.ts"
 
@@ -53,8 +53,7 @@ const setUp = Effect.gen(function*() {
     Layer.succeed(Guard, stub({ ...guard, catchUpFor: () => Effect.sleep(node.verifyMillis) })),
     Layer.succeed(Locks, stub({ onSettled: subscribe, onNotice: subscribe, sessionOf: () => ({}), perform })),
     Layer.succeed(LocalNode, stub({ ...local, accessChanges: () => node.changes })),
-    Layer.succeed(Limits, defaults),
-    Layer.succeed(Traffic, traffic)
+    Layer.provide(serverDefaults, Layer.succeed(Traffic, traffic))
   ]))
   const api = Context.get(context, StreamingApi)
   return { ...yield* connect(api), api, cancel, denied, node, perform, readStatus, traffic, watches }
