@@ -47,6 +47,8 @@ const sizes = ["held", "renewals"] as const
 
 const peerLoads = ["fleet", "contended", "single", "shared"] as const
 
+const rates = ["rate-20", "rate-200", "rate-1000"] as const
+
 const peerSeconds = 6
 
 const faults: Failover.Counts = { kills: 20, freezes: 4, cuts: 4, transfers: 10 }
@@ -78,6 +80,14 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     seconds: peerSeconds,
     measure: ({ runs }, seconds) =>
       Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds, runs })
+  },
+  occasional: {
+    command: `npm run bench -- peers --standard --system go --system etcd --seconds 15 --load ${
+      rates.join(" --load ")
+    }`,
+    seconds: 15,
+    measure: ({ runs }, seconds) =>
+      Peers.measure({ systems: ["go", "etcd"], loads: rates, standard: true, roundTripMillis: 0, seconds, runs })
   },
   start: { command: "npm run bench -- start", seconds: 0, measure: () => Start.measure(Start.runsDefault) },
   footprint: {

@@ -26,6 +26,7 @@ export interface Results {
   readonly restarts: ReadonlyArray<Standing.Row>
   readonly reconnects: ReadonlyArray<Standing.Row>
   readonly peers: ReadonlyArray<Row>
+  readonly occasional: ReadonlyArray<Row>
   readonly start: ReadonlyArray<Start.Row>
   readonly footprint: ReadonlyArray<Footprint.Row>
   readonly failover: ReadonlyArray<Outage>
@@ -39,6 +40,7 @@ export const parts = [
   "restarts",
   "reconnects",
   "peers",
+  "occasional",
   "start",
   "footprint",
   "scale",

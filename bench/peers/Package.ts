@@ -2,12 +2,12 @@
  * Runs the load generators of Holdfast's packages for other languages.
  *
  * A generator's last argument is the nodes' HTTP URLs, separated by commas. It prints one line when it is ready, and
- * responds to each input line `WORKERS CLIENTS SECONDS hot|own` with the figures of that run as JSON.
+ * responds to each input line `WORKERS CLIENTS SECONDS hot|own|RATE` with the figures of that run as JSON.
  */
 import { Effect, type Scope } from "effect"
 import { decodeFigures, lineServer, type Requirements, type System } from "./System.ts"
 
-interface Driver {
+interface Driver extends Pick<System, "hasOpenLoop"> {
   readonly name: string
   readonly command: ReadonlyArray<string>
   /** Loads with more clients are skipped. */
@@ -22,14 +22,17 @@ export interface Package extends Requirements {
 export const systemsOf = ({ drivers }: Package, pids: ReadonlyArray<number>, urls: ReadonlyArray<string>) =>
   Effect.flatMap(
     drivers,
-    Effect.forEach(({ clientsMax = Infinity, command: [program = "", ...args], name }) =>
+    Effect.forEach(({ clientsMax = Infinity, command: [program = "", ...args], ...system }) =>
       Effect.map(lineServer(program, [...args, urls.join(",")]), (request): System => ({
-        name,
+        ...system,
         pids,
-        run: ({ connections, hot, seconds, workers }) =>
+        run: ({ connections, hot, rate, seconds, workers }) =>
           connections > clientsMax
             ? Effect.succeed(null)
-            : Effect.flatMap(request(`${workers} ${connections} ${seconds} ${hot ? "hot" : "own"}`), decodeFigures)
+            : Effect.flatMap(
+              request(`${workers} ${connections} ${seconds} ${rate ?? (hot ? "hot" : "own")}`),
+              decodeFigures
+            )
       }))
     )
   )

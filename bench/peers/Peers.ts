@@ -12,13 +12,18 @@ import { Redlock } from "./redlock/Redlock.ts"
 import { type Figures, isInstalled, type RunRequest, type System, warmUpMillis } from "./System.ts"
 import { ZooKeeper } from "./zookeeper/ZooKeeper.ts"
 
+const openLoop = (rate: number) => ({ name: `${rate} locks per second`, workers: 0, connections: 50, hot: false, rate })
+
 /** The fleet is the primary load. Every system uses the same number of clients. */
 export const loads = {
   "fleet": { name: "256 clients", workers: 256, connections: 256, hot: false },
   "small-fleet": { name: "32 clients", workers: 32, connections: 32, hot: false },
   "contended": { name: "32 clients, one lock", workers: 32, connections: 32, hot: true },
   "single": { name: "1 client", workers: 1, connections: 1, hot: false },
-  "shared": { name: "256 workers, one connection", workers: 256, connections: 1, hot: false }
+  "shared": { name: "256 workers, one connection", workers: 256, connections: 1, hot: false },
+  "rate-20": openLoop(20),
+  "rate-200": openLoop(200),
+  "rate-1000": openLoop(1_000)
 }
 
 export type LoadKey = keyof typeof loads
@@ -97,7 +102,8 @@ const jitWarmUpSeconds = 4
 const connectSecondsMax = 120
 
 /** Adds the CPU time per cycle of the system's processes, including the cost of opening and closing connections. */
-const runOf = Effect.fnUntraced(function*({ name, pids, run }: System, request: RunRequest) {
+const runOf = Effect.fnUntraced(function*({ hasOpenLoop, name, pids, run }: System, request: RunRequest) {
+  if (request.rate !== undefined && hasOpenLoop !== true) return null
   const before = cpuMicrosOf(pids)
   const figures = yield* Effect.timeoutOrElse(run(request), {
     duration: (request.seconds + connectSecondsMax) * 1_000,

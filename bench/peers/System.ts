@@ -45,6 +45,8 @@ export interface RunRequest {
   readonly connections: number
   readonly seconds: number
   readonly hot: boolean
+  /** The arrivals per second of an open loop, which has no workers. */
+  readonly rate?: number
 }
 
 export interface System {
@@ -53,6 +55,8 @@ export interface System {
   readonly version?: string
   /** The server processes whose CPU time is measured. */
   readonly pids: ReadonlyArray<number>
+  /** Whether the load generator accepts a `rate`. */
+  readonly hasOpenLoop?: boolean
   /** Returns null for an unsupported load, such as a hot lock in a system whose waiters poll. */
   readonly run: (request: RunRequest) => Effect.Effect<Figures | null>
 }

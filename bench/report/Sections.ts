@@ -42,6 +42,7 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("restarts", figures.restarts, standing),
   ...section("reconnects", figures.reconnects, standing),
   ...section("peers", figures.peers, peers),
+  ...section("occasional", figures.occasional, occasional),
   // The table is on the summary page.
   ...figures.start === undefined ? [] : [["start", source(figures.start)] as const],
   ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
@@ -118,6 +119,18 @@ const cells = (runs: ReadonlyArray<Run>): ReadonlyArray<string> => {
     micros.length === 0 ? "" : number(spread(micros).median, 1)
   ]
 }
+
+const occasional = (rows: Results["occasional"]): string =>
+  `${versionsOf(rows)}\n\n` + table(
+    ["load", "system", "p50 ms", "p99 ms", "nodes' CPU %"],
+    rows.map(({ load, runs, system }) => [
+      load,
+      system,
+      figure(spread(runs.map(({ p50Ms }) => p50Ms)), 1),
+      figure(spread(runs.map(({ p99Ms }) => p99Ms)), 1),
+      number(spread(runs.map(({ cpuMicros, perSecond }) => (cpuMicros ?? Number.NaN) * perSecond / 10_000)).median, 0)
+    ])
+  )
 
 const picture = (name: string, shows: string) => `![${shows}](${name}.svg)`
 

@@ -25,7 +25,8 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
   return (name: string, more: ReadonlyArray<string> = []): System => ({
     name,
     pids,
-    run: ({ connections, hot, seconds, workers }) =>
+    hasOpenLoop: more.length === 0,
+    run: ({ connections, hot, rate = 0, seconds, workers }) =>
       // With plain transactions, waiters would have to poll.
       hot && more.length > 0
         ? Effect.succeed(null)
@@ -35,7 +36,8 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
           `-workers=${workers}`,
           `-connections=${connections}`,
           `-seconds=${seconds}`,
-          `-hot=${hot}`
+          `-hot=${hot}`,
+          `-rate=${rate}`
         ]).pipe(Effect.flatMap(decodeFigures))
   })
 })

@@ -1,4 +1,4 @@
-// A closed-loop load generator that locks and unlocks etcd's concurrency.Mutex, equivalent to the Holdfast workload.
+// A load generator that locks and unlocks etcd's concurrency.Mutex, equivalent to the Holdfast workload.
 // With -txn, a lock is one leased key that a transaction creates if absent and another deletes if owned, which is the
 // cheapest possible lock. Prints the results as JSON.
 package main
@@ -16,6 +16,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"holdfast/bench/peers/openloop"
 )
 
 type figures struct {
@@ -55,6 +57,26 @@ func ofTransaction(client *clientv3.Client, session *concurrency.Session, name s
 		}
 }
 
+// openLoop gives each client one session, which it keeps alive.
+func openLoop(clients []*clientv3.Client, rate float64, from, until time.Time) (millis []float64) {
+	sessions := make([]*concurrency.Session, len(clients))
+	for at, client := range clients {
+		session, err := concurrency.NewSession(client)
+		must(err)
+		defer session.Close()
+		sessions[at] = session
+	}
+	latencies := openloop.Run(rate, len(clients), from, until, func(client int, name string) func() {
+		lock, unlock := ofMutex(sessions[client], name)
+		must(lock())
+		return func() { must(unlock()) }
+	})
+	for _, latency := range latencies {
+		millis = append(millis, latency.Seconds()*1000)
+	}
+	return millis
+}
+
 func main() {
 	endpoints := flag.String("endpoints", "", "comma-separated host:port addresses")
 	workers := flag.Int("workers", 32, "number of concurrent workers")
@@ -62,6 +84,7 @@ func main() {
 	seconds := flag.Float64("seconds", 5, "measured duration, after the warm-up")
 	hot := flag.Bool("hot", false, "all workers contend for one lock")
 	txn := flag.Bool("txn", false, "use plain transactions instead of the mutex")
+	rate := flag.Float64("rate", 0, "arrivals per second in an open loop, instead of the workers")
 	flag.Parse()
 	// A client with several endpoints would connect to all of them, so each client gets one.
 	addresses := strings.Split(*endpoints, ",")
@@ -108,6 +131,9 @@ func main() {
 	}
 	group.Wait()
 	var millis []float64
+	if *rate > 0 {
+		millis = openLoop(clients, *rate, from, until)
+	}
 	for _, some := range all {
 		millis = append(millis, some...)
 	}

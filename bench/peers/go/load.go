@@ -1,4 +1,4 @@
-// The closed-loop load generator for Holdfast's Go package. Package.ts describes its input and output.
+// The load generator for Holdfast's Go package. Package.ts describes its input and output.
 package main
 
 import (
@@ -8,11 +8,13 @@ import (
 	"log"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"holdfast"
+	"holdfast/bench/peers/openloop"
 )
 
 func must(err error) {
@@ -39,7 +41,24 @@ func concurrently(count int, work func(index int)) {
 	group.Wait()
 }
 
-func run(nodes []string, workers, connections int, seconds float64, isHot bool) map[string]float64 {
+func closedLoop(clients []*holdfast.Client, workers int, isHot bool, from, until time.Time) []time.Duration {
+	latencies := make([][]time.Duration, workers)
+	concurrently(workers, func(worker int) {
+		name := fmt.Sprint("bench/", worker)
+		if isHot {
+			name = "bench/hot"
+		}
+		for time.Now().Before(until) {
+			latency := cycle(clients[worker%len(clients)], name)
+			if end := time.Now(); end.After(from) && end.Before(until) {
+				latencies[worker] = append(latencies[worker], latency)
+			}
+		}
+	})
+	return slices.Concat(latencies...)
+}
+
+func run(nodes []string, workers, connections int, seconds float64, load string) map[string]float64 {
 	clients := make([]*holdfast.Client, connections)
 	for index := range clients {
 		client, err := holdfast.New(holdfast.Config{Nodes: nodes})
@@ -50,20 +69,16 @@ func run(nodes []string, workers, connections int, seconds float64, isHot bool) 
 	defer concurrently(connections, func(index int) { must(clients[index].Close(context.Background())) })
 	from := time.Now().Add(time.Second + time.Duration(connections)*20*time.Millisecond) // See warmUpMillis.
 	until := from.Add(time.Duration(seconds * float64(time.Second)))
-	latencies := make([][]time.Duration, workers)
-	concurrently(workers, func(worker int) {
-		name := fmt.Sprint("bench/", worker)
-		if isHot {
-			name = "bench/hot"
-		}
-		for time.Now().Before(until) {
-			latency := cycle(clients[worker%connections], name)
-			if end := time.Now(); end.After(from) && end.Before(until) {
-				latencies[worker] = append(latencies[worker], latency)
-			}
-		}
-	})
-	sorted := slices.Concat(latencies...)
+	var sorted []time.Duration
+	if rate, err := strconv.ParseFloat(load, 64); err == nil {
+		sorted = openloop.Run(rate, connections, from, until, func(client int, name string) func() {
+			lock, err := clients[client].Acquire(context.Background(), name)
+			must(err)
+			return func() { must(lock.Release(context.Background())) }
+		})
+	} else {
+		sorted = closedLoop(clients, workers, load == "hot", from, until)
+	}
 	slices.Sort(sorted)
 	millis := func(quantile float64) float64 {
 		if len(sorted) == 0 {
@@ -82,10 +97,10 @@ func main() {
 	for {
 		var workers, connections int
 		var seconds float64
-		var locks string
-		if _, err := fmt.Scanln(&workers, &connections, &seconds, &locks); err != nil {
+		var load string
+		if _, err := fmt.Scanln(&workers, &connections, &seconds, &load); err != nil {
 			return
 		}
-		must(json.NewEncoder(os.Stdout).Encode(run(nodes, workers, connections, seconds, locks == "hot")))
+		must(json.NewEncoder(os.Stdout).Encode(run(nodes, workers, connections, seconds, load)))
 	}
 }

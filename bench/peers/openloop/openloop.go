@@ -1,0 +1,40 @@
+// Package openloop generates the load of a service far below saturation. Locks with new names arrive at random times,
+// however long the earlier ones take, and each is held briefly.
+package openloop
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+)
+
+const holdTime = 20 * time.Millisecond
+
+// An Acquire takes a free lock with one of the clients, and returns the function that releases it.
+type Acquire func(client int, name string) (release func())
+
+// Run returns the latencies of the acquires that began between from and until.
+func Run(perSecond float64, clients int, from, until time.Time, acquire Acquire) []time.Duration {
+	var (
+		group     sync.WaitGroup
+		mu        sync.Mutex
+		latencies []time.Duration
+	)
+	for at := time.Now(); at.Before(until); at = at.Add(time.Duration(rand.ExpFloat64() / perSecond * float64(time.Second))) {
+		time.Sleep(time.Until(at))
+		group.Go(func() {
+			start := time.Now()
+			release := acquire(rand.IntN(clients), fmt.Sprint("bench/", rand.Uint64()))
+			if latency := time.Since(start); start.After(from) {
+				mu.Lock()
+				latencies = append(latencies, latency)
+				mu.Unlock()
+			}
+			time.Sleep(holdTime)
+			release()
+		})
+	}
+	group.Wait()
+	return latencies
+}
