@@ -5,17 +5,20 @@
  */
 export { Api } from "./api/Api.ts"
 export {
+  Deadlock,
+  Forbidden,
   InvalidRequest,
   LockHeld,
   ModeConflict,
+  NodeTooOld,
   NoLeader,
   NotHolder,
   OutcomeUnknown,
   Overloaded,
   SessionExpired,
+  Unauthenticated,
   WaitTimeout
 } from "./api/Problems.ts"
-export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/ProblemsAfterFirstRelease.ts"
 export {
   type AcquireError,
   type AskError,

@@ -3,17 +3,20 @@
  * and contains no server code.
  */
 export {
+  Deadlock,
+  Forbidden,
   InvalidRequest,
   LockHeld,
   ModeConflict,
+  NodeTooOld,
   NoLeader,
   NotHolder,
   OutcomeUnknown,
   Overloaded,
   SessionExpired,
+  Unauthenticated,
   WaitTimeout
 } from "./api/Problems.ts"
-export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/ProblemsAfterFirstRelease.ts"
 export { LockLost, type LossReason, NoNodeAnswers, Unavailable } from "./client/ClientErrors.ts"
 export type { Freed } from "./client/ForceRelease.ts"
 export type {

@@ -12,8 +12,15 @@ import {
 } from "../access/AccessState.ts"
 import type { Fields } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
-import { bodyErrors, InvalidRequest, NodeTooOld, NotFound, unavailable, writeErrors } from "./Problems.ts"
-import { AccessRefused } from "./ProblemsAfterFirstRelease.ts"
+import {
+  AccessRefused,
+  bodyErrors,
+  InvalidRequest,
+  NodeTooOld,
+  NotFound,
+  unavailable,
+  writeErrors
+} from "./Problems.ts"
 
 const identities = Schema.optionalKey(Schema.Array(IdentityMapping))
 

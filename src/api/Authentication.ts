@@ -2,8 +2,7 @@
  * The middleware that authenticates the caller of every non-public endpoint. These endpoints can return 401 or 403.
  */
 import { HttpApiMiddleware } from "effect/http-api"
-import { unreadable } from "./Problems.ts"
-import { Forbidden, Unauthenticated } from "./ProblemsAfterFirstRelease.ts"
+import { Forbidden, Unauthenticated, unreadable } from "./Problems.ts"
 
 export class Authentication extends HttpApiMiddleware.Service<Authentication>()("api/Authentication", {
   error: [Unauthenticated, Forbidden, ...unreadable]

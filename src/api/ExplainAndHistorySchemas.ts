@@ -8,8 +8,7 @@ import { Schema } from "effect"
 import { losses, returns } from "../lock/EndReason.ts"
 import { LockMode, optionalAccount } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
-import { Holder } from "./Problems.ts"
-import { InCircle } from "./ProblemsAfterFirstRelease.ts"
+import { Holder, InCircle } from "./Problems.ts"
 import { Notice } from "./SessionEndpoints.ts"
 
 const Waiter = Schema.Struct({

@@ -21,13 +21,13 @@ import type { LockPage } from "../api/LockEndpoints.ts"
 import {
   type ChangeInProgress,
   type ChangeRefused,
+  type NotAllowed,
   type NotFound,
   OutcomeUnknown,
   type SnapshotFailed,
   type Unavailable,
   type Unreadable
 } from "../api/Problems.ts"
-import type { NotAllowed } from "../api/ProblemsAfterFirstRelease.ts"
 import {
   describeRpcError,
   isConnectionError,

@@ -6,8 +6,7 @@
  */
 import { Config, Context, Effect, Layer, type Scope, Stream } from "effect"
 import type { LockView } from "../api/LockEndpoints.ts"
-import type { InvalidRequest } from "../api/Problems.ts"
-import type { NotAllowed } from "../api/ProblemsAfterFirstRelease.ts"
+import type { InvalidRequest, NotAllowed } from "../api/Problems.ts"
 import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "./ClientErrors.ts"
 import { type ClientOptions, engineOf, type EngineOptions } from "./ClientOptions.ts"
 import * as Election from "./Election.ts"

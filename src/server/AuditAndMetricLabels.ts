@@ -5,7 +5,6 @@
  * cannot import this module, so its part of the table is in `node/tracing/SpanAttributeValues.ts`.
  */
 import type * as Problems from "../api/Problems.ts"
-import type * as ProblemsAfterFirstRelease from "../api/ProblemsAfterFirstRelease.ts"
 import type { NodeStatus } from "../node/NodeStatus.ts"
 import type { Operation, Requirement } from "./access/RequiredPermissions.ts"
 
@@ -85,7 +84,7 @@ type TagsOfClasses<Module> = {
   [Name in keyof Module]: Module[Name] extends new(...args: never) => { readonly _tag: infer Tag } ? Tag : never
 }[keyof Module]
 
-export type ProblemTag = TagsOfClasses<typeof Problems> | TagsOfClasses<typeof ProblemsAfterFirstRelease>
+export type ProblemTag = TagsOfClasses<typeof Problems>
 
 /**
  * The public name of each failure. Used in the audit log's `outcome` field and in the span attribute

@@ -1,7 +1,13 @@
 /** Tests when a session opens, renews and ends, to the millisecond, and which errors its requests retry. */
 import { assert, describe, expect, it, vi } from "@effect/vitest"
-import { InvalidRequest, NoLeader, OutcomeUnknown, SessionExpired } from "../../src/api/Problems.ts"
-import { Forbidden, Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
+import {
+  Forbidden,
+  InvalidRequest,
+  NoLeader,
+  OutcomeUnknown,
+  SessionExpired,
+  Unauthenticated
+} from "../../src/api/Problems.ts"
 import type { Call } from "../../src/client/engine/PendingCall.ts"
 import { holding, opened, ScriptedSession } from "./ScriptedSession.ts"
 

@@ -7,7 +7,7 @@ import { ConfigProvider, Effect, Fiber, FileSystem, Layer, Logger, Stream } from
 import { TestClock } from "effect/testing"
 import { readFile } from "node:fs/promises"
 import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
-import { Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
+import { Unauthenticated } from "../../src/api/Problems.ts"
 import type { Operation, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
 import { type AskError, NoAnswer, NoNodeAnswers } from "../../src/client/ClientErrors.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"

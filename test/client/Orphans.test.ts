@@ -3,8 +3,7 @@
  * because closing it would remove the orphans.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { InvalidRequest } from "../../src/api/Problems.ts"
-import { Forbidden, Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
+import { Forbidden, InvalidRequest, Unauthenticated } from "../../src/api/Problems.ts"
 import type { Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import { proxyRejection } from "../../src/client/ClientErrors.ts"
 import { makeManualEngine } from "./ManualEngine.ts"

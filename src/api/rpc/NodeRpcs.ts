@@ -16,13 +16,14 @@ import { LockPage } from "../LockEndpoints.ts"
 import {
   ChangeInProgress,
   ChangeRefused,
+  Forbidden,
   NoLeader,
   NotFound,
   OutcomeUnknown,
   Overloaded,
-  SnapshotFailed
+  SnapshotFailed,
+  Unauthenticated
 } from "../Problems.ts"
-import { Forbidden, Unauthenticated } from "../ProblemsAfterFirstRelease.ts"
 import { SessionPage } from "../SessionEndpoints.ts"
 
 const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown, Overloaded] as const

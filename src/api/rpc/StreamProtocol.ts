@@ -12,6 +12,7 @@ import { LockView } from "../LockEndpoints.ts"
 import { LossReport } from "../LossReport.ts"
 import {
   Deadlock,
+  Forbidden,
   InvalidRequest,
   LockHeld,
   ModeConflict,
@@ -22,9 +23,9 @@ import {
   Overloaded,
   RequestStale,
   SessionExpired,
+  Unauthenticated,
   WaitTimeout
 } from "../Problems.ts"
-import { Forbidden, Unauthenticated } from "../ProblemsAfterFirstRelease.ts"
 
 /** The fields of an acquire that an older node may not support. */
 export { newerParamNames } from "../../lock/AcquireParams.ts"

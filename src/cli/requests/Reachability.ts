@@ -3,7 +3,7 @@
  */
 import { Effect, Latch, Layer } from "effect"
 import type { HostAndPort } from "../../api/Address.ts"
-import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../api/Problems.ts"
 import { statusOf } from "../../client/AdminClient.ts"
 import { type NoAnswer, type NoNodeAnswers, unreachableError } from "../../client/ClientErrors.ts"
 import { ClientTransport } from "../../client/transport/ClientTransport.ts"

@@ -5,6 +5,7 @@ import { Cause } from "effect"
 import { forLock } from "../../access/PermissionHints.ts"
 import {
   Deadlock,
+  Forbidden,
   InvalidRequest,
   LockHeld,
   ModeConflict,
@@ -12,7 +13,6 @@ import {
   Overloaded,
   WaitTimeout
 } from "../../api/Problems.ts"
-import { Forbidden } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { type AcquireError, Unavailable } from "../ClientErrors.ts"
 import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockErrorMessages.ts"

@@ -5,7 +5,7 @@
 import { Context, type Effect, type Scope, type Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { SessionId } from "../../api/FieldSchemas.ts"
-import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../api/Problems.ts"
 import type { Group, Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer, NoNodeAnswers } from "../ClientErrors.ts"
 

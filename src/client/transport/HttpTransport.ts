@@ -7,7 +7,7 @@
  */
 import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, type Scope, Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
-import { isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import { isNotAllowed, type NotAllowed } from "../../api/Problems.ts"
 import type { Group, Operation } from "../../api/rpc/StreamProtocol.ts"
 import { CurrentHostNames } from "../../net/HostNames.ts"
 import { NodeVersion } from "../../older/client/NodeVersionTracker.ts"

@@ -3,7 +3,7 @@
  * reason and closes the connection, so the client reports a connection failure instead.
  */
 import { Effect } from "effect"
-import { isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import { isNotAllowed, type NotAllowed } from "../../api/Problems.ts"
 import { makeWarningDedup } from "../../transport/WarningDedup.ts"
 
 export const makeLegacyRejection = () => {

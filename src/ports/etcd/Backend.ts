@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import type { SecureRandom } from "effect/crypto"
 import type { Limits } from "../../api/Limits.ts"
-import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"

@@ -3,8 +3,16 @@
  * reworded, because etcd clients match them literally.
  */
 import { Effect } from "effect"
-import { InvalidRequest, NoLeader, OutcomeUnknown, Overloaded, SessionExpired } from "../../api/Problems.ts"
-import { isNotAllowed, type NotAllowed, Unauthenticated } from "../../api/ProblemsAfterFirstRelease.ts"
+import {
+  InvalidRequest,
+  isNotAllowed,
+  NoLeader,
+  type NotAllowed,
+  OutcomeUnknown,
+  Overloaded,
+  SessionExpired,
+  Unauthenticated
+} from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { KeysRejected } from "../../lock/keys/EtcdTxnSchemas.ts"
 import { restoreMessage } from "../../server/locks/PostRestoreDelay.ts"

@@ -1,8 +1,7 @@
 /**
  * Converts the results of a client stream to the outcomes of each version of the RPC stream protocol.
  */
-import { InvalidRequest, SessionExpired } from "../../api/Problems.ts"
-import { isNotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import { InvalidRequest, isNotAllowed, SessionExpired } from "../../api/Problems.ts"
 import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { StreamVersion } from "../../api/rpc/Wire.ts"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"

@@ -21,8 +21,7 @@ import type {
   RightsSet,
   WhoAmI
 } from "../../api/AccessEndpoints.ts"
-import { type NodeTooOld, NotFound, type Unavailable } from "../../api/Problems.ts"
-import { AccessRefused } from "../../api/ProblemsAfterFirstRelease.ts"
+import { AccessRefused, type NodeTooOld, NotFound, type Unavailable } from "../../api/Problems.ts"
 import type { ClusterKey } from "../../net/ClusterKeyFile.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"

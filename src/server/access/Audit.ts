@@ -8,7 +8,7 @@
 import { Clock, Effect, Exit, FiberSet, References } from "effect"
 import { anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../api/Problems.ts"
 import { operationNames, permissionNames, problemNames, type ProblemTag } from "../AuditAndMetricLabels.ts"
 import { countDenial, type DenialReason, Traffic } from "../metrics/TrafficCounters.ts"
 import { type Caller, CurrentCaller, tokenOf } from "./Caller.ts"

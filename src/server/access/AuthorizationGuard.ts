@@ -11,8 +11,14 @@ import { accountsMax, keysMax } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Permissions } from "../../access/Permissions.ts"
 import type { Consistency } from "../../api/FieldSchemas.ts"
-import type { NoLeader, Overloaded, Unreadable } from "../../api/Problems.ts"
-import { Forbidden, type NotAllowed, Unauthenticated } from "../../api/ProblemsAfterFirstRelease.ts"
+import {
+  Forbidden,
+  type NoLeader,
+  type NotAllowed,
+  type Overloaded,
+  Unauthenticated,
+  type Unreadable
+} from "../../api/Problems.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 import { nodeBehind, withDiagnosis } from "../locks/ErrorMapping.ts"

@@ -4,7 +4,7 @@
  * that was offline cannot be used to bypass authentication.
  */
 import { Effect } from "effect"
-import { AccessRefused } from "../../api/ProblemsAfterFirstRelease.ts"
+import { AccessRefused } from "../../api/Problems.ts"
 import type { KeyHolder } from "../../node/peers/MembersRequiringClusterKey.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
 

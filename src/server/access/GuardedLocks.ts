@@ -5,7 +5,7 @@
 import { Effect, FiberSet } from "effect"
 import type { Permissions } from "../../access/Permissions.ts"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
-import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/Problems.ts"
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
 import type { LockChange, TransactStep } from "../../lock/LockCommand.ts"

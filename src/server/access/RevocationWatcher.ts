@@ -4,7 +4,7 @@
  */
 import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../api/Problems.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { Caller, Credential } from "./Caller.ts"
 import type { Operation } from "./RequiredPermissions.ts"

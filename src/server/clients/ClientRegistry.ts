@@ -7,7 +7,7 @@
 import { Clock, Context, Effect, Layer } from "effect"
 import type { ClientConnection, ConnectionPage, Transport } from "../../api/ClientEndpoints.ts"
 import type { LossReport } from "../../api/LossReport.ts"
-import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../api/Problems.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { Guard } from "../access/AuthorizationGuard.ts"
 import { accountOf, type Caller, noCredentials } from "../access/Caller.ts"

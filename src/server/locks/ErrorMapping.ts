@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import * as Problems from "../../api/Problems.ts"
-import { Forbidden, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import { Forbidden, type NotAllowed } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import type { RequestFailed } from "../../node/NodeErrors.ts"

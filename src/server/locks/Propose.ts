@@ -4,8 +4,7 @@
  * The command proceeds even if the caller stops waiting. If the node shuts down first, the outcome is unknown.
  */
 import { Effect, type Tracer } from "effect"
-import type { Unavailable } from "../../api/Problems.ts"
-import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed, Unavailable } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { RequestId } from "../../lock/Identifiers.ts"
 import type { LockReply } from "../../lock/LockReply.ts"

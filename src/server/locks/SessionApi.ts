@@ -5,8 +5,14 @@
 import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Release } from "../../api/LockEndpoints.ts"
-import type { NodeTooOld, NotHolder, RequestStale, SessionExpired } from "../../api/Problems.ts"
-import { isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import {
+  isNotAllowed,
+  type NodeTooOld,
+  type NotAllowed,
+  type NotHolder,
+  type RequestStale,
+  type SessionExpired
+} from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { Renewal } from "../../api/SessionEndpoints.ts"
 import { CurrentCaller } from "../access/Caller.ts"

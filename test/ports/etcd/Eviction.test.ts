@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { Unauthenticated } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { Unauthenticated } from "../../../src/api/Problems.ts"
 import * as EtcdPort from "../../../src/ports/etcd/EtcdPort.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"

@@ -4,7 +4,7 @@
  */
 import { Effect, Redacted } from "effect"
 import * as Problems from "../../../src/api/Problems.ts"
-import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { Forbidden } from "../../../src/api/Problems.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
 import { FencingToken, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../../src/lock/LockReply.ts"

@@ -3,8 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
-import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { Forbidden, NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
 import { BatchQuota, ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
 import { batchCommandsMax } from "../../../src/ports/redis/CommandSequencer.ts"

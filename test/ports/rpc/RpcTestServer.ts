@@ -3,7 +3,7 @@
  */
 import { Effect, Layer } from "effect"
 import type { Status } from "../../../src/api/ClusterEndpoints.ts"
-import type { NotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../../src/api/Problems.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { type Options as TcpOptions, RpcPort } from "../../../src/ports/rpc/RpcListener.ts"
 import * as RpcServerLayer from "../../../src/ports/rpc/RpcServerLayer.ts"

@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger, References } from "effect"
 import { TestClock } from "effect/testing"
-import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { Forbidden } from "../../../src/api/Problems.ts"
 import { errorOf } from "../../../src/client/engine/CallErrors.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"

@@ -1,6 +1,6 @@
 /** A guard without keys. It allows everything, or denies everything with the given error. */
 import { Effect, Layer } from "effect"
-import type { NotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import type { NotAllowed } from "../../../src/api/Problems.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 
 export const layer = (refuses: NotAllowed | null = null) =>

@@ -2,7 +2,7 @@
 import { vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { Permissions } from "../../../src/access/Permissions.ts"
-import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { Forbidden } from "../../../src/api/Problems.ts"
 import type { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 
 type Service = Guard["Service"]

@@ -1,7 +1,7 @@
 /** An unauthenticated client can use little memory, and cannot keep connection slots from others. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { Unauthenticated } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { Unauthenticated } from "../../../src/api/Problems.ts"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"

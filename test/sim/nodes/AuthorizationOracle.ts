@@ -6,7 +6,7 @@
  * older than the node's state when the request arrived and, for a waiter, shortly before the grant.
  */
 import { Clock, Effect } from "effect"
-import { isNotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { isNotAllowed } from "../../../src/api/Problems.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { type Locks, makeLocks } from "../../../src/server/locks/Locks.ts"
 import type { AccountModel } from "./AccountModel.ts"
