@@ -115,7 +115,7 @@ const LoggedOut = Schema.Struct({ loggedOut: Schema.Literal(true) }).annotate({ 
 
 const Revoked = Schema.Struct({ revoked: Schema.Literal(true) }).annotate({ identifier: "Revoked" })
 
-const Stranger = Schema.Struct({
+const UnauthenticatedCaller = Schema.Struct({
   from: Schema.String,
   may: Schema.Array(Schema.String),
   lastAt: Schema.NullOr(Schema.String)
@@ -125,7 +125,7 @@ export const AccessView = Schema.Struct({
   closed: Schema.Boolean,
   nodeId: Schema.String,
   since: Schema.NullOr(Schema.String),
-  callers: Schema.Array(Stranger),
+  callers: Schema.Array(UnauthenticatedCaller),
   /** The public key hashes of this node's cluster keys, starting with the current key. Absent in earlier releases. */
   pins: Schema.optionalKey(Schema.Array(Schema.String)),
   /** Absent in earlier releases. */

@@ -8,7 +8,7 @@ import { Schema } from "effect"
 import { losses, returns } from "../lock/EndReason.ts"
 import { LockMode, optionalAccount } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
-import { Holder, InCircle } from "./Problems.ts"
+import { CycleStep, Holder } from "./Problems.ts"
 import { Notice } from "./SessionEndpoints.ts"
 
 const Waiter = Schema.Struct({
@@ -53,7 +53,7 @@ export const Explanation = Schema.Struct({
   queue: Schema.Array(Waiter),
   estimate: Estimate,
   notices: Schema.optionalKey(Schema.Array(Notice)),
-  circle: Schema.optionalKey(Schema.Array(InCircle)),
+  circle: Schema.optionalKey(Schema.Array(CycleStep)),
   waitingOn
 }).annotate({ identifier: "Explanation" })
 export type Explanation = typeof Explanation.Type

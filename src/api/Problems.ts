@@ -21,7 +21,7 @@ import { detail, kind, problems, type Slug } from "./ProblemKinds.ts"
 export { Holder, problems, type Slug }
 
 /** One step of a deadlock cycle: a client that holds or waits for the named lock, and is blocked by the next step. */
-export const InCircle = Schema.Struct({
+export const CycleStep = Schema.Struct({
   /** The lock's name. Both `name` and `label` are null if the caller is not permitted to read the lock. */
   name: Schema.NullOr(Schema.String),
   label: Schema.NullOr(Schema.String),
@@ -64,7 +64,7 @@ export class LockHeld extends HttpApiError.Problem<LockHeld>()("LockHeld", kind(
 export class WaitTimeout extends HttpApiError.Problem<WaitTimeout>()("WaitTimeout", kind("wait-timeout"), {
   detail: detail("The lock was not granted within `waitMs`, and the request has left the queue."),
   /** The wait-for cycle, if the lock's holders are waiting for locks that the caller holds. */
-  circle: Schema.optionalKey(Schema.Array(InCircle))
+  circle: Schema.optionalKey(Schema.Array(CycleStep))
 }) {}
 
 /**
@@ -234,7 +234,7 @@ export class InvalidRequest extends HttpApiError.Problem<InvalidRequest>()("Inva
 export class Deadlock extends HttpApiError.Problem<Deadlock>()("Deadlock", kind("deadlock"), {
   detail: detail("The lock's holders are waiting for locks that the caller holds. The request has left the queue."),
   /** The wait-for cycle, ending at the caller. */
-  circle: Schema.Array(InCircle)
+  circle: Schema.Array(CycleStep)
 }) {}
 
 /**

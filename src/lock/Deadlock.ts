@@ -12,13 +12,13 @@
  * declared a wait, or if it is being force-released.
  */
 import type { Claim } from "./Claim.ts"
-import type { InCircle } from "./LockReply.ts"
+import type { CycleStep } from "./LockReply.ts"
 
 /** Given a lock holder, returns the acquires in which the same caller is waiting for other locks. */
 type WaitsOf = (holder: Claim) => ReadonlyArray<Claim>
 
 /** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
-export const findDeadlock = (waiter: Claim, waitsOf: WaitsOf): ReadonlyArray<InCircle> | undefined => {
+export const findDeadlock = (waiter: Claim, waitsOf: WaitsOf): ReadonlyArray<CycleStep> | undefined => {
   const stuck = reachable(waiter, waitsOf)
   if (stuck === undefined) return undefined
   for (let before = -1; before !== stuck.size;) {
@@ -78,8 +78,8 @@ const findBlocker = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>)
 const isStuck = (holder: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): boolean =>
   waitsOf(holder).some((claim) => stuck.has(claim))
 
-const traceCycle = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): ReadonlyArray<InCircle> => {
-  const steps: Array<InCircle> = []
+const traceCycle = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): ReadonlyArray<CycleStep> => {
+  const steps: Array<CycleStep> = []
   const stepIndexes = new Map<Claim, number>()
   for (let at = waiter;;) {
     const cycleStart = stepIndexes.get(at)

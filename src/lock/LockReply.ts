@@ -50,12 +50,12 @@ export type Holder = typeof Holder.Type
  * One step of a wait-for cycle: a client that holds the named lock, or waits for it if `token` is null. This client is
  * blocked by the client in the next step.
  */
-export const InCircle = Schema.Struct({
+export const CycleStep = Schema.Struct({
   name: LockName,
   label: Schema.String,
   token: Schema.NullOr(FencingToken)
 })
-export type InCircle = typeof InCircle.Type
+export type CycleStep = typeof CycleStep.Type
 
 /** A revocation notice for one grant, as sent to its client. */
 export const Notice = Schema.Struct({
@@ -150,7 +150,7 @@ export const LockReply = Schema.TaggedUnion({
   /** The force-release needs a token, because the lock has several holders. */
   TokenNeeded: { holders: Count },
   /** The acquire is deadlocked: it cannot be granted unless a wait times out. */
-  Deadlock: { circle: Schema.Array(InCircle) },
+  Deadlock: { circle: Schema.Array(CycleStep) },
   /** The account has reached a limit. Nothing was changed. */
   LimitReached: { account: Schema.String, limit: Schema.Literals(["sessions", "locks", "waiters"]), max: Count },
   /**

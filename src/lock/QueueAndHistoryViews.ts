@@ -12,7 +12,7 @@ import { noticesForLock } from "./ForceReleaseRules.ts"
 import { Count, FencingToken, LockMode, type LockName, Ms, msWithWireName, Owner } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import * as LockReader from "./LockReader.ts"
-import { account, InCircle, Notice } from "./LockReply.ts"
+import { account, CycleStep, Notice } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { LockView } from "./LockView.ts"
 import { accountField, lockDelayLeft, withRenewals } from "./ReplyBuilders.ts"
@@ -44,7 +44,7 @@ export const LockExplanation = Schema.Struct({
   /** The grants that are being force-released; absent if there are none. */
   notices: Schema.optionalKey(Schema.Array(Notice)),
   /** The wait-for cycle, if part of the queue is deadlocked and can only time out. */
-  circle: Schema.optionalKey(Schema.Array(InCircle)),
+  circle: Schema.optionalKey(Schema.Array(CycleStep)),
   /** The chain of locks that this lock's holder is waiting for, if any (see `waitingOn`). */
   waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
 })

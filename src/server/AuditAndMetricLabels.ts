@@ -36,7 +36,7 @@ export const operationNames = {
   watch: "watch",
   sessions: "sessions",
   status: "status",
-  goesBackTo: "goesBackTo",
+  downgradeTarget: "goesBackTo",
   members: "members",
   view: "view",
   overview: "overview",
@@ -59,8 +59,8 @@ export const operationNames = {
   makeKey: "makeKey",
   setRights: "setRights",
   revoke: "revoke",
-  strangers: "strangers",
-  acts: "acts",
+  authenticationStatus: "strangers",
+  accessLog: "acts",
   closeAccess: "closeAccess",
   openAccess: "openAccess"
 } as const satisfies Record<Operation, string>

@@ -93,7 +93,7 @@ const services = Layer.mergeAll(Layer.provide(ClientStreams.layer, guardedLocks)
       }),
       unready: Effect.succeed(null),
       age: Effect.succeed(0),
-      goesBackTo: Effect.succeed(null)
+      downgradeTarget: Effect.succeed(null)
     })
   ),
   Layer.provideMerge(ClusterLocks.layer),

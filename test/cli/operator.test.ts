@@ -14,9 +14,11 @@ const call = (...args: ReadonlyArray<string>) =>
   Effect.flatMap(RpcTestServer.port, (port) => holdfast(...args, `--nodes=127.0.0.1:${port}`))
 
 /** Starts another fake node for the duration of the scope, and returns its port. */
-const portOf = (says: Exclude<RpcTestServer.Options["says"], undefined>, goesBackTo?: string) =>
+const portOf = (says: Exclude<RpcTestServer.Options["says"], undefined>, downgradeTarget?: string) =>
   Effect.flatMap(
-    Layer.build(Layer.fresh(RpcTestServer.layer({ says, ...(goesBackTo === undefined ? {} : { goesBackTo }) }))),
+    Layer.build(
+      Layer.fresh(RpcTestServer.layer({ says, ...(downgradeTarget === undefined ? {} : { downgradeTarget }) }))
+    ),
     (context) => Effect.provide(RpcTestServer.port, context)
   )
 

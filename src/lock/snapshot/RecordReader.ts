@@ -10,7 +10,7 @@ import { type AcquireParams, acquireParamsOf } from "../AcquireParams.ts"
 import { Claim, type Phase } from "../Claim.ts"
 import type { FencingToken, LockMode, LockName, RequestId, SessionHash } from "../Identifiers.ts"
 import { Lock } from "../Lock.ts"
-import type { Deadlock, InCircle } from "../LockReply.ts"
+import type { CycleStep, Deadlock } from "../LockReply.ts"
 import type { LockState } from "../LockState.ts"
 import { Session } from "../Session.ts"
 import type { Outcome, ReleaseOutcome } from "../SessionDedup.ts"
@@ -242,7 +242,7 @@ const readOutcome = (from: ByteReader): Outcome => {
 }
 
 const readCircle = (from: ByteReader): Deadlock["circle"] => {
-  const circle: Array<InCircle> = []
+  const circle: Array<CycleStep> = []
   for (let left = from.count(); left > 0; left--) {
     const [name, label, token] = [from.text() as LockName, from.text(), from.count() as FencingToken]
     circle.push({ name, label, token: token === 0 ? null : token })

@@ -186,8 +186,8 @@ const accessHandlers = (api: Api) =>
             Effect.as(access.revoke(account, null, query.now === "true"), revoked),
           revokeKey: ({ params: { account, key }, query }) =>
             Effect.as(access.revoke(account, key, query.now === "true"), revoked),
-          strangers: () => access.strangers,
-          acts: () => access.acts,
+          strangers: () => access.authenticationStatus,
+          acts: () => access.accessLog,
           close: () => Effect.as(access.closeAccess, { closed: true }),
           open: () => Effect.as(access.openAccess, { closed: false })
         }))

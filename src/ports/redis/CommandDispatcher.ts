@@ -7,7 +7,7 @@ import { withCredential } from "../../server/access/Caller.ts"
 import type { Pacer } from "../CpuPacer.ts"
 import { transactBatch } from "./Batch.ts"
 import { checkName } from "./ClientState.ts"
-import type { Budget } from "./CpuBudget.ts"
+import type { CpuBudget } from "./CpuBudget.ts"
 import * as DiscoveryReplies from "./DiscoveryReplies.ts"
 import {
   checkArity,
@@ -49,7 +49,7 @@ export interface DispatcherContext extends ServerContext {
 type Response = Effect.Effect<Reply | Pushes, RedisError>
 
 /** Compiles a validated command. Call it only once: commands such as `SELECT` take effect during compilation. */
-type Compile = (budget: Budget) => Program
+type Compile = (budget: CpuBudget) => Program
 
 /** A validated command that can share a commit with its neighbors. */
 export interface Prepared {
@@ -293,7 +293,7 @@ export class CommandDispatcher {
     return this.#transaction !== null && keys.every((key) => this.#watched.has(keyspace.lock(key)))
   }
 
-  #compileScript(name: string, [source = "", count, ...rest]: CommandArgs, budget: Budget): Program {
+  #compileScript(name: string, [source = "", count, ...rest]: CommandArgs, budget: CpuBudget): Program {
     const { client: { database }, nowMillis, onRejection, scripts } = this.#context
     const bySha = name.startsWith("EVALSHA")
     // Redis checks the length of a SHA-1 first.

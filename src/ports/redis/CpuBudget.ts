@@ -11,7 +11,7 @@ const commandStepsMax = 100_000
 export const stepsFor = (bytes: string): number => 1 + bytes.length / 16
 
 /** The budget for one execution of a command, including all scripts of a transaction and the reply. */
-export class Budget {
+export class CpuBudget {
   spent = 0
 
   spend(steps: number): void {

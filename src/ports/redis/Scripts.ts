@@ -3,7 +3,7 @@
  */
 import { Buffer } from "node:buffer"
 import { hash } from "node:crypto"
-import type { Budget } from "./CpuBudget.ts"
+import type { CpuBudget } from "./CpuBudget.ts"
 import { checkArity, orErrorReply, overLimit, parseInteger, type Rejection, UnknownCommand } from "./Errors.ts"
 import { keyCommands } from "./KeyCommands.ts"
 import { Script } from "./lua/Script.ts"
@@ -27,7 +27,7 @@ export class ScriptCache {
   #bytes = 0
 
   /** Compiles and caches a script, and returns its SHA-1. */
-  load(source: string, budget: Budget): string {
+  load(source: string, budget: CpuBudget): string {
     if (source.length > scriptBytesMax) throw overLimit(`${scriptBytesMax} bytes in a script`)
     const sha = hash("sha1", Buffer.from(source, "latin1"), "hex")
     if (this.#scripts.has(sha)) return sha

@@ -3,7 +3,7 @@
  * transaction. A subcommand is listed under its full name, such as `CLIENT SETNAME`.
  */
 import { checkName, type Client } from "./ClientState.ts"
-import type { Budget } from "./CpuBudget.ts"
+import type { CpuBudget } from "./CpuBudget.ts"
 import * as DiscoveryReplies from "./DiscoveryReplies.ts"
 import { syntaxError, UnknownCommand, wrongArity } from "./Errors.ts"
 import { defaultMasterName, type Failover, type Layout } from "./Failover.ts"
@@ -20,7 +20,10 @@ export interface ServerContext {
 }
 
 /** A command's arity, as in `COMMAND INFO`, and its handler. `args` excludes the command and subcommand names. */
-type ServerCommand = readonly [arity: number, run: (context: ServerContext, args: CommandArgs, budget: Budget) => Reply]
+type ServerCommand = readonly [
+  arity: number,
+  run: (context: ServerContext, args: CommandArgs, budget: CpuBudget) => Reply
+]
 
 const fromLayout = (reply: (layout: Layout) => Reply): ServerCommand[1] => ({ client, failover }) =>
   reply(failover.layout(client.local))

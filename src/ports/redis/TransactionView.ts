@@ -5,7 +5,7 @@
  * A lock whose state is unknown appears free. The caller then reads that lock and executes the command again.
  */
 import { Buffer, isUtf8 } from "node:buffer"
-import { Budget } from "./CpuBudget.ts"
+import { CpuBudget } from "./CpuBudget.ts"
 import { overLimit, Rejection, unsupported } from "./Errors.ts"
 
 export interface Held {
@@ -90,7 +90,7 @@ export const locksMax = 100
 export const tooManyLocks = overLimit(`${locksMax} locks in one command, script or transaction`)
 
 export class TransactionView {
-  readonly budget = new Budget()
+  readonly budget = new CpuBudget()
   /** Whether the command needs more lock state than the result of an acquire reveals, so the lock must be read. */
   needsRead = false
   /** Whether the command has read the fencing token of a grant that is not committed yet. */

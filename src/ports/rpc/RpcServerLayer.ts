@@ -63,11 +63,11 @@ const authentication = Layer.effect(
 
 const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
   const admin = yield* ClusterAdmin
-  const { goesBackTo, status } = yield* ClusterStatus
+  const { downgradeTarget, status } = yield* ClusterStatus
   const hints = yield* StatusHints
   return AdminRpcs.of({
     status: () => Effect.zipWith(status, hints.read, (common, extra) => ({ ...common, ...extra })),
-    goesBackTo: () => goesBackTo,
+    goesBackTo: () => downgradeTarget,
     members: () => admin.members,
     addMember: (member) => admin.addMember(member),
     removeMember: ({ nodeId }) => admin.removeMember(nodeId),

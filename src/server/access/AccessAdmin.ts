@@ -59,8 +59,8 @@ export class AccessAdmin extends Context.Service<AccessAdmin, {
     now: boolean
   ) => Effect.Effect<void, NotFound | NodeTooOld | Unavailable>
   /** Reports whether authentication is enabled, and lists the unauthenticated clients of this node. */
-  readonly strangers: Effect.Effect<AccessView>
-  readonly acts: Effect.Effect<ActsView>
+  readonly authenticationStatus: Effect.Effect<AccessView>
+  readonly accessLog: Effect.Effect<ActsView>
   /** Enables authentication: clients without a key get only the permissions of `anonymous`. */
   readonly closeAccess: Effect.Effect<void, AccessRefused | NodeTooOld | Unavailable>
   /** Disables authentication: clients without a key are treated as in a cluster without keys. */
@@ -120,13 +120,13 @@ const make = Effect.gen(function*() {
           change({ _tag: "SetRights", account, may, ...loggedLimits(limits) }),
           () => ({ account, may, ...limitsOf(node.access().account(account)) })
         ),
-    strangers: Effect.zipWith(
+    authenticationStatus: Effect.zipWith(
       node.status,
       keys,
       ({ nodeId }, keys) =>
-        authStatusView(nodeId, node.access().requiresAuthentication, guard.strangers(), keys, issuers)
+        authStatusView(nodeId, node.access().requiresAuthentication, guard.unauthenticatedCallers(), keys, issuers)
     ),
-    acts: Effect.sync(() => ({ acts: node.access().state.acts.map(accessLogEntryView) })),
+    accessLog: Effect.sync(() => ({ acts: node.access().state.acts.map(accessLogEntryView) })),
     closeAccess: withoutNotFound(
       enableAuthentication(node, clusterKeys !== null, (step) => commitAndApply(node, step))
     ),

@@ -47,7 +47,7 @@ const auditedPermissions: ReadonlySet<Requirement> = new Set<Requirement>([
   "cluster key"
 ])
 
-const readOnlyOperations: ReadonlySet<Operation> = new Set<Operation>(["accounts", "strangers", "acts"])
+const readOnlyOperations: ReadonlySet<Operation> = new Set<Operation>(["accounts", "authenticationStatus", "accessLog"])
 
 const isAudited = (operation: Operation): boolean =>
   auditedPermissions.has(required[operation]) && !readOnlyOperations.has(operation)

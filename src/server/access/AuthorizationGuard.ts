@@ -75,7 +75,7 @@ export class Guard extends Context.Service<Guard, {
    * Returns the unauthenticated callers that this node has seen. Returns null on a node without a cluster key, where
    * all callers are unauthenticated.
    */
-  readonly strangers: () => UnauthenticatedCallers | null
+  readonly unauthenticatedCallers: () => UnauthenticatedCallers | null
   /**
    * Prepares for authorizing a caller, and must run before the caller's first operation. Verifies the caller's identity
    * token, if any. If the key or identity is unknown, waits until this node knows all access changes made so far.
@@ -136,7 +136,7 @@ const make = Effect.gen(function*() {
     watchPermission: yield* makeRevocationWatcher(access, check, hasKey ? refresh : Effect.void),
     audit: (caller, entry) => void run(logAuditEntry(callerFields(access(), caller), entry)),
     lastUseOf: (key) => lastUses.get(key) ?? null,
-    strangers: () => unauthenticated,
+    unauthenticatedCallers: () => unauthenticated,
     catchUpFor: (caller) =>
       isExempt(caller) ? Effect.void : Effect.andThen(refreshUnlessFollowing, () => syncFor(caller))
   })

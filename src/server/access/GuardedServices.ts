@@ -101,7 +101,7 @@ const guardAdmin = (
 const guardStatus = (protect: Protect, status: ClusterStatus["Service"]): ClusterStatus["Service"] => ({
   ...status,
   status: protect("status", status.status),
-  goesBackTo: protect("goesBackTo", status.goesBackTo)
+  downgradeTarget: protect("downgradeTarget", status.downgradeTarget)
 })
 
 const guardView = (protect: Protect, view: DashboardOverview["Service"]): DashboardOverview["Service"] => ({
@@ -135,8 +135,8 @@ const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAd
     protect("makeKey", access.makeKey(key), (made) => ({ ...key, ...(made && { id: made.id, endsAt: made.endsAt }) })),
   setRights: (permissions) => protect("setRights", access.setRights(permissions), () => ({ ...permissions })),
   revoke: (account, key, now) => protect("revoke", access.revoke(account, key, now), () => ({ account, id: key, now })),
-  strangers: protect("strangers", access.strangers),
-  acts: protect("acts", access.acts),
+  authenticationStatus: protect("authenticationStatus", access.authenticationStatus),
+  accessLog: protect("accessLog", access.accessLog),
   closeAccess: protect("closeAccess", access.closeAccess),
   openAccess: protect("openAccess", access.openAccess)
 })

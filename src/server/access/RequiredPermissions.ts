@@ -49,7 +49,7 @@ export const required = {
   watch: "look",
   sessions: "see",
   status: "known",
-  goesBackTo: "known",
+  downgradeTarget: "known",
   members: "see",
   view: "see",
   overview: "see",
@@ -74,8 +74,8 @@ export const required = {
   makeKey: "admin",
   setRights: "admin",
   revoke: "admin",
-  strangers: "admin",
-  acts: "admin",
+  authenticationStatus: "admin",
+  accessLog: "admin",
   closeAccess: "admin",
   // Disabling authentication must not be possible with a stolen access key.
   openAccess: "cluster key"
@@ -96,7 +96,7 @@ export const isLocalRead = (operation: Operation): boolean => localReads.has(ope
 const localReads: ReadonlySet<Operation> = new Set([
   "watch",
   "status",
-  "goesBackTo",
+  "downgradeTarget",
   "members",
   "view",
   "overview",
@@ -112,8 +112,8 @@ const localReads: ReadonlySet<Operation> = new Set([
   "downloadSnapshot",
   "whoAmI",
   "accounts",
-  "strangers",
-  "acts"
+  "authenticationStatus",
+  "accessLog"
 ])
 
 /** Returns the permission that the caller lacks for a requirement, or null if the requirement is satisfied. */

@@ -16,7 +16,7 @@ export class ClusterStatus extends Context.Service<ClusterStatus, {
   /** The age of this node's state in milliseconds; 0 only while the state is current. */
   readonly age: Effect.Effect<number>
   /** The oldest release to which this node can be downgraded; null if there is none. */
-  readonly goesBackTo: Effect.Effect<string | null>
+  readonly downgradeTarget: Effect.Effect<string | null>
 }>()("server/ClusterStatus") {
   static readonly layer = Layer.effect(ClusterStatus, Effect.suspend(() => make))
 }
@@ -30,7 +30,7 @@ const make = Effect.gen(function*() {
       return leaderId !== null && isCaughtUp && stalled === null ? tooSlow : waitsFor ?? tooSlow ?? notReady
     }),
     age: Effect.map(node.status, ({ ageMillis }) => ageMillis),
-    goesBackTo: Effect.map(node.status, ({ stateFormat }) => oldestReleaseFor(stateFormat))
+    downgradeTarget: Effect.map(node.status, ({ stateFormat }) => oldestReleaseFor(stateFormat))
   })
 })
 

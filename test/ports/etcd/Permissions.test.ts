@@ -4,21 +4,21 @@ import { Effect } from "effect"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
-import { ClosedNode } from "../../server/access/SecuredNode.ts"
+import { SecuredNode } from "../../server/access/SecuredNode.ts"
 import { untilResult } from "../../support/Until.ts"
 import { enqueueRequest, mutexClient, queueOf } from "./support/Mutex.ts"
 import { open } from "./support/RawEtcd.ts"
 
 const clientOf = Effect.fnUntraced(function*(account: string, ...may: ReadonlyArray<string>) {
-  const { at, operator } = yield* ClosedNode
+  const { at, operator } = yield* SecuredNode
   const { id, key } = yield* operator.access.makeKey({ payload: { account, may } })
   return { ...yield* mutexClient(at.etcd, { token: key }), token: key, keyId: id }
 })
 
-layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd port with authentication", (it) => {
+layer(SecuredNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd port with authentication", (it) => {
   it.effect("a call without an access key is rejected before the client sends its body", () =>
     Effect.gen(function*() {
-      const { client } = yield* open((yield* ClosedNode).at.etcd)
+      const { client } = yield* open((yield* SecuredNode).at.etcd)
       const watch = client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse)
       assert.strictEqual((yield* Effect.promise(() => watch.ended)).status, statuses.unauthenticated)
     }))
@@ -65,7 +65,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etc
       yield* waiter.enqueue("lost")
       const count = Effect.map(holder.range(queueOf("lost")), ({ answer }) => answer!.count)
       assert.strictEqual(yield* count, 2)
-      yield* (yield* ClosedNode).operator.access.setRights({
+      yield* (yield* SecuredNode).operator.access.setRights({
         params: { account: "waiter" },
         payload: { may: ["look:lost"] }
       })
@@ -74,7 +74,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etc
 
   it.effect("a waiter whose lease is renewed with a new access key is removed when it loses its permission", () =>
     Effect.gen(function*() {
-      const { access } = (yield* ClosedNode).operator
+      const { access } = (yield* SecuredNode).operator
       const [holder, waiter] = [yield* clientOf("first", "acquire:moved"), yield* clientOf("moved", "acquire:moved")]
       yield* holder.enqueue("moved")
       yield* waiter.enqueue("moved")

@@ -128,7 +128,7 @@ export const layer = (
         status: Effect.succeed(status),
         unready: Effect.sync(() => ready ? null : "no leader"),
         age: Effect.succeed(ready ? 0 : 40_000),
-        goesBackTo: Effect.succeed(null)
+        downgradeTarget: Effect.succeed(null)
       })
     )
   )

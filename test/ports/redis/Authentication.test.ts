@@ -11,16 +11,16 @@ import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
-import { ClosedNode } from "../../server/access/SecuredNode.ts"
+import { SecuredNode } from "../../server/access/SecuredNode.ts"
 import { freePorts } from "../../support/FreePorts.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { until } from "../../support/Until.ts"
 import { open } from "./support/RawRedis.ts"
 
-layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Redis authentication", (it) => {
+layer(SecuredNode.layer, { excludeTestServices: true, timeout: 60_000 })("Redis authentication", (it) => {
   it.effect("the Redis port requires an access key as the password, with or without TLS", () =>
     Effect.gen(function*() {
-      const { at, keys } = yield* ClosedNode
+      const { at, keys } = yield* SecuredNode
       const port = Number(at.redis.split(":")[1])
       const key = keys.get("acquire:jobs/a") ?? ""
       for (const isEncrypted of [false, true]) {

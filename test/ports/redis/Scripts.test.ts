@@ -1,7 +1,7 @@
 /** The script cache, and how scripts handle rejections. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Budget } from "../../../src/ports/redis/CpuBudget.ts"
+import { CpuBudget } from "../../../src/ports/redis/CpuBudget.ts"
 import { ScriptCache } from "../../../src/ports/redis/Scripts.ts"
 import { cluster, connect } from "./support/MemoryPort.ts"
 
@@ -10,7 +10,7 @@ describe("The script cache", () => {
     "the script cache evicts the least recently used script when it exceeds its %s limit",
     (_, count, bytes) => {
       const cache = new ScriptCache()
-      const load = (number: number) => cache.load(`return ${number}`.padEnd(bytes), new Budget())
+      const load = (number: number) => cache.load(`return ${number}`.padEnd(bytes), new CpuBudget())
       const [used, unused] = [load(-1), load(-2)]
       for (let number = 0; number < count; number++) {
         load(number)
@@ -22,7 +22,7 @@ describe("The script cache", () => {
 
   it("a flush makes the whole size limit available again", () => {
     const cache = new ScriptCache()
-    const fill = () => Array.from({ length: 16 }, (_, at) => cache.load(`return ${at}`.padEnd(16_000), new Budget()))
+    const fill = () => Array.from({ length: 16 }, (_, at) => cache.load(`return ${at}`.padEnd(16_000), new CpuBudget()))
     fill()
     cache.flush()
     assert.isTrue(fill().every((sha) => cache.has(sha)))

@@ -23,7 +23,7 @@ export interface Options extends Partial<TcpOptions> {
   readonly locks?: Recorder
   readonly admin?: Partial<ClusterAdmin["Service"]>
   readonly says?: Partial<Status>
-  readonly goesBackTo?: string
+  readonly downgradeTarget?: string
   /** If set, every caller is rejected with this error. */
   readonly refuses?: NotAllowed
 }
@@ -32,7 +32,7 @@ export const layer = (
   {
     admin = {},
     eventLog = new EventLog(100, 0),
-    goesBackTo,
+    downgradeTarget,
     locks = makeRecorder(),
     recorder = makeAdminRecorder(),
     refuses,
@@ -50,7 +50,7 @@ export const layer = (
         status: Effect.succeed({ ...status, ...says }),
         unready: Effect.succeed(null),
         age: Effect.succeed(0),
-        goesBackTo: Effect.succeed(goesBackTo ?? null)
+        downgradeTarget: Effect.succeed(downgradeTarget ?? null)
       })
     )
   )

@@ -28,7 +28,7 @@ const live = GuardedServices.layer.pipe(
   Layer.provide([ClusterLocks.layer, AccessAdmin.layer, Layer.effect(Events, makeEvents(new EventLog(10, 0)))]),
   Layer.provide([
     Layer.sync(ClusterAdmin, () => makeAdmin(makeAdminRecorder())),
-    Layer.succeed(ClusterStatus, { age: unasked, status: unasked, unready: unasked, goesBackTo: unasked }),
+    Layer.succeed(ClusterStatus, { age: unasked, status: unasked, unready: unasked, downgradeTarget: unasked }),
     Layer.succeed(DashboardOverview, { view: unasked, overview: unasked, viewPast: unasked, overviewPast: unasked }),
     Layer.succeed(Metrics, { scrape: unasked })
   ]),
@@ -100,7 +100,12 @@ describe("The audit log", () => {
           yield* Stream.runDrain(yield* admin.downloadSnapshot)
           yield* admin.removeMember(NodeId.make("node3"))
           yield* Effect.flip(admin.removeMember(NodeId.make("last-voter")))
-          yield* Effect.all([access.accounts, access.acts, access.strangers.pipe(Effect.ignoreCause), admin.members])
+          yield* Effect.all([
+            access.accounts,
+            access.accessLog,
+            access.authenticationStatus.pipe(Effect.ignoreCause),
+            admin.members
+          ])
         }))
       }))
       const [made, freed, downloaded, removed, refused, ...others] = lines

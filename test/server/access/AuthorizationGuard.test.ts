@@ -23,7 +23,17 @@ const withKey = (key: string): Caller => ({ ...noCredentials, key, isPrivate: tr
 const operations = Object.entries(required) as ReadonlyArray<[Operation, Requirement]>
 
 const isForAdministrators = (operation: Operation) =>
-  ["accounts", "applyAccounts", "makeKey", "setRights", "revoke", "closeAccess", "openAccess", "strangers", "acts"]
+  [
+    "accounts",
+    "applyAccounts",
+    "makeKey",
+    "setRights",
+    "revoke",
+    "closeAccess",
+    "openAccess",
+    "authenticationStatus",
+    "accessLog"
+  ]
     .includes(operation)
 
 const tagOf = (guard: Guard["Service"], caller: Caller, operation: Operation) =>

@@ -15,7 +15,7 @@ export const layer = (refuses: NotAllowed | null = null) =>
     refundRate: () => {},
     audit: () => {},
     lastUseOf: () => null,
-    strangers: () => null,
+    unauthenticatedCallers: () => null,
     watchPermission: () => () => {},
     catchUpFor: () => Effect.void
   })

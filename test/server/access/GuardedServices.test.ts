@@ -33,10 +33,14 @@ const setUp = Effect.fnUntraced(function*(name: string, operation: unknown) {
   return { ...scripted, guarded: members.find((member) => member !== undefined && member !== operation) }
 })
 
-const localReads = ["members", "status", "goesBackTo", "view", "overview", "viewPast", "overviewPast", "scrape"]
+const localReads = ["members", "status", "downgradeTarget", "view", "overview", "viewPast", "overviewPast", "scrape"]
 
 it.effect.each([
-  ...[...localReads, "whoAmI", "accounts", "strangers", "acts"].map((name) => ({ name, isLocal: true, audit: [] })),
+  ...[...localReads, "whoAmI", "accounts", "authenticationStatus", "accessLog"].map((name) => ({
+    name,
+    isLocal: true,
+    audit: []
+  })),
   { name: "takeSnapshot", isLocal: true, audit: ["done"] },
   { name: "downloadSnapshot", isLocal: true, audit: ["begun"] },
   { name: "closeAccess", isLocal: false, audit: ["done"] },

@@ -158,7 +158,7 @@ describe("Keys and accounts", () => {
       apply({ _tag: "MakeKey", account: "other", may: ["see"], hash: "other", endsAt: null })
       const keys = ["worker", "other", "unknown"]
       for (const key of keys) guard.authorize({ ...withKey(key), from: key }, "get", "a")
-      expect(guard.strangers()?.callers).toMatchObject([{ from: "early" }, { from: "late" }])
+      expect(guard.unauthenticatedCallers()?.callers).toMatchObject([{ from: "early" }, { from: "late" }])
       expect(keys.map(guard.lastUseOf)).toEqual([20, 20, null])
     }))
 

@@ -5,7 +5,7 @@ import type { Message } from "../../../src/ports/etcd/grpc/Protobuf.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { open } from "../../ports/etcd/support/RawEtcd.ts"
-import { type ClosedNode, type Probes, toResult } from "./SecuredNode.ts"
+import { type Probes, type SecuredNode, toResult } from "./SecuredNode.ts"
 
 /** A lease that nobody has. */
 const id = 1n << 62n
@@ -45,7 +45,7 @@ const calls: Readonly<Record<string, Call>> = {
   LeaseRevoke: ["EndSession", "Lease/LeaseRevoke", Messages.LeaseRequest.encode({ id }), Messages.HeaderResponse]
 }
 
-export const overEtcd = ({ at }: ClosedNode["Service"]): Probes =>
+export const overEtcd = ({ at }: SecuredNode["Service"]): Probes =>
   Object.fromEntries(
     Object.entries(calls).map(([name, [does, path, said, answer]]) => {
       const ask = Effect.fnUntraced(

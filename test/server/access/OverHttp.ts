@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { Api } from "../../../src/api/Api.ts"
 import type { ApiClient } from "../../../src/client/transport/HttpOperations.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
-import { type ClosedNode, type Probes, toResult } from "./SecuredNode.ts"
+import { type Probes, type SecuredNode, toResult } from "./SecuredNode.ts"
 
 type Endpoint = { [Group in keyof ApiClient]: `${Group}.${keyof ApiClient[Group] & string}` }[keyof ApiClient]
 
@@ -71,8 +71,8 @@ const endpointsWith = (session: string): Readonly<Record<Endpoint, Case>> => ({
   "access.setRights": ["setRights", { may: ["see"] }],
   "access.revoke": ["revoke"],
   "access.revokeKey": ["revoke"],
-  "access.strangers": ["strangers"],
-  "access.acts": ["acts"],
+  "access.strangers": ["authenticationStatus"],
+  "access.acts": ["accessLog"],
   "access.close": ["closeAccess"],
   "access.open": ["openAccess"],
   "health.alive": [null],
@@ -89,7 +89,7 @@ const routes = Object.values(Api.groups).flatMap(({ endpoints, identifier }) =>
 /** This query turns a list into a search. */
 const searched: Case = ["search", "?prefix=jobs/&contains=a"]
 
-export const overHttp = ({ at, session }: ClosedNode["Service"]): Probes => {
+export const overHttp = ({ at, session }: SecuredNode["Service"]): Probes => {
   const all = routes.flatMap(([endpoint, route]) => {
     const usual = [endpoint, route, endpointsWith(session)[endpoint]] as const
     return endpoint === "locks.list" ? [usual, [`${endpoint}, searched`, route, searched] as const] : [usual]

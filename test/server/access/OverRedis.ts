@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { open } from "../../ports/redis/support/RawRedis.ts"
-import { type ClosedNode, type Probes, toResult } from "./SecuredNode.ts"
+import { type Probes, type SecuredNode, toResult } from "./SecuredNode.ts"
 
 const release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
 
@@ -17,7 +17,7 @@ const commands: Readonly<Record<string, readonly [does: Operation, ...command: R
   EVAL: ["get", "EVAL", release, "1", "jobs/a", "v"]
 }
 
-export const overRedis = ({ at }: ClosedNode["Service"]): Probes =>
+export const overRedis = ({ at }: SecuredNode["Service"]): Probes =>
   Object.fromEntries(
     Object.entries(commands).map(([name, [does, ...command]]) => {
       const ask = Effect.fnUntraced(function*(key: string | null) {

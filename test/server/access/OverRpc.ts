@@ -4,7 +4,7 @@ import { RpcClient, type RpcGroup, RpcMiddleware } from "effect/rpc"
 import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
 import { protocolTo, type RpcNode } from "../../../src/client/RpcNodeConnection.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
-import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.ts"
+import { type Probes, proofsBy, type SecuredNode, toResult } from "./SecuredNode.ts"
 
 type Call = RpcGroup.Rpcs<typeof NodeRpcs>["_tag"]
 
@@ -16,7 +16,7 @@ const page = { limit: 10, consistency: "linearizable" } as const
 
 const calls: Readonly<Record<Call, Case>> = {
   status: ["status", (node) => node.status()],
-  goesBackTo: ["goesBackTo", (node) => node.goesBackTo()],
+  goesBackTo: ["downgradeTarget", (node) => node.goesBackTo()],
   members: ["members", (node) => node.members()],
   addMember: ["addMember", (node) => node.addMember({ nodeId: "solo" as never, raft: "127.0.0.1:1" as never })],
   removeMember: ["removeMember", (node) => node.removeMember(absent)],
@@ -36,7 +36,7 @@ const calls: Readonly<Record<Call, Case>> = {
 /** A client of release 0.1.0, which does not send the `words` header. */
 export const old = RpcMiddleware.layerClient(RpcAuthentication, ({ next, request }) => next(request))
 
-export const overRpc = (node: ClosedNode["Service"], identified = RpcAuthentication.layerClient): Probes =>
+export const overRpc = (node: SecuredNode["Service"], identified = RpcAuthentication.layerClient): Probes =>
   Object.fromEntries(
     Object.entries(calls).map(([call, [does, ask]]) => {
       const asked = Effect.gen(function*() {

@@ -5,7 +5,7 @@ import type * as StreamProtocol from "../../../src/api/rpc/StreamProtocol.ts"
 import type { StreamVersion } from "../../../src/api/rpc/Wire.ts"
 import { open } from "../../../src/client/transport/StreamProtocolClient.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
-import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.ts"
+import { type Probes, proofsBy, type SecuredNode, toResult } from "./SecuredNode.ts"
 
 type Case<Tag> = readonly [
   does: Operation | null,
@@ -27,7 +27,7 @@ const operations: { readonly [Tag in StreamProtocol.Operation["_tag"]]: Case<Tag
   Free: ["free", { lock, token: 999, withinMs: 0, label: "", scope: "lock" }]
 }
 
-export const overConversations = (node: ClosedNode["Service"], version: StreamVersion = 2): Probes =>
+export const overConversations = (node: SecuredNode["Service"], version: StreamVersion = 2): Probes =>
   Object.fromEntries(
     Object.entries(operations).map(([tag, [does, fields]]) => {
       const operation = { _tag: tag, id: 1, ...fields } as StreamProtocol.Operation

@@ -2,13 +2,13 @@
 import { Effect } from "effect"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { connect, type Item } from "../../ports/http/streaming/RawWebSocket.ts"
-import { type ClosedNode, type Probes, toResult } from "./SecuredNode.ts"
+import { type Probes, type SecuredNode, toResult } from "./SecuredNode.ts"
 
 const name = "jobs/a"
 
 const denials = new Map<unknown, string>([[401, "Unauthenticated"], [403, "Forbidden"]])
 
-export const overWebSocket = ({ at, session }: ClosedNode["Service"]): Probes => {
+export const overWebSocket = ({ at, session }: SecuredNode["Service"]): Probes => {
   const requests: Record<string, readonly [Operation, Item]> = {
     ping: ["whoAmI", {}],
     open: ["OpenSession", { ttlMs: 5_000 }],

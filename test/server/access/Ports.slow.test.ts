@@ -14,7 +14,7 @@ import { overRedis } from "./OverRedis.ts"
 import { old, overRpc } from "./OverRpc.ts"
 import { overConversations } from "./OverStreams.ts"
 import { overWebSocket } from "./OverWebSocket.ts"
-import { ClosedNode, kinds, type Probe, type Result } from "./SecuredNode.ts"
+import { kinds, type Probe, type Result, SecuredNode } from "./SecuredNode.ts"
 
 const ports = {
   "HTTP": overHttp,
@@ -32,7 +32,7 @@ const expected = (kind: string, does: Operation | null): Result["refusal"] => {
 
 /** The strings that a response must not contain. An account may see the members, and the locks that it may read. */
 const secretsFor = (
-  { at, session }: ClosedNode["Service"],
+  { at, session }: SecuredNode["Service"],
   kind: string,
   does: Operation | null
 ): ReadonlyArray<string> => {
@@ -41,15 +41,15 @@ const secretsFor = (
   return does !== null && ["look", "acquire", "free"].includes(required[does]) ? [session, "unseen-lock"] : [session]
 }
 
-const leakedSecrets = (node: ClosedNode["Service"], kind: string, does: Operation | null, said: string) =>
+const leakedSecrets = (node: SecuredNode["Service"], kind: string, does: Operation | null, said: string) =>
   secretsFor(node, kind, does).filter((secret) => said.includes(secret))
 
-layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authorization on every port", (it) => {
+layer(SecuredNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authorization on every port", (it) => {
   for (const [port, probesOf] of Object.entries(ports)) {
     for (const [kind, keyFor] of Object.entries(kinds)) {
       it.effect(`over ${port}, a caller with ${kind} gets only what it is allowed, and no secrets`, () =>
         Effect.gen(function*() {
-          const node = yield* ClosedNode
+          const node = yield* SecuredNode
           const ask = Effect.fnUntraced(function*([name, { ask, does }]: readonly [string, Probe]) {
             const key = keyFor(node, does === null ? "known" : required[does])
             if (key === undefined) return []
@@ -70,7 +70,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authori
 
   it.effect("clients of release 0.1.0 are denied without errors that they cannot decode", () =>
     Effect.gen(function*() {
-      const node = yield* ClosedNode
+      const node = yield* SecuredNode
       const refusals = [
         [overRpc(node, old), "RpcClientError"],
         [overConversations(node, 1), "\"field\":\"key\""]
@@ -86,7 +86,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authori
 
   it.effect("pages and invalid requests reveal no secrets", () =>
     Effect.gen(function*() {
-      const node = yield* ClosedNode
+      const node = yield* SecuredNode
       const paths = [...Dashboard.routes, TutorialRoute.route, ProblemPages.route].map(({ path }) =>
         path.replace(":file", "main.js").replace(":slug", "forbidden")
       )
@@ -107,19 +107,19 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authori
   it.effect("an account's session still holds its lock after all requests by other callers", () =>
     Effect.gen(function*() {
       // All earlier requests targeted this session and its lock.
-      const { operator } = yield* ClosedNode
+      const { operator } = yield* SecuredNode
       const { holders } = yield* operator.locks.getNamed({ query: { name: "jobs/a", consistency: "linearizable" } })
       assert.deepStrictEqual(holders.map(({ account, token }) => [account, token]), [["unseen-account", 1]])
     }))
 
   it.effect("the cluster key can disable authentication", () =>
     Effect.gen(function*() {
-      const { operator } = yield* ClosedNode
+      const { operator } = yield* SecuredNode
       assert.deepStrictEqual(yield* operator.access.open(), { closed: false })
     }))
 
   it.effect("every operation in the permission table has been tested", () =>
-    Effect.map(ClosedNode, (node) => {
+    Effect.map(SecuredNode, (node) => {
       const asked = new Set(Object.values(ports).flatMap((of) => Object.values(of(node)).map(({ does }) => does)))
       // These are not available over HTTP or RPC.
       const inside = ["SetValue", "holders", "Transact", "TransactBatch", "keys", "KeyTxn", "readKeys"]

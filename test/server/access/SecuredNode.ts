@@ -36,7 +36,7 @@ export const toResult = ([refusal, said]: readonly [tag: unknown, said: string])
   said
 })
 
-export class ClosedNode extends Context.Service<ClosedNode, {
+export class SecuredNode extends Context.Service<SecuredNode, {
   readonly at: RealNode.RealNode["Service"]
   readonly rpc: HostAndPort
   /** The pin of the cluster key. */
@@ -49,8 +49,8 @@ export class ClosedNode extends Context.Service<ClosedNode, {
   readonly session: string
   readonly wrongKey: string
   readonly revokedKey: string
-}>()("test/server/access/ClosedNode") {
-  static readonly layer = Layer.effect(ClosedNode, Effect.suspend(() => make))
+}>()("test/server/access/SecuredNode") {
+  static readonly layer = Layer.effect(SecuredNode, Effect.suspend(() => make))
 }
 
 const make = Effect.gen(function*() {
@@ -85,7 +85,7 @@ const make = Effect.gen(function*() {
   yield* operator.access.revoke({ params: { account: "former" }, query: {} })
   const wrongKey = formatKey(makeKey(randomBytes(16), key.pin))
   const rpc = Option.getOrThrow(parseAddress(at.rpc))
-  return ClosedNode.of({
+  return SecuredNode.of({
     at,
     rpc,
     pin: key.pin,
@@ -98,12 +98,12 @@ const make = Effect.gen(function*() {
 }).pipe(Effect.orDie)
 
 /** Runs an effect as a Holdfast client with this key, or without one. */
-export const proofsBy = ({ pin }: ClosedNode["Service"], key: string | null) =>
+export const proofsBy = ({ pin }: SecuredNode["Service"], key: string | null) =>
   Effect.provideService(CurrentCredentials, Effect.succeed(key === null ? [] : [{ pin, key, own: null }]))
 
 /** Each kind of key, for an operation that requires the given permission. Undefined if no such key can exist. */
 export const kinds: Readonly<
-  Record<string, (node: ClosedNode["Service"], right: Requirement) => string | null | undefined>
+  Record<string, (node: SecuredNode["Service"], right: Requirement) => string | null | undefined>
 > = {
   "no key": () => null,
   "a wrong key": ({ wrongKey }) => wrongKey,

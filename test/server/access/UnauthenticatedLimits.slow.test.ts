@@ -24,10 +24,10 @@ describe("An unauthenticated client", () => {
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const length of ["content-length: 900000", "transfer-encoding: chunked"]) {
-        const stranger = yield* open(port)
+        const anonymousClient = yield* open(port)
         let heard = ""
-        stranger.on("data", (bytes) => heard += String(bytes))
-        stranger.write(heads(length))
+        anonymousClient.on("data", (bytes) => heard += String(bytes))
+        anonymousClient.write(heads(length))
         yield* untilTrue(() => heard !== "")
         assert.match(heard, /^HTTP\/1\.1 401 /)
       }
@@ -40,30 +40,32 @@ describe("An unauthenticated client", () => {
       for (
         const bytes of [[...streamPreamble(2), ...length], [...preamble, ...new Uint8Array(20_000).fill(1, 0, 1)]]
       ) {
-        const stranger = yield* openRpc(port)
-        stranger.socket.write(Uint8Array.from(bytes))
-        yield* untilTrue(stranger.isEnded)
-        assert.isFalse(stranger.received().includes("node2"))
+        const anonymousClient = yield* openRpc(port)
+        anonymousClient.socket.write(Uint8Array.from(bytes))
+        yield* untilTrue(anonymousClient.isEnded)
+        assert.isFalse(anonymousClient.received().includes("node2"))
       }
     }).pipe(Effect.scoped, served({})))
 
   it.live("an unauthenticated client is evicted at the connection limit", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
-      const strangers = yield* Effect.replicateEffect(openAsClient(port), 10)
-      yield* untilTrue(() => strangers.every(({ received }) => received().length > 0))
+      const anonymousClients = yield* Effect.replicateEffect(openAsClient(port), 10)
+      yield* untilTrue(() => anonymousClients.every(({ received }) => received().length > 0))
       yield* Effect.sleep("100 millis")
       const late = yield* openAsClient(port)
       late.ask("members")
       yield* untilTrue(() => late.received().includes("node2"))
-      assert.isTrue(strangers.some(({ isEnded }) => isEnded()))
+      assert.isTrue(anonymousClients.some(({ isEnded }) => isEnded()))
     }).pipe(Effect.scoped, served({ connectionsMax: 10 })))
 
   it.live("an unauthenticated client cannot keep a slot by not reading its responses", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const strangers = yield* Effect.replicateEffect(open(port), 10)
-      for (const stranger of strangers) stranger.pause().write("GET /learn HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100))
+      const anonymousClients = yield* Effect.replicateEffect(open(port), 10)
+      for (const anonymousClient of anonymousClients) {
+        anonymousClient.pause().write("GET /learn HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100))
+      }
       yield* Effect.sleep("200 millis")
       const answer = yield* untilResult(send(port, { target: "/healthz" }), ({ status }) => status === 200)
       assert.strictEqual(answer.status, 200)
@@ -72,11 +74,11 @@ describe("An unauthenticated client", () => {
   it.live("an unauthenticated client cannot keep a slot by sending nothing", () =>
     Effect.gen(function*() {
       const [http, rpc] = [yield* HttpTestServer.port, yield* RpcTestServer.port]
-      const strangers = yield* Effect.forEach([http, rpc], (port) => Effect.replicateEffect(open(port), 10))
-      for (const stranger of strangers.flat()) stranger.resume()
+      const anonymousClients = yield* Effect.forEach([http, rpc], (port) => Effect.replicateEffect(open(port), 10))
+      for (const anonymousClient of anonymousClients.flat()) anonymousClient.resume()
       yield* Effect.sleep("1100 millis")
       yield* Effect.forEach([http, rpc], open)
-      yield* untilTrue(() => strangers.flat().every(({ closed }) => closed))
+      yield* untilTrue(() => anonymousClients.flat().every(({ closed }) => closed))
       assert.strictEqual((yield* send(http, { target: "/healthz" })).status, 200)
     }).pipe(
       Effect.scoped,

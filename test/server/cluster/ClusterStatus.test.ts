@@ -43,11 +43,11 @@ it.effect.each([[null, []], ["c1", ["c1"]]] as const)(
     })
 )
 
-it.effect("goesBackTo is the oldest release that can read the node's state format, or null", () =>
+it.effect("downgradeTarget is the oldest release that can read the node's state format, or null", () =>
   Effect.gen(function*() {
     const releaseWith = (stateFormat: number) => {
       const layer = layerWith({ status: Effect.succeed({ stateFormat }) })
-      return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), layer)
+      return Effect.provide(Effect.flatMap(ClusterStatus, ({ downgradeTarget }) => downgradeTarget), layer)
     }
     const unreleased = earlierReleases.at(-1)!.lockSnapshot + 1
     assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5, 6, unreleased], releaseWith), [

@@ -1,7 +1,7 @@
 /**
  * A client's script, compiled once and run for each call. Converts between Redis replies and Lua values.
  */
-import type { Budget } from "../CpuBudget.ts"
+import type { CpuBudget } from "../CpuBudget.ts"
 import { unsupported } from "../Errors.ts"
 import { MapReply, nullArray, RedisError, type Reply, Status } from "../Reply.ts"
 import type { Protocol } from "../Resp.ts"
@@ -13,7 +13,7 @@ import { type Runtime, ScriptError, Table, toInteger, toText, type Value } from 
 interface Invocation {
   readonly keys: ReadonlyArray<string>
   readonly args: ReadonlyArray<string>
-  readonly budget: Budget
+  readonly budget: CpuBudget
   /** Runs a Redis command. The script can catch an error that is returned, but not an error that is thrown. */
   readonly call: (words: ReadonlyArray<string>) => Reply
 }

@@ -1,7 +1,7 @@
 /**
  * Lua values, and their conversions as Lua 5.1 defines them.
  */
-import type { Budget } from "../CpuBudget.ts"
+import type { CpuBudget } from "../CpuBudget.ts"
 import type { Protocol } from "../Resp.ts"
 
 export type Value = undefined | boolean | number | string | Table | LuaFunction
@@ -10,7 +10,7 @@ export type LuaFunction = (args: Values, runtime: Runtime) => Values
 
 /** The state of one execution of a script. */
 export interface Runtime {
-  readonly budget: Budget
+  readonly budget: CpuBudget
   readonly global: (name: string) => Value
   /** Runs a Redis command. An error is returned as a table with the field `err`. */
   readonly redisCall: (words: ReadonlyArray<string>) => Value
@@ -68,7 +68,7 @@ export class Table {
   }
 
   /** Returns the number of values before the first nil. For a table with gaps, real Lua may stop at any gap. */
-  length(budget: Budget): number {
+  length(budget: CpuBudget): number {
     while (this.#fields.has(this.#knownLength + 1)) {
       budget.spend(0.25)
       this.#knownLength += 1

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { Budget } from "../../../../src/ports/redis/CpuBudget.ts"
+import { CpuBudget } from "../../../../src/ports/redis/CpuBudget.ts"
 import { Script } from "../../../../src/ports/redis/lua/Script.ts"
 import { RedisError } from "../../../../src/ports/redis/Reply.ts"
 import { encode } from "../../../../src/ports/redis/Resp.ts"
@@ -15,7 +15,7 @@ import { decode, open, type WireReply } from "../support/RawRedis.ts"
 
 /** Returns the encoded reply. Any exception other than a `RedisError` fails the test. */
 const runEncoded = (source: string): string => {
-  const budget = new Budget()
+  const budget = new CpuBudget()
   try {
     const call = () => new RedisError("ERR unknown command")
     const reply = new Script(source).run({ keys: ["k"], args: ["v"], budget, call })
