@@ -206,5 +206,5 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
   }
 }
 
-/** A `LockClient` layer built on the client engine from the Effect context. */
-export const fromEngine = Layer.effect(LockClient, Effect.map(Client, make))
+/** A `LockClient` layer for the engine in the context. It is fresh, because each engine needs its own client. */
+export const fromEngine = Layer.fresh(Layer.effect(LockClient, Effect.map(Client, make)))

@@ -1,6 +1,6 @@
 /** A client whose options come from `Config`. */
 import { assert, layer } from "@effect/vitest"
-import { Config, ConfigProvider, Effect, Layer } from "effect"
+import { Config, ConfigProvider, Context, Effect, Layer } from "effect"
 import { LockClient } from "../../src/client/LockClient.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 
@@ -26,6 +26,17 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("LockClien
     Effect.gen(function*() {
       const nodes = Config.succeed([`http://${(yield* RealNode.RealNode).http}`])
       assert.isString(yield* labelWith({ HOLDFAST_NODES: "malformed" }, { nodes }))
+    }))
+
+  it.effect("two layers in one memo map create two clients", () =>
+    Effect.gen(function*() {
+      const nodes = [(yield* RealNode.RealNode).rpc]
+      const [memoMap, scope] = [yield* Layer.makeMemoMap, yield* Effect.scope]
+      const build = (label: string) => Layer.buildWithMemoMap(LockClient.layerRpc({ nodes, label }), memoMap, scope)
+      yield* build("first")
+      const locks = Context.get(yield* build("second"), LockClient)
+      const { holders } = yield* locks.withLock("a")(locks.get("a"))
+      assert.strictEqual(holders[0]?.label, "second")
     }))
 
   it.effect("without nodes, the layer fails with a `ConfigError` that names the variable", () =>
