@@ -62,7 +62,7 @@ const layers: ReadonlyArray<Layer> = [
   { name: "ports", may: [`^src/(${belowNode}|api|node|server)/`], why: "ports translate protocols into service calls" },
   {
     name: "testing",
-    may: ["^src/(data|client|server|api|node|lock|access|ports/rpc|transport/keys)/"],
+    may: ["^src/(data|client|server|api|node|lock|access|ports/rpc|transport/keys)/", "^src/net/ClientMemory\\.ts$"],
     why: "the in-memory cluster is assembled from the production parts"
   },
   {

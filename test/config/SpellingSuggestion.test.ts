@@ -1,3 +1,4 @@
+/** The suggestion for a misspelled name. */
 import { expect, it } from "vitest"
 import { nearestOf } from "../../src/config/SpellingSuggestion.ts"
 
