@@ -79,13 +79,12 @@ const suppressSqliteWarning = () => {
 }
 
 /**
- * A compile cache directory that only this user can write to, because write access allows code execution as this user.
- * Null if there is none, as for a service without a home directory.
+ * Creates a cache directory that only this user can write to, because write access allows code execution as this user.
+ * Returns null if that is impossible, as for a service without a home directory.
  */
-const privateCache = () => {
+const privateCache = (/** @type {() => string} */ locate) => {
   try {
-    const { LOCALAPPDATA, XDG_CACHE_HOME } = process.env
-    const folder = join(XDG_CACHE_HOME || LOCALAPPDATA || join(homedir(), ".cache"), "holdfast")
+    const folder = locate()
     mkdirSync(folder, { recursive: true, mode: 0o700 })
     const { mode, uid } = lstatSync(folder)
     // Windows has a different permission model.
@@ -94,6 +93,11 @@ const privateCache = () => {
   } catch {
     return null
   }
+}
+
+const defaultCache = () => {
+  const { LOCALAPPDATA, XDG_CACHE_HOME } = process.env
+  return join(XDG_CACHE_HOME || LOCALAPPDATA || join(homedir(), ".cache"), "holdfast")
 }
 
 /** Whether the arguments run a command that exits soon. Its help would fill the code cache with other functions. */
@@ -106,11 +110,13 @@ const isShortLived = ([command = "", ...args] = process.argv.slice(2)) =>
  */
 const load = async () => {
   const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env
-  const cache = NODE_DISABLE_COMPILE_CACHE ? null : NODE_COMPILE_CACHE || privateCache()
+  const cache = NODE_DISABLE_COMPILE_CACHE ? null : NODE_COMPILE_CACHE || privateCache(defaultCache)
   // Only Node's own loader applies source maps.
   if (cache !== null && !isClone && isShortLived() && !process.sourceMapsEnabled) {
-    const { runWithCodeCache } = await import("./codeCache.js")
-    return runWithCodeCache(fileURLToPath(built), join(cache, `${process.argv[2]}-${process.version}-${process.arch}`))
+    // Several users may share NODE_COMPILE_CACHE.
+    const name = `${process.argv[2]}-${process.version}-${process.arch}-${process.getuid?.() ?? 0}`
+    const folder = privateCache(() => join(cache, name))
+    if (folder !== null) return (await import("./codeCache.js")).runWithCodeCache(fileURLToPath(built), folder)
   }
   if (cache !== null) module.enableCompileCache(cache)
   await import((isClone ? source : built).href).catch((error) => {

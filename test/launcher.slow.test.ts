@@ -152,6 +152,18 @@ describe("the code cache of a short-lived command", () => {
     for (const file of files()) assert.notInclude(readFileSync(file, "latin1"), "bad")
   })
 
+  it("has a separate directory for each user", () => {
+    start("status")
+    assert.lengthOf(globSync(`status-*-${process.getuid!()}`, { cwd: cache() }), 1)
+  })
+
+  it("is not used if another user can write to its directory", () => {
+    start("status")
+    chmodSync(dirname(files()[0]!), 0o777)
+    for (const file of files()) rmSync(file)
+    assert.deepStrictEqual([start("status"), files()], ["one\n", []])
+  })
+
   it("does not affect the command if it cannot be written", () => {
     writeFileSync(cache(), "")
     const { status, stdout } = runSync(process.execPath, [launcher, "status"], { env: { NODE_COMPILE_CACHE: cache() } })
