@@ -4,6 +4,7 @@
  * A crashed holder reports nothing, and after an outage the cluster may see no expiry, so neither source is complete. A
  * grant that is in both is listed once, as a report.
  */
+import { anonymous } from "../../access/AccessState.ts"
 import type { Loss, Losses, LossFilter, LossGroup, NodeLosses } from "../../api/ClientEndpoints.ts"
 import { lossesListedDefault } from "../../api/LossReport.ts"
 import type { Loss as LossReason } from "../../lock/EndReason.ts"
@@ -38,6 +39,13 @@ const isTruncated = (losses: ReadonlyArray<Loss>, lengthMax: number, filter: Los
 
 const newestFirst = (losses: Iterable<Loss>): ReadonlyArray<Loss> => [...losses].toSorted((a, b) => a.agoMs - b.agoMs)
 
+const keyWithoutAccount = (loss: Loss): string => keyOf({ ...loss, account: "" })
+
+/** Any caller may use a session that is anonymous or has no account, so any account's report matches its expiry. */
+const expiryKeyOf = (expiry: Loss): string => expiry.account === anonymous ? keyWithoutAccount(expiry) : keyOf(expiry)
+
+const expiryKeysMatching = (report: Loss): ReadonlyArray<string> => [keyOf(report), keyWithoutAccount(report)]
+
 /** Selects from all reports and expiries of one node. */
 export const selectLosses = (
   reports: ReadonlyArray<Loss>,
@@ -46,8 +54,9 @@ export const selectLosses = (
 ): NodeLosses => {
   const expiries = allExpiries.filter(hasName(filter)).filter(isRecent(filter))
   // A report may precede the period. Without it, its expiry would appear to be unreported.
-  const expired = new Set(expiries.map(keyOf))
-  const losses = reports.filter(hasName(filter)).filter((loss) => isRecent(filter)(loss) || expired.has(keyOf(loss)))
+  const expired = new Set(expiries.map(expiryKeyOf))
+  const hasExpired = (report: Loss) => expiryKeysMatching(report).some((key) => expired.has(key))
+  const losses = reports.filter(hasName(filter)).filter((loss) => isRecent(filter)(loss) || hasExpired(loss))
   const limit = filter.periodMs === undefined ? lossesListedDefault : Infinity
   return {
     losses: newestFirst(losses).slice(0, limit),
@@ -62,10 +71,11 @@ export const mergeLosses = (
   filter: LossFilter,
   limit: number
 ): Required<Omit<Losses, "missingNodes">> => {
-  const byKey = (all: ReadonlyArray<Loss>) => new Map(all.filter(hasName(filter)).map((loss) => [keyOf(loss), loss]))
-  const reports = byKey(views.flatMap(({ losses }) => losses))
-  const unreported = byKey(views.flatMap(({ expiries = [] }) => expiries))
-  for (const key of reports.keys()) unreported.delete(key)
+  const byKey = (all: ReadonlyArray<Loss>, key: typeof keyOf) =>
+    new Map(all.filter(hasName(filter)).map((loss) => [key(loss), loss]))
+  const reports = byKey(views.flatMap(({ losses }) => losses), keyOf)
+  const unreported = byKey(views.flatMap(({ expiries = [] }) => expiries), expiryKeyOf)
+  for (const key of [...reports.values()].flatMap(expiryKeysMatching)) unreported.delete(key)
   const losses = newestFirst(reports.values()).filter(isRecent(filter))
   const expiries = newestFirst(unreported.values())
   return {

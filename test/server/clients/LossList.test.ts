@@ -43,6 +43,16 @@ it("a report of another account does not hide an expiry", () => {
   expect(tokensOf(expiries)).toEqual([1])
 })
 
+it.each([
+  [{ account: "anonymous" }, {}],
+  [{ account: "anonymous" }, { account: "app" }],
+  [{}, { account: "operator" }]
+])("an expiry with %j matches a report with %j, also from before the period", (holder, reporter) => {
+  const reports = [report(1, reporter), report(2, { ...reporter, agoMs: 10_001 })]
+  const { expiries, losses } = listOf([reports], numbered(3, (token) => expiry(token, holder)), period)
+  expect([tokensOf(losses), tokensOf(expiries)]).toEqual([[1], [3]])
+})
+
 it("an expiry is not listed as unreported if its report precedes the period", () => {
   const reports = [report(1, { agoMs: 10_001 }), report(2, { agoMs: 10_000 })]
   const { expiries, losses } = listOf([[], reports], [expiry(1), expiry(3, { agoMs: 10_001 })], period)
