@@ -41,8 +41,13 @@ const pageTimeoutMillis = 2_000
 const lossesTimeoutMillis = 800
 
 /** A longer list is reused for longer, so that collecting it takes a small share of each node's time. */
-const reuseMillisOf = ({ size }: ClientList, missingNodes: ReadonlyArray<MissingNode>): number =>
+const reuseMillisOf = (size: number, missingNodes: ReadonlyArray<MissingNode>): number =>
   Math.min(1_000 + 2 * size, missingNodes.some(({ reason }) => reason === "no-response") ? 5_000 : 60_000)
+
+/** A list of losses from fewer records is never reused, so that a new loss appears at once. */
+const reusedRecordsMin = 1_000
+
+const reusedLossListsMax = 32
 
 const encodeCursor = Schema.encodeSync(connectionCursor)
 
@@ -70,11 +75,13 @@ const make = Effect.gen(function*() {
         yield* Effect.yieldNow
       }
     }))
-    fork(Effect.delay(Effect.sync(() => collection = undefined), reuseMillisOf(list, missingNodes)))
+    fork(Effect.delay(Effect.sync(() => collection = undefined), reuseMillisOf(list.size, missingNodes)))
     return { list, missingNodes }
   })
   // All requests share this fiber, which continues if one of them is canceled.
   let collection: Fiber.Fiber<{ list: ClientList; missingNodes: ReadonlyArray<MissingNode> }> | undefined
+  // A list depends only on its query. The guard authorizes each caller before this service runs.
+  const reusedLosses = new Map<string, Losses>()
 
   return Clients.of({
     viewConnections,
@@ -85,11 +92,20 @@ const make = Effect.gen(function*() {
     }),
     losses: Effect.fnUntraced(function*({ limit = lossesListedDefault, periodMs = Number.MAX_SAFE_INTEGER, ...locks }) {
       const filter = { ...locks, periodMs }
+      const key = JSON.stringify([filter.name, filter.prefix, periodMs, limit])
+      const reused = reusedLosses.get(key)
+      if (reused !== undefined) return reused
       const views: Array<NodeLosses> = []
       const missingNodes = yield* forEachMember((get) =>
         Effect.map(get === null ? viewLosses(filter) : lossesOfPeer(get, filter), (view) => void views.push(view))
       )
-      return { ...mergeLosses(views, filter, limit), missingNodes }
+      const list = { ...mergeLosses(views, filter, limit), missingNodes }
+      const records = views.reduce((sum, { expiries = [], losses }) => sum + losses.length + expiries.length, 0)
+      if (records >= reusedRecordsMin && reusedLosses.size < reusedLossListsMax && !reusedLosses.has(key)) {
+        reusedLosses.set(key, list)
+        fork(Effect.delay(Effect.sync(() => reusedLosses.delete(key)), reuseMillisOf(records, missingNodes)))
+      }
+      return list
     }),
     reportLosses: (losses) =>
       Effect.map(CurrentCaller, (caller) => void registry.report(caller, parseIdentity(caller.agent).label, losses))

@@ -31,7 +31,12 @@ const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
     Layer.succeed(PeerHttp, { send })
   ]))
   const { clients, losses } = Context.get(context, Clients)
-  return { list: clients({ limit: 1 }), losses, connect: () => registry.add("rpc", { caller: noCredentials }) }
+  return {
+    list: clients({ limit: 1 }),
+    losses,
+    connect: () => registry.add("rpc", { caller: noCredentials }),
+    lose: (token: number) => registry.losses.add({ ...report, token }, 0)
+  }
 })
 
 it.effect("the list names a member of an older release", () =>
@@ -72,4 +77,19 @@ it.effect("a list of 1,000 clients is reused for three seconds", () =>
     assert.strictEqual((yield* list).total, 1_000)
     yield* TestClock.adjust(1)
     assert.strictEqual((yield* list).total, 1_001)
+  }))
+
+it.effect("a list of 999 losses is not reused, and one of 1,000 is reused for three seconds by an equal query", () =>
+  Effect.gen(function*() {
+    const { lose, losses } = yield* setUp()
+    const count = (prefix: string) => Effect.map(losses({ prefix }), ({ causes }) => causes?.[0]?.count)
+    for (let token = 1; token <= 999; token++) lose(token)
+    assert.strictEqual(yield* count("jobs/"), 999)
+    lose(1_000)
+    assert.strictEqual(yield* count("jobs/"), 1_000)
+    lose(1_001)
+    yield* TestClock.adjust(2_999)
+    assert.deepStrictEqual([yield* count("jobs/"), yield* count("other/")], [1_000, undefined])
+    yield* TestClock.adjust(1)
+    assert.strictEqual(yield* count("jobs/"), 1_001)
   }))
