@@ -132,6 +132,7 @@ jobs:
           ${{ needs.python.result == 'success' && 'python' || '' }}
           ${{ needs.java.result == 'success' && 'java' || '' }}
           >notes.md
+      # The README of an npm or Python package recommends its name, which anyone can register until it is uploaded.
       - run: |
           if gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1; then
             exec gh release edit "$GITHUB_REF_NAME" --notes-file notes.md
@@ -142,5 +143,7 @@ jobs:
             next) flag=--prerelease ;;
             backport) flag=--latest=false ;;
           esac
-          gh release create "$GITHUB_REF_NAME" release/{npm,python}/* release/java/**/*.{jar,pom} \
+          gh release create "$GITHUB_REF_NAME" release/java/**/*.{jar,pom} \
+            ${{ needs.npm.result == 'success' && 'release/npm/*' || '' }} \
+            ${{ needs.python.result == 'success' && 'release/python/*' || '' }} \
             "$flag" --verify-tag --title "$GITHUB_REF_NAME" --notes-file notes.md

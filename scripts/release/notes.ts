@@ -15,12 +15,16 @@ export const notesOf = (changelog: string, version: string, files: string): stri
 /** The registries that the owner must set up, and whose upload may be skipped. */
 export const optionalRegistries = ["npm", "python", "java"]
 
+/** The READMEs of the npm and Python packages recommend their names, so the workflow attaches them only if uploaded. */
+const alternativeTo = (registry: string): string =>
+  registry === "java" ? "Attached to this release" : "Not published. Install it from a clone"
+
 /** Anyone can register the name of a package that was not uploaded, so the notes must not recommend it. */
 export const installationOf = (coordinates: Coordinates, uploaded: ReadonlyArray<string>): string => {
   const { charts, goModule, image, mavenGroup, version } = coordinates
   const missing = new Set(optionalRegistries.filter((registry) => !uploaded.includes(registry)))
   const row = (registry: string, name: string, command: string) =>
-    `| ${name} | ${missing.has(registry) ? "Attached to this release" : `\`${command}\``} |`
+    `| ${name} | ${missing.has(registry) ? alternativeTo(registry) : `\`${command}\``} |`
   return `
 ### Installation
 

@@ -37,5 +37,6 @@ it("the installation table has no command for a registry without a successful up
   const table = installationOf(coordinatesOf("https://example.com/owner/name", "0.2.0")!, ["npm"])
   assert.include(table, "`npm install holdfast@0.2.0`")
   assert.include(table, "`docker pull example.com/owner/name:0.2.0`")
-  for (const name of ["Python", "Java", "Spring Boot"]) assert.include(table, `| ${name} | Attached to this release |`)
+  assert.include(table, "| Python | Not published. Install it from a clone |")
+  for (const name of ["Java", "Spring Boot"]) assert.include(table, `| ${name} | Attached to this release |`)
 })

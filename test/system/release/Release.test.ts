@@ -122,7 +122,7 @@ describe.runIf(canRun)("A rehearsed release", () => {
         const { run } = yield* makeProject()
         const notes = yield* run("node", join(clone, "scripts/release/announce/main.ts"), "npm")
         assert.include(notes, `npm install holdfast@${version}`)
-        assert.include(notes, "| Python | Attached to this release |")
+        assert.include(notes, "| Python | Not published. Install it from a clone |")
       }))
 
     it.effect("pip installs the wheel and the source distribution, and each acquires a lock", () =>
