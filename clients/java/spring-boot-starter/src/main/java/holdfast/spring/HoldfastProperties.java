@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
@@ -36,11 +37,26 @@ public record HoldfastProperties(
         @DefaultValue Integration integration) {
 
     /** Rejects a TTL that was probably meant as seconds, because Spring reads a plain number as milliseconds. */
+    @ConstructorBinding
     public HoldfastProperties {
         if (ttl.compareTo(Duration.ofSeconds(1)) < 0) {
             throw new IllegalArgumentException(
                     "holdfast.ttl must be at least 1 second; write it with a unit, as in 15s");
         }
+    }
+
+    /** The constructor of release 0.5.0, which always keeps a spare connection. */
+    public HoldfastProperties(
+            List<String> urls,
+            Duration ttl,
+            @Nullable String label,
+            @Nullable String key,
+            @Nullable String keyFile,
+            @Nullable String caFile,
+            boolean streaming,
+            Shedlock shedlock,
+            Integration integration) {
+        this(urls, ttl, label, key, keyFile, caFile, streaming, true, shedlock, integration);
     }
 
     /** Omits the key. */

@@ -12,6 +12,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -67,6 +68,15 @@ class HoldfastAutoConfigurationTest {
         runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081", "holdfast." + name + "=false")
                 .withBean(HoldfastClientCustomizer.class, () -> check)
                 .run(context -> assertThat(context).hasSingleBean(HoldfastClient.class));
+    }
+
+    @Test
+    void propertiesConstructorWithoutSpareKeepsASpare() {
+        var shedlock = new HoldfastProperties.Shedlock("", true, ShedLockMode.RENEW);
+        var integration = new HoldfastProperties.Integration("", false);
+        var properties =
+                new HoldfastProperties(List.of(), ofHours(1), null, null, null, null, false, shedlock, integration);
+        assertThat(properties.spare()).isTrue();
     }
 
     @Test
