@@ -38,6 +38,8 @@ class DualStack:
         self.delays: dict[int, float] = {}
         """How long a connection takes, by IP version."""
         self.refusing: set[int] = set()
+        self.broken: dict[int, str] = {}
+        """The IP versions whose connections "hang" or "close" after the TCP handshake."""
         self.dialed: list[str] = []
 
         async def call(function: Callable[[], object]) -> object:
@@ -48,12 +50,16 @@ class DualStack:
             await asyncio.sleep(self.delays.get(address.family, 0))
             if address.family in self.refusing:
                 raise ConnectionRefusedError(f"{host} refused")
-            connection = await net._open(Address(socket.AF_INET, ()), " abcde"[int(host[-1])], None)
+            fault = self.broken.get(address.family)
+            connection = await net._open(Address(socket.AF_INET, ()), fault or " abcde"[int(host[-1])], None)
             connection.socket = Socket(fileno=connection.socket.detach())
             connection.socket.family = address.family
             connection.socket.setblocking(False)
+            if fault == "close":
+                connection.socket.shutdown(socket.SHUT_RDWR)
             return connection
 
+        net.frozen.add("hang")
         monkeypatch.setattr(HttpTransport, "resolve", RESOLVE)
         monkeypatch.setattr(Connection, "open", OPEN)
         monkeypatch.setattr(Connection, "_connect", connect)
@@ -86,6 +92,21 @@ async def test_new_client_gets_a_free_lock_within_200_ms_if_one_version_drops_pa
         net.engine, started_at = Engine(Driver([URL], new(kind), seed), "test"), now()
         await net.acquire(str(seed), wait=1)
         assert now() - started_at == pytest.approx(duration)
+
+
+@pytest.mark.parametrize("kind", [HttpTransport, StreamTransport])
+@pytest.mark.parametrize("fault", ["hang", "close"])
+@simulated
+async def test_client_changes_to_the_other_version_if_one_connects_but_does_not_respond(
+    net: Network, dns: DualStack, kind: type[HttpTransport], fault: str
+) -> None:
+    dns.records, dns.broken = ["::1", "10.0.0.1"], {socket.AF_INET6: fault}
+    net.engine = Engine(Driver([URL], new(kind), 1), "test")
+    await asyncio.wait_for(net.acquire(), 2)
+    dns.dialed.clear()
+    await asyncio.gather(*(net.acquire(name) for name in "xyz"))
+    await asyncio.sleep(20)
+    assert "::1" not in dns.dialed
 
 
 @pytest.mark.parametrize(

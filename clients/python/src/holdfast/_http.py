@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 _READ_SIZE = 65536
 MAX_MESSAGE_BYTES = 64 << 20
-_FALLBACK_DELAY = 0.2
+FALLBACK_DELAY = 0.2
 """The head start of the preferred IP version. It ends before the manager would dial another node."""
 
 ERRORS = (OSError, h11.ProtocolError)
@@ -67,7 +67,7 @@ class Connection:
         """Returns the first TCP connection to either address (RFC 8305, section 5), or raises the last error."""
         attempts, winner = [spawn(cls._connect(preferred))], None
         try:
-            done, _ = await asyncio.wait(attempts, timeout=_FALLBACK_DELAY)
+            done, _ = await asyncio.wait(attempts, timeout=FALLBACK_DELAY)
             if not done or attempts[0].exception() is not None:
                 attempts.append(spawn(cls._connect(fallback)))
             completions = asyncio.as_completed(attempts)

@@ -20,7 +20,7 @@ from urllib.parse import quote, urlencode, urlsplit
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials, Trust
 from ._host import original
-from ._http import ERRORS, MAX_MESSAGE_BYTES, Connection
+from ._http import ERRORS, FALLBACK_DELAY, MAX_MESSAGE_BYTES, Connection
 from ._runtime import in_thread, now
 from ._transport import MIN_POLL, Address, Node, NoResponse, Request, Response, Unreachable, poll_fields
 from ._types import Json, LockEvent
@@ -65,6 +65,8 @@ class _Pool:
         self.short_polls = asyncio.Semaphore(_files(_NODE_SHARE))
         self.opens = asyncio.Semaphore(_files(_NODE_SHARE))
         self.max_idle = min(_MAX_IDLE_CONNECTIONS, _files(_NODE_SHARE))
+        self.unanswered_since = math.inf
+        """When the preferred IP version was first dialed after the latest response."""
         self._address = node.address
         self._origin = _parse_url(node.url)
         self._contexts = contexts
@@ -76,16 +78,21 @@ class _Pool:
                 return connection
             connection.close()
         async with self._handshakes if is_long_poll else nullcontext():
-            return await self.connect()
+            return await self.connect(is_long_poll)
 
     def clear(self) -> None:
         while self.idle:
             self.idle.pop().close()
 
-    async def connect(self) -> Connection:
+    async def connect(self, is_long_poll: bool = False) -> Connection:
         """Tries each IP version and each way of verifying the node, starting with the last one that worked."""
         address, errors = self._address, []
         assert address is not None
+        if now() - self.unanswered_since >= FALLBACK_DELAY:  # A version can complete the TCP handshake, and then fail.
+            address = self._address = address.swapped()
+            self.unanswered_since = math.inf
+        if not is_long_poll:
+            self.unanswered_since = min(self.unanswered_since, now())
         for context in self._contexts:
             try:
                 connection = await Connection.open(address, self._origin.host, context)
@@ -94,7 +101,7 @@ class _Pool:
             else:
                 self._contexts = [context, *(other for other in self._contexts if other is not context)]
                 if address.fallback is not None and connection.socket.family == address.fallback.family:
-                    self._address = address.fallback._replace(fallback=address._replace(fallback=None))
+                    self._address = address.swapped()
                 return connection
         raise Unreachable(str(errors[0]) or type(errors[0]).__name__) from errors[0]
 
@@ -182,6 +189,7 @@ class HttpTransport:
             connection = await pool.take(request.blocks > 0, reserved=1 if request.blocks and self._polls > 1 else 0)
             try:
                 head = await connection.request(request.method, target, headers, body)
+                pool.unanswered_since = math.inf
                 fields = dict(head.headers)
                 response = partial(
                     Response,

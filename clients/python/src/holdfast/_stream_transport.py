@@ -1,5 +1,6 @@
 """Adds the WebSocket handshake to the HTTP transport, so that it gets the same TLS and the same credentials."""
 
+import math
 from contextlib import ExitStack
 from dataclasses import dataclass
 
@@ -31,9 +32,11 @@ class StreamTransport(HttpTransport):
         upgrade, accept = upgrade_headers()
         try:
             with ExitStack() as cleanup:
-                connection = await self._pool(node, credentials.trust).connect()
+                pool = self._pool(node, credentials.trust)
+                connection = await pool.connect()
                 cleanup.callback(connection.close)
                 head = await connection.request("GET", target, headers + upgrade, b"")
+                pool.unanswered_since = math.inf
                 if head.status_code != 101 or dict(head.headers).get(b"sec-websocket-accept") != accept:
                     return Response(head.status_code, await read_json(connection) if head.status_code >= 400 else {})
                 cleanup.pop_all()

@@ -17,6 +17,10 @@ class Address(NamedTuple):
     fallback: "Address | None" = None
     """An address of the same name in the other IP version. Each dial tries both."""
 
+    def swapped(self) -> "Address":
+        """Returns the address that prefers the other IP version, if there is one."""
+        return self if self.fallback is None else self.fallback._replace(fallback=self._replace(fallback=None))
+
     def __str__(self) -> str:
         text = ":".join(f"[{part}]" if ":" in part else part for part in map(str, self.sockaddr[:2]))
         return text if self.fallback is None else f"{text} or {self.fallback}"
