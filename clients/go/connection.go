@@ -19,6 +19,8 @@ type connection struct {
 	stream *stream    // Nil for plain HTTP, and during the dial.
 	http   httpSender // Next to a stream, it sends only what a stream cannot encode, such as a watch.
 
+	dialedAt   time.Duration // A reading of driver.uptime.
+	hasOpened  bool
 	hasServed  bool // Whether a call has had a definite response.
 	inFlight   map[int64]*attempt
 	unanswered int           // The attempts in flight that expect a prompt response.
@@ -27,7 +29,7 @@ type connection struct {
 }
 
 func (d *driver) dial(id int, n *node, kind manager.Kind) {
-	conn := &connection{driver: d, id: id, node: n, inFlight: map[int64]*attempt{}}
+	conn := &connection{driver: d, id: id, node: n, dialedAt: d.uptime(), inFlight: map[int64]*attempt{}}
 	conn.ctx, conn.cancel = context.WithCancel(context.Background())
 	conn.http = httpSender{connection: conn, batchSize: maxBatchSize, nextTurn: -forever}
 	d.connections[id] = conn
@@ -48,6 +50,7 @@ func (d *driver) dial(id int, n *node, kind manager.Kind) {
 func (c *connection) isManaged() bool { return c.ctx.Err() == nil && c.drainTimer == nil }
 
 func (c *connection) report(event manager.Event) {
+	c.hasOpened = c.hasOpened || event.Type == manager.Opened
 	if event.ID = c.id; c.isManaged() {
 		c.driver.step(event)
 	}

@@ -1,6 +1,13 @@
 package holdfast
 
-import "holdfast/internal/manager"
+import (
+	"time"
+
+	"holdfast/internal/manager"
+)
+
+// dialHangsAfter equals the manager's timeoutMillis.
+const dialHangsAfter = 500 * time.Millisecond
 
 // recordRejection records that a new connection has rejected the credentials, and reports whether that is conclusive. A
 // wiped node knows no access key, so the client first tries its other addresses.
@@ -13,12 +20,23 @@ func (c *connection) recordRejection() bool {
 	if d.rejecting[c.node] = true; len(d.rejecting) > 1 || len(d.nodes.all()) == 1 {
 		return true
 	}
+	// An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.
+	sessions, _ := d.renewer.summary()
 	for _, other := range d.connections {
-		if other != c && other.isManaged() {
+		if other != c && other.isManaged() && (sessions > 0 || other.hasOpened || !d.hasHangingDial(other.node)) {
 			return false
 		}
 	}
 	return isRepeated
+}
+
+func (d *driver) hasHangingDial(n *node) bool {
+	for _, c := range d.connections {
+		if c.node == n && !c.hasOpened && d.uptime()-c.dialedAt >= dialHangsAfter {
+			return true
+		}
+	}
+	return false
 }
 
 // leaveAfterRejection is called when a request gets a 401. Unless that is conclusive, it ends the connection and

@@ -61,3 +61,17 @@ func TestRejectedKeyIsFinalIfNoOtherAddressAcceptsIt(t *testing.T) {
 		wantError(s.T, err, ErrUnauthenticated)
 	})
 }
+
+func TestRejectedKeyIsFinalIfTheOtherAddressesDoNotRespond(t *testing.T) {
+	onBothTransports(t, func(s *simulation) {
+		dropping := func(o *operation, apply func() fields) fields {
+			if o.node == "a" {
+				return problem(401, "unauthenticated")
+			}
+			return s.partitioned(o, apply)
+		}
+		s.locked(func() { s.network, s.dials = dropping, dropping })
+		_, err := s.TryAcquire(s.ctx, "x")
+		wantError(s.T, err, ErrUnauthenticated)
+	})
+}

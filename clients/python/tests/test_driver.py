@@ -136,6 +136,39 @@ async def test_key_is_rejected_if_no_other_address_accepts_it(
         await asyncio.wait_for(net.acquire(), 1)
 
 
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@pytest.mark.parametrize("hosts", ["ab", "ba"])
+@pytest.mark.parametrize("wait", [0, 0.5, 30])
+@simulated
+async def test_key_is_rejected_if_the_other_address_does_not_respond(
+    net: Network, transport: type[HttpTransport], hosts: str, wait: float
+) -> None:
+    net.connect(*hosts, transport=transport)
+    net.wiped, net.frozen = {"a"}, {"b"}
+    with pytest.raises(Unauthenticated):
+        await asyncio.wait_for(net.acquire(wait=wait), 7)
+
+
+@simulated
+async def test_holder_with_open_streams_keeps_its_lock_if_a_wiped_node_rejects_it_repeatedly(net: Network) -> None:
+    holder = await hold_with_a_spare(net, ttl=120)
+    net.wiped, net.delays = {"c"}, {"a": 200, "b": 200}
+    await asyncio.sleep(90)
+    assert holder.loss is None
+
+
+@simulated
+async def test_holder_keeps_its_lock_if_only_a_wiped_node_responds_promptly(net: Network) -> None:
+    net.connect("a", "b", spare=False)
+    holder = await net.acquire()
+    net.wiped, net.frozen = {"b"}, {"a"}
+    net.peers[0].transport.close()
+    await asyncio.sleep(15)
+    net.frozen = set()
+    await asyncio.sleep(60)
+    assert holder.loss is None
+
+
 @pytest.mark.parametrize(("interval", "node"), [(1, "a"), (0.05, "c")])
 @simulated
 async def test_only_a_busy_client_moves_to_the_leader(net: Network, interval: float, node: str) -> None:

@@ -256,10 +256,18 @@ export class Driver {
    * Records that a new connection has rejected the key, and returns whether that is conclusive. A wiped node knows no
    * key, so the client first tries its other addresses.
    */
-  #recordRejection({ dial: { address } }: NodeConnection): boolean {
+  #recordRejection(connection: NodeConnection): boolean {
+    const { address } = connection.dial
     const isRepeated = this.#rejecting.has(address)
     if (this.#rejecting.add(address).size > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
-    return isRepeated && this.#connections.size === 1
+    const others = [...this.#connections.values()].filter((other) => other !== connection)
+    const hangsIfDialedBy = this.#dispatcher.now - constants.timeoutMillis
+    const hanging = others.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
+    // An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.
+    const hasSessions = this.#sessions.inUse.some(({ lostAt }) => lostAt < Infinity)
+    const isIgnored = ({ dial, link }: NodeConnection) =>
+      !hasSessions && link === null && hanging.some((other) => other.dial.address === dial.address)
+    return isRepeated && others.every(isIgnored)
   }
 
   #abandon(connection: NodeConnection, why: string, failure: Failure): void {

@@ -26,3 +26,16 @@ it.effect.each([[["node1", "node2", "node3"], []], [["node1", "node2"], ["node3"
       (exit) => assert.containSubset(exit, { cause: { reasons: [{ error: { _tag: "Unauthenticated" } }] } })
     )
 )
+
+it.effect.each([["node1", "node2"], ["node2", "node1"]])(
+  "if %s rejects the key and the only other node does not respond, a short wait fails with Unauthenticated",
+  ([wiped, frozen]) =>
+    Effect.gen(function*() {
+      const nodes = new ScriptedNodes()
+      nodes.faults.set(wiped!, "wiped").set(frozen!, "frozen")
+      const client = yield* nodes.client(["node1", "node2"])
+      const call = yield* Effect.forkChild(Effect.scoped(client.acquire("a", { wait: "2 seconds" })))
+      yield* pass(7_000)
+      assert.containSubset(call.pollUnsafe(), { cause: { reasons: [{ error: { _tag: "Unauthenticated" } }] } })
+    })
+)

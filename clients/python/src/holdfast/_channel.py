@@ -53,7 +53,7 @@ class ChannelOwner(Owner, Protocol):
 
     def report(self, event: ConnectionEvent) -> None: ...
     def report_closed(self, id: int, node: Node, failure: Failure, error: Response | NoResponse) -> None: ...
-    def confirm_rejection(self, node: Node) -> bool: ...
+    def confirm_rejection(self, id: int, node: Node) -> bool: ...
     def compare_clusters(self) -> None: ...
 
 
@@ -80,6 +80,10 @@ class BaseChannel(Channel):
     @property
     def has_requests(self) -> bool:
         return any(attempts for lane, attempts in self._attempts.items() if lane is not Lane.WAIT)
+
+    @property
+    def is_draining(self) -> bool:
+        return self._drain_timer is not None
 
     def send(self, attempt: Attempt) -> None:
         self._attempts[attempt.call.lane][attempt] = None

@@ -7,12 +7,13 @@ import asyncio
 import random
 from collections import deque
 from contextlib import suppress
+from typing import NamedTuple
 
 from ._channel import BaseChannel, Sessions
 from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
 from ._dispatcher import Dispatcher
 from ._http_channel import RESEND_BURST, HttpChannel
-from ._manager.constants import NEVER
+from ._manager.constants import NEVER, TIMEOUT_MILLIS
 from ._manager.events import Action, Addresses, ConnectionEvent, Event, Failure, Options
 from ._manager.manager import ConnectionManager
 from ._operation import Channel
@@ -22,6 +23,12 @@ from ._stream_transport import UPGRADE, StreamTransport, Upgraded
 from ._transport import Node, NoResponse, Request, Response, Transport, Unreachable
 
 _PROBE = Request("/readyz", {}, "GET")
+
+
+class _Dial(NamedTuple):
+    task: asyncio.Task[None]
+    node: Node
+    started_at: float
 
 
 class Driver:
@@ -43,7 +50,7 @@ class Driver:
         self._directory = Directory(urls, transport, self.tasks, self._set_addresses)
         self._nodes: dict[str, Node] = {}
         """By the manager's name for the address."""
-        self._dials: dict[int, asyncio.Task[None]] = {}
+        self._dials: dict[int, _Dial] = {}
         self._rejecting: set[Node] = set()
         """The addresses that have responded with 401 since the client last made progress."""
         self._events: deque[Event] = deque()
@@ -76,9 +83,9 @@ class Driver:
         self.failures[node] = error
         self._directory.refresh(MAX_AGE_AFTER_FAILURE)
 
-    def confirm_rejection(self, node: Node) -> bool:
+    def confirm_rejection(self, id: int, node: Node) -> bool:
         """Records a 401, and returns False if other addresses must be tried first. A wiped node knows no key."""
-        is_repeated = node in self._rejecting and all(dial is asyncio.current_task() for dial in self._dials.values())
+        is_repeated = node in self._rejecting and not self._has_alternative_to(id)
         self._rejecting.add(node)
         return is_repeated or len(self._rejecting) > 1 or len(self._nodes) == 1
 
@@ -120,6 +127,14 @@ class Driver:
     def _new_manager(self, can_stream: bool) -> ConnectionManager:
         options = Options(can_stream, can_fall_back=True, keeps_spare=can_stream and self._spare, seed=self._seed)
         return ConnectionManager(options)
+
+    def _has_alternative_to(self, id: int) -> bool:
+        """An address with a hanging dial counts only for a client with sessions, which a wrong guess would end."""
+        if any(channel.id != id and not channel.is_draining for channel in self.channels.values()):
+            return True
+        dials = [dial for dial_id, dial in self._dials.items() if dial_id != id]
+        hanging = {dial.node for dial in dials if now() - dial.started_at >= TIMEOUT_MILLIS / 1000}
+        return any(dial.node not in hanging or self.sessions.summarize()[0] > 0 for dial in dials)
 
     def _set_addresses(self, nodes: list[Node], errors: dict[Node, str]) -> None:
         self.failures = {node: error for node, error in self.failures.items() if node in nodes} | errors
@@ -176,7 +191,7 @@ class Driver:
             case "close" if channel is not None:
                 channel.close()
             case "close" if action.id in self._dials:
-                self._dials[action.id].cancel()
+                self._dials[action.id].task.cancel()
             case "fallback" if node is not None:
                 warn("streaming is not available at %s (%s); using HTTP", node, self.failures.get(node, "no response"))
 
@@ -203,8 +218,8 @@ class Driver:
         else:
             self._open_http(action.id, node)
             return
-        dial = self._dials[action.id] = self.tasks.spawn(opening)
-        dial.add_done_callback(lambda _: self._dials.pop(action.id))
+        dial = self._dials[action.id] = _Dial(self.tasks.spawn(opening), node, now())
+        dial.task.add_done_callback(lambda _: self._dials.pop(action.id))
 
     def _open_http(self, id: int, node: Node) -> None:
         self.channels[id] = HttpChannel(self, id, node)
@@ -231,6 +246,7 @@ class Driver:
         elif request is _PROBE:
             self.report(ConnectionEvent("opened", id))
         elif response.status == 401 and response.is_problem:
-            self.report_closed(id, node, "unauthenticated" if self.confirm_rejection(node) else "unreachable", response)
+            failure: Failure = "unauthenticated" if self.confirm_rejection(id, node) else "unreachable"
+            self.report_closed(id, node, failure, response)
         else:
             self.report_closed(id, node, "refused", NoResponse(f"the upgrade got status {response.status}"))

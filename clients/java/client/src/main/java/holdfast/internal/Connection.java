@@ -23,6 +23,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     final Scheduler scheduler;
     final long id;
     final Node node;
+    final long dialedAt;
     final Set<Attempt> waits = new LinkedHashSet<>();
     NodeState state = NodeState.UNKNOWN;
     boolean hasOpened;
@@ -41,6 +42,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
         this.scheduler = cluster.scheduler;
         this.id = id;
         this.node = node;
+        this.dialedAt = scheduler.now();
         cluster.outage.onSend(node);
     }
 

@@ -1,6 +1,7 @@
 package holdfast.internal;
 
 import static holdfast.internal.manager.Constants.NEVER;
+import static holdfast.internal.manager.Constants.TIMEOUT;
 
 import holdfast.internal.Scheduler.Timer;
 import holdfast.internal.manager.Action;
@@ -226,9 +227,17 @@ final class Driver {
      */
     boolean recordRejection(Connection connection) {
         boolean isRepeated = !rejecting.add(connection.node);
-        boolean isLast = connections.values().stream().noneMatch(other -> other != connection && other.isManaged());
+        boolean isLast = connections.values().stream().noneMatch(other -> other != connection && isAlternative(other));
         long addresses = rejecting.stream().filter(node -> !nodes.isAlias(node)).count();
         return addresses > 1 || nodes.all().size() == 1 || (isRepeated && isLast);
+    }
+
+    /** An address with a hanging dial counts only for a client with sessions, which a wrong guess would end. */
+    private boolean isAlternative(Connection connection) {
+        boolean hangs = connections.values().stream()
+                .filter(dial -> !dial.hasOpened && dial.node.equals(connection.node))
+                .anyMatch(dial -> scheduler.now() - dial.dialedAt >= TIMEOUT);
+        return connection.isManaged() && (connection.hasOpened || !hangs || cluster.renewer.size() > 0);
     }
 
     void abandon(Connection connection, Failure failure) {

@@ -78,6 +78,17 @@ class RejectedKeyTest {
         assertUnauthenticated(lock);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void repeatedRejectionIsFinalIfTheOtherAddressDoesNotRespond(boolean isStreamed) {
+        rejectKeyAt("b");
+        nodes.frozen.add("c");
+        sim.freeze("c");
+        var lock = (isStreamed ? nodes.client("b", "c") : sim.client("b", "c")).acquireAsync("x");
+        sim.advance(7_000);
+        assertUnauthenticated(lock);
+    }
+
     @Test
     void repeatedRejectionIsFinalIfTheOtherAddressesAreDown() {
         rejectKeyAt("b");
