@@ -3,6 +3,7 @@ import { assert, expect, it, vi } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
 import { Permissions } from "../../../src/access/Permissions.ts"
+import { CurrentClientMemory } from "../../../src/net/ClientMemory.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
@@ -23,7 +24,7 @@ const services = [ClusterAdmin, ClusterStatus, DashboardOverview, AccessAdmin, M
 const setUp = Effect.fnUntraced(function*(name: string, operation: unknown) {
   const scripted = makeGuard()
   scripted.guard.isConfirmed.mockReturnValue(false)
-  const inner = new Map<string, unknown>([[Guard.key, scripted.guard]])
+  const inner = new Map<string, unknown>([[Guard.key, scripted.guard], [CurrentClientMemory.key, null]])
   for (const { key } of [...services, Events, Locks, RaftNode]) inner.set(key, { [name]: operation })
   const context = yield* Layer.build(GuardedServices.layer).pipe(
     Effect.provide(Context.makeUnsafe<Layer.Services<typeof GuardedServices.layer>>(inner))
