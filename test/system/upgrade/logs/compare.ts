@@ -6,6 +6,7 @@
  */
 import { isDeepStrictEqual } from "node:util"
 import type { LockName } from "../../../../src/lock/Identifiers.ts"
+import type { LockEvent } from "../../../../src/lock/LockEvent.ts"
 import type { LockQuery } from "../../../../src/lock/LockQuery.ts"
 import type { LockReply, Settled } from "../../../../src/lock/LockReply.ts"
 import type { Answer, Command, Query, Reply } from "../../../../src/node/Command.ts"
@@ -66,7 +67,7 @@ function* factsOf(log: Log, { leader, locks, machines }: Comparison, entries: Ar
       { what: "replies", earlier: expected, current: replies } :
       { what: "replies", earlier: withoutNotices(expected), current: withoutNotices(replies) }
     yield { what: "access replies", earlier: earlier.access, current: current.access }
-    yield { what: "events", earlier: earlier.events, current: current.events }
+    yield { what: "events", earlier: earlier.events, current: current.events.map(withoutKept) }
     yield* viewsOf(stores, forwarding, locks, time + 3)
     if (leader === "earlier") yield wholeStateOf(stores, machines.current)
     next = log.next(earlier.settled)
@@ -89,6 +90,9 @@ const forwardingOf = ({ earlier: { codec }, current }: Both<StateMachine>) => ({
  */
 const withoutNotices = (settled: ReadonlyArray<Settled>): ReadonlyArray<unknown> =>
   settled.map(({ reply, request }) => ({ request, reply: { ...reply, notices: undefined, alsoEnds: undefined } }))
+
+/** Since 0.6.0, a node marks the end of a minimum hold for its own list of losses. No watcher receives the mark. */
+const withoutKept = ({ kept: _, ...event }: LockEvent): LockEvent => event
 
 function* viewsOf(
   { earlier, current }: Both<Store>,
