@@ -75,7 +75,7 @@ export const javaAdapterOf = Effect.fnUntraced(function*(jar: string, programs: 
   return program
 }, Effect.orDie)
 
-export const javaAdapter = Effect.flatMap(javaClientJar, (jar) => javaAdapterOf(jar, javaPrograms))
+export const javaAdapter = Effect.flatMap(javaClientJar, (jar) => javaAdapterOf(jar, join(root, javaPrograms)))
 
 const etcdSources = "/usr/share/gocode"
 
