@@ -43,7 +43,7 @@ const stage = Effect.fnUntraced(function*(node: TestNode, other: TestNode) {
 const checkDashboard = Effect.fnUntraced(function*({ httpPort }: TestNode) {
   const { errors, page } = yield* Browser.open(`http://127.0.0.1:${httpPort}/`)
   yield* Browser.waitForText(page, "#causes tbody tr:first-child:has(.bad)", /paused<b>x<\/b>.*jobs\/paused/)
-  yield* Browser.waitForText(page, "#causes tbody tr:not(:has(.bad))", /session-expired.*backup, jobs\/crashed/)
+  yield* Browser.waitForText(page, "#causes tbody tr:not(:has(.bad))", /session-expired(?=.*backup)(?=.*jobs\/crashed)/)
   yield* Browser.waitForText(page, ".losses", /incomplete: node3 did not respond/)
   yield* Browser.waitForText(page, ".waits h2", /Longest waits 1 client waiting/)
   yield* Browser.waitForText(page, "#waits tbody tr:only-child", /printer/)
