@@ -176,7 +176,8 @@ const start = Effect.gen(function*() {
   replica.outbox.attach(yield* openTransport(replica, needsKey, processId))
 
   yield* replica.repair.resume()
-  const roles = yield* Effect.forkScoped(Role.run(replica))
+  let hasRun = false
+  const roles = yield* Effect.forkScoped(Effect.andThen(Effect.sync(() => hasRun = true), Role.run(replica)))
   yield* env.fibers.forkScoped(router.sweep(() => administration.hasPending))
   yield* env.fibers.forkScoped(replica.freshness.monitor)
   yield* env.fibers.forkScoped(memoryQuota.monitor(env.now, state))
@@ -188,7 +189,8 @@ const start = Effect.gen(function*() {
   // A node that has failed can neither repair its files nor transfer its leadership.
   const unlessFailed = (step: Effect.Effect<void>) =>
     Effect.suspend(() => roles.pollUnsafe() === undefined ? step : Effect.void)
-  yield* Effect.addFinalizer(() => unlessFailed(replica.lostFiles.beforeShutdown(wakeWriter)))
+  // After a failed start, such as on a port that is in use, the check would give the node time to hold an election.
+  yield* Effect.addFinalizer(() => hasRun ? unlessFailed(replica.lostFiles.beforeShutdown(wakeWriter)) : Effect.void)
   const submitter = yield* Submitter.make(env, requests, lockStore, inbox)
   const operations = makeOperations(replica, submitter, processId)
   const accessTable = yield* LatestAccessTable.make(
