@@ -92,7 +92,8 @@ const withoutNotices = (settled: ReadonlyArray<Settled>): ReadonlyArray<unknown>
   settled.map(({ reply, request }) => ({ request, reply: { ...reply, notices: undefined, alsoEnds: undefined } }))
 
 /** Since 0.6.0, a node marks the end of a minimum hold for its own list of losses. No watcher receives the mark. */
-const withoutKept = ({ kept: _, ...event }: LockEvent): LockEvent => event
+const withoutKept = (event: LockEvent): object =>
+  Object.fromEntries(Object.entries(event).filter(([key]) => key !== "kept"))
 
 function* viewsOf(
   { earlier, current }: Both<Store>,
