@@ -12,10 +12,10 @@ import { resultsReporter } from "./test/support/ResultsReporter.ts"
 const resultsFile = process.env["TEST_RESULTS_FILE"]
 
 /** Tests that start the `holdfast` command, which is built once for all of them. */
-const withProcesses = ["test/{e2e,examples}/**/*.test.ts", "test/**/*.e2e.test.ts"]
+const withProcesses = ["test/scenarios/{e2e,examples}/**/*.test.ts", "test/**/*.e2e.test.ts"]
 
 /** One test of a real cluster, so that `npm test` shows that the product starts. */
-const smoke = ["test/e2e/Cluster.test.ts"]
+const smoke = ["test/scenarios/e2e/Cluster.test.ts"]
 
 /** The long suites that need no `holdfast` command. */
 const simulations = ["test/system/{explorer,mutants,mutation,sim}/*.test.ts"]
@@ -34,10 +34,10 @@ const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/LockStateM
  * mostly wait alternate with files that compute.
  */
 const longest = [
-  "e2e/Cluster",
+  "scenarios/e2e/Cluster",
   "transport/TransportTls.slow",
   "sim/core",
-  "cluster/RandomFaults",
+  "scenarios/cluster/RandomFaults",
   "lock/LockTable.model",
   "sim/nodes",
   "sim/shrinking",
@@ -45,27 +45,27 @@ const longest = [
   "transport/TransportTcp.slow",
   "launcher.slow",
   "client/Faults",
-  "cluster/Members",
+  "scenarios/cluster/Members",
   "cli/key.slow",
   "sim/mutants",
-  "cluster/Leases",
+  "scenarios/cluster/Leases",
   "cli/run/Supervisor.slow",
   // With `holdfast` processes.
   "cli/run/Run.e2e",
-  "e2e/Dev",
-  "e2e/Encrypted",
-  "e2e/Chaos",
-  "e2e/Dashboard",
-  "e2e/Learn",
-  "e2e/Disks",
-  "e2e/Package",
-  "e2e/Rejoin",
-  "examples/examples",
+  "scenarios/e2e/Dev",
+  "scenarios/e2e/Encrypted",
+  "scenarios/e2e/Chaos",
+  "scenarios/e2e/Dashboard",
+  "scenarios/e2e/Learn",
+  "scenarios/e2e/Disks",
+  "scenarios/e2e/Package",
+  "scenarios/e2e/Rejoin",
+  "scenarios/examples/examples",
   "cli/run/AtLeast.e2e",
-  "e2e/Login",
+  "scenarios/e2e/Login",
   "cli/shell.e2e",
-  "e2e/Client",
-  "e2e/Operations"
+  "scenarios/e2e/Client",
+  "scenarios/e2e/Operations"
 ].map((name) => join(import.meta.dirname, `test/${name}.test.ts`))
 
 /** Vitest sorts by the durations of the previous run, which a fresh clone lacks. */

@@ -34,7 +34,7 @@ const missingFiles = (page: string): ReadonlyArray<string> =>
 
 /** Commands and flags, such as `holdfast key new --allow`. `Surface.test.ts` checks that each of them exists. */
 const cli = new Set(
-  captures(read("test/surface/snapshot/cli.txt"), /^(holdfast(?: [a-z][\w-]*)*(?: -[\w-]+)?)(?::|$)/gm)
+  captures(read("test/compatibility/surface/snapshot/cli.txt"), /^(holdfast(?: [a-z][\w-]*)*(?: -[\w-]+)?)(?::|$)/gm)
 )
 const globalFlags = new Set(["--completions", "--help", "--version"])
 const hasSubcommands = (command: string) => [...cli].some((entry) => new RegExp(`^${command} [a-z]`).test(entry))

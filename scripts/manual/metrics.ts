@@ -18,7 +18,7 @@ const tail = "\n<!-- Made from src/server/metrics/ by `npm run docs:reference`. 
 
 export const metricsPage = (root: string): string => {
   const read = (path: string) => readFileSync(join(root, path), "utf8")
-  const names = read("test/surface/snapshot/telemetry.txt")
+  const names = read("test/compatibility/surface/snapshot/telemetry.txt")
   const source = globSync("src/server/metrics/*.ts", { cwd: root }).map(read).join("\n")
   const rows = [...names.matchAll(/^metric (\w+): (\w+)$/gm)].map(([, name, type]) => {
     const labels = [...names.matchAll(new RegExp(`^metric ${name} label (\\w+)$`, "gm"))].map(([, one]) => `\`${one}\``)

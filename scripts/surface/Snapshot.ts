@@ -8,7 +8,7 @@ import { basename, join } from "node:path"
 /** The entries of each section. */
 export type Surface = Readonly<Record<string, ReadonlyArray<string>>>
 
-export const snapshotDirectory = join(import.meta.dirname, "../../test/surface/snapshot")
+export const snapshotDirectory = join(import.meta.dirname, "../../test/compatibility/surface/snapshot")
 
 export const readSnapshot = (directory: string): Surface =>
   Object.fromEntries(

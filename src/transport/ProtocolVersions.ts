@@ -3,7 +3,7 @@
  * a cluster keeps working during a rolling upgrade. An older version omits the fields that it lacks, and the receiver
  * fills in defaults.
  *
- * `test/golden/` pins the bytes of released versions. A change needs a new version.
+ * `test/compatibility/golden/` pins the bytes of released versions. A change needs a new version.
  */
 import { Schema, Struct } from "effect"
 import { SchemaBinary } from "effect/encoding"

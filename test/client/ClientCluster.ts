@@ -17,7 +17,7 @@ import { ClientStreams } from "../../src/ports/rpc/ClientStreams.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { ClusterStatus } from "../../src/server/cluster/ClusterStatus.ts"
 import { Locks } from "../../src/server/locks/Locks.ts"
-import { makeCluster, type Settings } from "../cluster/Cluster.ts"
+import { makeCluster, type Settings } from "../scenarios/cluster/Cluster.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>

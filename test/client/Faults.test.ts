@@ -7,7 +7,7 @@ import { Effect, Exit, Fiber, Logger, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import type { LockClient } from "../../src/client/LockClient.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
-import { clusterTest, during } from "../cluster/Cluster.ts"
+import { clusterTest, during } from "../scenarios/cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 
 type Client = LockClient["Service"]

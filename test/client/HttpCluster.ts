@@ -12,7 +12,7 @@ import { LockClient } from "../../src/client/LockClient.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
-import type { makeCluster } from "../cluster/Cluster.ts"
+import type { makeCluster } from "../scenarios/cluster/Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 type Locks = ReturnType<Cluster["at"]>["locks"]

@@ -8,7 +8,7 @@ import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { makeApiClient, outcomeOf, problemOf } from "../../src/client/transport/HttpOperations.ts"
 import { probeVersion } from "../../src/older/client/HttpSessions.ts"
 import { NodeVersion } from "../../src/older/client/NodeVersionTracker.ts"
-import { makeRecording } from "../tracing/Recording.ts"
+import { makeRecording } from "../scenarios/tracing/Recording.ts"
 
 describe("An operation over HTTP", () => {
   it.effect("an HTTP request does not record its session ID in any span", () =>

@@ -5,7 +5,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { clusterTest, during, makeCluster } from "../cluster/Cluster.ts"
+import { clusterTest, during, makeCluster } from "../scenarios/cluster/Cluster.ts"
 import { type HttpFaults, makeHttpClients } from "./HttpCluster.ts"
 
 const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(10), millis / 10, { discard: true })

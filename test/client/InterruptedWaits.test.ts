@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { clusterTest, during, pass } from "../cluster/Cluster.ts"
+import { clusterTest, during, pass } from "../scenarios/cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 import { ScriptedNodes } from "./streaming/ScriptedNodes.ts"
 

@@ -5,7 +5,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { CurrentLock } from "../../src/client/Lock.ts"
-import { clusterTest, during } from "../cluster/Cluster.ts"
+import { clusterTest, during } from "../scenarios/cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 
 /** Advances time in steps that are short compared with every lease here. */

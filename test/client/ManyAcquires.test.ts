@@ -4,7 +4,7 @@
  */
 import { assert, describe } from "@effect/vitest"
 import { Array, Effect, Exit, Fiber, Scope } from "effect"
-import { clusterTest, during } from "../cluster/Cluster.ts"
+import { clusterTest, during } from "../scenarios/cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 
 describe("Many concurrent acquires", () => {

@@ -2,7 +2,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { clusterTest, during } from "../cluster/Cluster.ts"
+import { clusterTest, during } from "../scenarios/cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 
 const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(50), millis / 50, { discard: true })

@@ -9,7 +9,7 @@ import { InvalidRequest, OutcomeUnknown, Overloaded } from "../../src/api/Proble
 import type { Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import type { LockClient } from "../../src/client/LockClient.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import { clusterTest, during, makeCluster } from "../cluster/Cluster.ts"
+import { clusterTest, during, makeCluster } from "../scenarios/cluster/Cluster.ts"
 import { type Faults, makeClientCluster } from "./ClientCluster.ts"
 import { makeHttpClients } from "./HttpCluster.ts"
 

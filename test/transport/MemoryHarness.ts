@@ -8,7 +8,7 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import { MemoryNetwork } from "../../src/transport/MemoryNetwork.ts"
 import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import * as TransportMemory from "../../src/transport/TransportMemory.ts"
-import type { Harness, VersionsOf } from "../contract/transport/Harness.ts"
+import type { Harness, VersionsOf } from "../support/contract/transport/Harness.ts"
 import { openNode } from "./Node.ts"
 
 const ids = ["n1", "n2", "n3"].map((id) => NodeId.make(id))

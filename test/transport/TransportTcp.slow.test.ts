@@ -2,7 +2,7 @@
  * Runs the transport contract over TCP, with real sockets and the real clock.
  */
 import { it } from "@effect/vitest"
-import { transportContract } from "../contract/Transport.ts"
+import { transportContract } from "../support/contract/Transport.ts"
 import { tcpHarnessOf } from "./TcpHarness.ts"
 
 // These tests mostly wait, so they run concurrently.

@@ -3,7 +3,7 @@
  */
 import { it } from "@effect/vitest"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
-import { transportContract } from "../contract/Transport.ts"
+import { transportContract } from "../support/contract/Transport.ts"
 import { tcpHarnessOf } from "./TcpHarness.ts"
 
 const key = newKey([])

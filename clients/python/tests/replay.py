@@ -1,4 +1,4 @@
-"""Sends the request sequences of `test/fakes` to the in-memory server. Usage: replay.py REQUESTS RESPONSES"""
+"""Sends the request sequences of `test/scenarios/fakes` to the in-memory server. Usage: replay.py REQUESTS RESPONSES"""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-/** Tests the encoding of log entries. `test/golden/` covers the entries of earlier releases. */
+/** Tests the encoding of log entries. `test/compatibility/golden/` covers the entries of earlier releases. */
 import { assert, describe, it } from "@effect/vitest"
 import { currentRelease } from "../../../src/data/Releases.ts"
 import { plain } from "../../../src/lock/AcquireParams.ts"

@@ -8,7 +8,7 @@ import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import { Watcher } from "../../../src/ports/etcd/WatchHub.ts"
 import { LocalNode, localNodeOf } from "../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
-import { clusterTest, during, makeCluster, pass, type Running } from "../../cluster/Cluster.ts"
+import { clusterTest, during, makeCluster, pass, type Running } from "../../scenarios/cluster/Cluster.ts"
 import { client, memoryPort } from "./support/MemoryPort.ts"
 import { aheadRequest, enqueueRequest } from "./support/Mutex.ts"
 

@@ -6,7 +6,7 @@ import { noCredentials } from "../../../src/server/access/Caller.ts"
 import * as BudgetedLocks from "../../../src/server/locks/BudgetedLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import type { SessionOperation } from "../../../src/server/locks/SessionOperations.ts"
-import { clusterTest, during, makeCluster, pass } from "../../cluster/Cluster.ts"
+import { clusterTest, during, makeCluster, pass } from "../../scenarios/cluster/Cluster.ts"
 
 const acquire = (owner: string, waitMs: number, value = "") =>
   ({ _tag: "Acquire", lock: "a", owner, waitMs, value }) as const

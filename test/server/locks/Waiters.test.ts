@@ -14,7 +14,7 @@ import { awaitReply, propose as proposeCommand } from "../../../src/server/locks
 import { makeAcquire } from "../../../src/server/locks/RequestScopedAcquire.ts"
 import { makeNewSession } from "../../../src/server/locks/SessionIds.ts"
 import { makePerform, type Perform } from "../../../src/server/locks/SessionOperations.ts"
-import { wanted } from "../../cluster/Cluster.ts"
+import { wanted } from "../../scenarios/cluster/Cluster.ts"
 
 const session = SessionHash.make("session")
 const random = SecureRandom.make((size) => new Uint8Array(size))

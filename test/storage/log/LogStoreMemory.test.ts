@@ -7,8 +7,8 @@ import { TestClock } from "effect/testing"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
 import { LogStore, LogStoreError } from "../../../src/storage/LogStore.ts"
-import { logStoreContract } from "../../contract/LogStore.ts"
-import type { Fixture } from "../../contract/logstore/Fixture.ts"
+import { logStoreContract } from "../../support/contract/LogStore.ts"
+import type { Fixture } from "../../support/contract/logstore/Fixture.ts"
 import { entriesOf, hardStateOf } from "./Entries.ts"
 
 const open = (nodeId: NodeId, disk?: LogStoreMemory.MemoryDisk) =>

@@ -4,7 +4,7 @@
 import { vi } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
 import { StatementSync } from "node:sqlite"
-import type { Fixture } from "../../contract/logstore/Fixture.ts"
+import type { Fixture } from "../../support/contract/logstore/Fixture.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { openSqlite } from "./Directory.ts"
 

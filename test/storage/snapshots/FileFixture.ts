@@ -10,7 +10,7 @@ import { NodeId } from "../../../src/raft/Membership.ts"
 import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
 import * as SnapshotStoreFile from "../../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore, type SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
-import type { Fixture } from "../../contract/snapshotstore/Fixture.ts"
+import type { Fixture } from "../../support/contract/snapshotstore/Fixture.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { flip } from "../log/Damage.ts"
 

@@ -6,8 +6,8 @@ import { Context, Effect, Layer, Stream } from "effect"
 import { failure } from "../../../src/storage/snapshots/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore } from "../../../src/storage/SnapshotStore.ts"
-import { snapshotStoreContract } from "../../contract/SnapshotStore.ts"
-import type { Fixture } from "../../contract/snapshotstore/Fixture.ts"
+import { snapshotStoreContract } from "../../support/contract/SnapshotStore.ts"
+import type { Fixture } from "../../support/contract/snapshotstore/Fixture.ts"
 import { blocksOf, loaded, writeAt } from "./Snapshots.ts"
 
 const open = (disk?: SnapshotStoreMemory.MemoryDisk) =>

@@ -2,7 +2,7 @@
 import { layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { findPython } from "../../../scripts/packages/tools.ts"
-import { SharedCluster } from "../../conformance/Cluster.ts"
+import { SharedCluster } from "../../scenarios/conformance/Cluster.ts"
 import { go, goFrom, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
 import { has } from "../../support/Prerequisite.ts"
 import * as PostgreSql from "../../support/servers/PostgreSqlServer.ts"

@@ -7,7 +7,7 @@ import assert from "node:assert/strict"
 import { createServer } from "node:http"
 import { join } from "node:path"
 import { root } from "../../../scripts/packages/tools.ts"
-import { listen } from "../../conformance/Proxy.ts"
+import { listen } from "../../scenarios/conformance/Proxy.ts"
 import { runIn } from "../../support/Process.ts"
 import { tempDir } from "../../support/TempDir.ts"
 

@@ -4,9 +4,9 @@
  */
 import { describe, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import * as Cluster from "../../conformance/Cluster.ts"
-import { subjects } from "../../conformance/Subjects.ts"
-import { assertConforms, type Mode, stagesWith, start } from "../../conformance/Suite.ts"
+import * as Cluster from "../../scenarios/conformance/Cluster.ts"
+import { subjects } from "../../scenarios/conformance/Subjects.ts"
+import { assertConforms, type Mode, stagesWith, start } from "../../scenarios/conformance/Suite.ts"
 import { canRunPart, has } from "../../support/Prerequisite.ts"
 import { hasStreamingApi, releasesByName } from "../../support/Release.ts"
 import * as Options from "../Options.ts"

@@ -9,7 +9,7 @@ import { appendFileSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import packageJson from "../../../package.json" with { type: "json" }
 import { jvmOptions } from "../../../scripts/packages/maven.ts"
-import type { Cluster } from "../../conformance/Cluster.ts"
+import type { Cluster } from "../../scenarios/conformance/Cluster.ts"
 import { runIn } from "../../support/Process.ts"
 import { launcher } from "../../support/Program.ts"
 import { until } from "../../support/Until.ts"

@@ -1,7 +1,7 @@
-/** Replays the sequences of `test/fakes` against the server of `FakeCluster`. */
+/** Replays the sequences of `test/scenarios/fakes` against the server of `FakeCluster`. */
 import { delimiter, join } from "node:path"
 import { classPathOf, jvmOptions } from "../../../scripts/packages/maven.ts"
-import { assertFakeMatches } from "../../fakes/Replay.ts"
+import { assertFakeMatches } from "../../scenarios/fakes/Replay.ts"
 import { runIn } from "../../support/Process.ts"
 
 /** The project is from `copyJavaSources`, and was built with its tests. */

@@ -7,7 +7,7 @@ import assert from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Cluster } from "../../conformance/Cluster.ts"
+import type { Cluster } from "../../scenarios/conformance/Cluster.ts"
 import * as Boot from "./boot.ts"
 
 /** Builds a project with all optional libraries, for this module and for `comparison.ts`. */

@@ -84,9 +84,9 @@ const scenarios: ReadonlyArray<Scenario> = [
 
 /** The pages whose first commands need the setup of another test. */
 const testedElsewhere = [
-  "start/tutorial", // test/e2e/Tutorial.ts
+  "start/tutorial", // test/scenarios/e2e/Tutorial.ts
   "develop/database-write", // UseCases.test.ts
-  "develop/fencing", // test/examples/postgresql-row.test.ts
+  "develop/fencing", // test/scenarios/examples/postgresql-row.test.ts
   "develop/frameworks", // test/system/recipes
   "operate/deploy", // test/system/security
   "operate/kubernetes" // npm run check -- kubernetes

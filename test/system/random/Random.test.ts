@@ -1,9 +1,9 @@
 /** Runs the random test for all client libraries on one real cluster, as many at once as the machine can serve. */
 import { assert, describe, layer } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Layer } from "effect"
-import * as RandomRun from "../../conformance/random/RandomRun.ts"
-import * as Testbed from "../../conformance/random/Testbed.ts"
-import { subjects } from "../../conformance/Subjects.ts"
+import * as RandomRun from "../../scenarios/conformance/random/RandomRun.ts"
+import * as Testbed from "../../scenarios/conformance/random/Testbed.ts"
+import { subjects } from "../../scenarios/conformance/Subjects.ts"
 import { pythonAdapter } from "../../support/adapters/Programs.ts"
 import { python } from "../../support/adapters/Toolchains.ts"
 import { nowMillis } from "../../support/Now.ts"

@@ -20,7 +20,7 @@ type replayedRequest struct {
 	Body fields
 }
 
-// TestReplay sends the request sequences of test/fakes, which checks the responses. Its arguments are the two files.
+// TestReplay sends the request sequences of test/scenarios/fakes, which checks the responses. Its arguments are the two files.
 // It is a test because only tests have virtual time.
 func TestReplay(t *testing.T) {
 	t.Setenv("GODEBUG", "asynctimerchan=0") // The Go version in go.mod selects timers that synctest does not support.

@@ -4,7 +4,7 @@
 import { type Mutant, withOnly } from "../Mutant.ts"
 
 const simulated = withOnly("diverge")
-const test = "test/cluster/Divergence.test.ts"
+const test = "test/scenarios/cluster/Divergence.test.ts"
 
 export const comparisonMutants: ReadonlyArray<Mutant> = [
   {

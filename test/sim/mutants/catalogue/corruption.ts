@@ -19,7 +19,7 @@ export const corruptionMutants: ReadonlyArray<Mutant> = [
     file: "node/peers/StaleStoreDetector.ts",
     from: "return new Map(this.#marks)",
     to: "return new Map()",
-    test: "test/cluster/Scrubbing.test.ts"
+    test: "test/scenarios/cluster/Scrubbing.test.ts"
   },
   {
     name: "a corrupt log is reported but not rewritten",

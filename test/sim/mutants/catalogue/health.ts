@@ -6,7 +6,7 @@ import type { Mutant } from "../Mutant.ts"
 
 const placement = { file: "node/health/Placement.ts", test: "test/node/health/Placement.test.ts" }
 const diagnosis = { file: "node/health/Diagnosis.ts", test: "test/node/health/Diagnosis.test.ts" }
-const slowNodes = "test/cluster/SlowNodes.test.ts"
+const slowNodes = "test/scenarios/cluster/SlowNodes.test.ts"
 
 export const healthMutants: ReadonlyArray<Mutant> = [
   {
@@ -64,7 +64,7 @@ export const healthMutants: ReadonlyArray<Mutant> = [
     file: "node/Freshness.ts",
     from: "isProbeLate ? null",
     to: "false ? null",
-    test: "test/cluster/StaleState.test.ts"
+    test: "test/scenarios/cluster/StaleState.test.ts"
   },
   {
     name: "a sick node campaigns as early as a healthy one",
@@ -85,6 +85,6 @@ export const healthMutants: ReadonlyArray<Mutant> = [
     file: "transport/Timeouts.ts",
     from: "Math.max(1_000, 2 * electionMillisMax)",
     to: "1_250",
-    test: "test/cluster/SlowLinks.test.ts"
+    test: "test/scenarios/cluster/SlowLinks.test.ts"
   }
 ]

@@ -111,7 +111,7 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
     file: "node/WaiterBatcher.ts",
     from: "[...new Set([...pending, ...requests])]",
     to: "[...new Set([...requests, ...pending])]",
-    test: "test/cluster/WaiterBatcher.test.ts"
+    test: "test/scenarios/cluster/WaiterBatcher.test.ts"
   },
   {
     name: "a client measures its lease from the response",

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
-/** Sends the request sequences of {@code test/fakes} to a {@link MemoryServer}. The arguments are the two files. */
+/** Sends the request sequences of {@code test/scenarios/fakes} to a {@link MemoryServer}. The arguments are the two files. */
 final class Replay {
     private Replay() {}
 

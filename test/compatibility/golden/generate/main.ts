@@ -1,0 +1,61 @@
+/**
+ * Generates the fixtures in `test/compatibility/golden/fixtures` by running the source of each released commit. It only appends, and
+ * skips bytes that any release has already contributed, so a second run changes nothing.
+ */
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { dirname, join } from "node:path"
+import { optionsOf } from "../../../../scripts/CommandLine.ts"
+import { released, unpackSource } from "../../../support/Release.ts"
+import { loadGenerators } from "../../../system/upgrade/logs/randomLogs.ts"
+import { type Derivation, derivedNames, type Encoding, fixtureFiles, fixturePath, readFixtures } from "../Fixture.ts"
+import { messageFixtures } from "./messages.ts"
+import { nameFixtures } from "./names.ts"
+import { withOriginalNames } from "./renames.ts"
+import { snapshotFixtures } from "./snapshots.ts"
+import { loaderFor } from "./source.ts"
+
+optionsOf("node test/compatibility/golden/generate/main.ts", {})
+
+const identityOf = (subject: string, fixture: Encoding | Derivation): string =>
+  JSON.stringify("bytes" in fixture ? [subject, fixture.call, fixture.bytes] : fixture)
+
+const known = new Set(
+  fixtureFiles().flatMap(({ release, subject }) =>
+    readFixtures(release, subject).map((fixture) => identityOf(subject, fixture))
+  )
+)
+
+const append = (release: string, subject: string, fixture: Encoding | Derivation): void => {
+  if (known.has(identityOf(subject, fixture))) return
+  known.add(identityOf(subject, fixture))
+  mkdirSync(dirname(fixturePath(release, subject)), { recursive: true })
+  appendFileSync(fixturePath(release, subject), `${JSON.stringify(fixture)}\n`)
+}
+
+/** Exports a release's private schema of snapshot records, which the completeness check needs. */
+const exportRecordSchema = (directory: string): void => {
+  const file = join(directory, "src/lock/snapshot/Format.ts")
+  const name = /const (Beyond|Extensions) =/.exec(readFileSync(file, "utf8"))?.[1]
+  if (name !== undefined) appendFileSync(file, `export { ${name} as BeyondSchema }\n`)
+}
+
+const generate = async (release: string, directory: string): Promise<void> => {
+  const before = known.size
+  exportRecordSchema(directory)
+  const load = withOriginalNames(loaderFor(directory))
+  const encodings = [...await messageFixtures(load), ...await snapshotFixtures(load, await loadGenerators(directory))]
+  for (const { subject, ...fixture } of encodings) append(release, subject, fixture)
+  for (const fixture of await nameFixtures(load)) append(release, derivedNames, fixture)
+  console.log(`${release}: ${known.size - before} new fixtures`)
+}
+
+const temporary = mkdtempSync(join(tmpdir(), "holdfast-golden-"))
+try {
+  for (const release of Object.values(released)) {
+    // oxlint-disable-next-line no-await-in-loop -- a fixture belongs to the first release that wrote it
+    await generate(release.commit.slice(0, 7), unpackSource(release, temporary))
+  }
+} finally {
+  rmSync(temporary, { recursive: true })
+}

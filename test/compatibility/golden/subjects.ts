@@ -1,0 +1,127 @@
+/**
+ * Connects the fixtures to the current source. When a codec moves or changes its signature, adapt this file: the
+ * fixtures never change.
+ */
+import { Effect, Redacted, Result } from "effect"
+import * as AccessKeyFormat from "../../../src/access/AccessKeyFormat.ts"
+import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
+import { NodeRpcs } from "../../../src/api/rpc/NodeRpcs.ts"
+import { encodeKey, framed, layerSerialization, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
+import * as Codec from "../../../src/node/codec/Codec.ts"
+import { LockStore } from "../../../src/node/LockStore.ts"
+import * as SecureBootstrap from "../../../src/node/SecureBootstrap.ts"
+import { latestWords } from "../../../src/older/api/EnumOptInHeader.ts"
+import * as EtcdKeys from "../../../src/older/ports/etcd/LegacyKeyMapping.ts"
+import * as EtcdLeases from "../../../src/ports/etcd/LeaseIds.ts"
+import { sessionPrefix } from "../../../src/ports/redis/LockBackend.ts"
+import { Keyspace, TransactionView } from "../../../src/ports/redis/TransactionView.ts"
+import { encodeValue } from "../../../src/server/locks/BinaryValueEncoding.ts"
+import * as SessionIds from "../../../src/server/locks/SessionIds.ts"
+import { decodeFrame, encodeFrame, type Frame } from "../../../src/transport/Frame.ts"
+import { agree, decodePreamble, encodePreamble } from "../../../src/transport/Preamble.ts"
+import { ourVersions, versionOf } from "../../../src/transport/ProtocolVersions.ts"
+import { RpcCodec } from "./RpcCodec.ts"
+import { snapshotCodec } from "./SnapshotCodec.ts"
+
+export interface Subject {
+  readonly decode: (bytes: Uint8Array, call?: string) => unknown
+  /** Encodes the result of `decode`. Absent for a format that is read but no longer written. */
+  readonly encode?: (value: never) => Uint8Array
+  /** Converts the result of `decode` to the value in the fixture, if they differ. */
+  readonly inspect?: (value: never) => unknown
+}
+
+/**
+ * Properties of decoded values that were renamed in the source, from the released name to the current ones. An entry
+ * here does not excuse different bytes: a schema field also needs `withWireName`.
+ */
+export const renamedProperties: Readonly<Record<string, ReadonlyArray<string>>> = {
+  atMostMillis: ["atMostMs"],
+  expiresInMillis: ["expiresInMs"],
+  hearing: ["notifiableTokens"],
+  heldMillis: ["heldMs"],
+  holdEndsInMillis: ["holdEndsInMs"],
+  lockDelayLeftMillis: ["lockDelayLeftMs"],
+  lockDelayMillis: ["lockDelayMs"],
+  maxHoldMillis: ["maxHoldMs"],
+  mint: ["implicitSession"],
+  room: ["memoryLimit"],
+  tells: ["repeatsNotice"],
+  ttlMillis: ["ttlMs"],
+  typicalHoldMillis: ["typicalHoldMs"],
+  unheard: ["versionUnknown"],
+  waitEndsInMillis: ["waitEndsInMs"],
+  waitMillis: ["waitMs"],
+  waitedMillis: ["waitedMs"],
+  wish: ["params"],
+  estimateMillis: ["estimatedWaitMs", "waitMs"]
+}
+
+const peerFrames = (version: number): Subject => ({
+  decode: (bytes) => Result.getOrThrow(decodeFrame(bytes, versionOf(version))),
+  encode: (frame: Frame) => encodeFrame(frame, versionOf(version))
+})
+
+const lockSnapshot = snapshotCodec(() => Effect.runSync(Effect.provide(LockStore, LockStore.layer)))
+const rpc = new RpcCodec({ calls: NodeRpcs.requests, serialization: layerSerialization(1_000_000), preamble })
+
+export const subjects: Readonly<Record<string, Subject>> = {
+  "entry-1": { decode: Codec.batch.decode },
+  "entry-3": Codec.batch,
+  "entry-4": Codec.batch,
+  "entry-5": Codec.batch,
+  "entry-6": Codec.batch,
+  "entry-7": Codec.batch,
+  "entry-8": Codec.batch,
+  "entry-9": Codec.batch,
+  "lock-snapshot-2": lockSnapshot,
+  "lock-snapshot-3": lockSnapshot,
+  "lock-snapshot-4": lockSnapshot,
+  "lock-snapshot-5": lockSnapshot,
+  "lock-snapshot-6": lockSnapshot,
+  "access-table": Codec.accessState,
+  "peer-2": peerFrames(2),
+  "peer-3": peerFrames(3),
+  "peer-4": peerFrames(4),
+  "peer-5": peerFrames(5),
+  "peer-6": peerFrames(6),
+  "peer-7": peerFrames(7),
+  "forwarded-commands": Codec.command,
+  "forwarded-queries": Codec.query,
+  "forwarded-outcomes": Codec.outcome,
+  "client-operations": BatchCodec.batch,
+  "client-outcomes": BatchCodec.outcomes,
+  "rpc-requests": rpc.requests,
+  "rpc-responses": rpc.responses
+}
+
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
+
+const redisLockName = (database: string, key: string): string =>
+  new Keyspace(new TransactionView(new Map()), Number(database)).lockBehind(key)
+
+/** The functions that compute derived names. An empty account stands for a client without an access key. */
+export const derivations: Readonly<Record<string, (...input: Array<string>) => string>> = {
+  "session hash": (id, account) => SessionIds.hashOf(Redacted.make(id), account || null),
+  "access key": (secret, pin) => AccessKeyFormat.format({ secret, pin: pin || null }),
+  "access key hash": (key) => AccessKeyFormat.hashOf(Result.getOrThrow(AccessKeyFormat.parse(key))),
+  "id of a cluster bootstrapped with a key": (random) => SecureBootstrap.newClusterIdOf(random, true),
+  "lock value": (bytes) => encodeValue(Buffer.from(bytes, "hex")),
+  "redis lock name": redisLockName,
+  "redis session prefix": () => sessionPrefix,
+  "etcd session": (lease, account) => EtcdLeases.sessionOf(BigInt(lease), account || null),
+  "etcd owner": (session) => EtcdLeases.ownerOf(session as never),
+  "etcd owner is recognized": (owner) => String(EtcdKeys.isPlainOwner(owner)),
+  "etcd lock name": (key) => EtcdKeys.parseKey(Buffer.from(key)).lock,
+  "etcd claim key": (lock, lease) => EtcdLeases.queueKey(lock, BigInt(lease)).toString(),
+  "etcd holder key": (lock, token) => EtcdKeys.holderKey(lock, Number(token)).toString(),
+  "etcd predecessor key": (lock, lease) => EtcdKeys.beforeKey(lock, BigInt(lease)).toString(),
+  "peer preamble": (oldest, newest) => hex(encodePreamble({ oldest: Number(oldest), newest: Number(newest) })),
+  "peer version agreed": (bytes) =>
+    String(agree(ourVersions, Result.getOrThrow(decodePreamble(Buffer.from(bytes, "hex"))))),
+  "rpc preamble": () => hex(preamble),
+  "rpc headers": () => JSON.stringify(latestWords),
+  "client preamble": (version) => hex(streamPreamble(Number(version) as never)),
+  "client key preamble": (key) => hex(encodeKey(key)),
+  "client frame": (body) => hex(framed(Buffer.from(body, "hex")))
+}

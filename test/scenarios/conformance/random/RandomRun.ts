@@ -1,0 +1,112 @@
+/**
+ * One random run: a client with default settings serves a busy application through a faulty proxy, while its view of
+ * its locks is compared with the cluster's. The seed determines the jobs and the faults, but not their interleaving.
+ */
+import { Effect } from "effect"
+import assert from "node:assert/strict"
+import { Rng } from "../../../../src/sim/Rng.ts"
+import * as Adapter from "../../../support/adapters/Adapter.ts"
+import { nowMillis } from "../../../support/Now.ts"
+import { cycle } from "../Scenario.ts"
+import * as Application from "./Application.ts"
+import { Checker, type Sample } from "./Checker.ts"
+import { Disruptions } from "./Disruptions.ts"
+import * as FaultProxy from "./FaultProxy.ts"
+import * as Faults from "./Faults.ts"
+import { History } from "./History.ts"
+import * as Operator from "./Operator.ts"
+import type { Testbed } from "./Testbed.ts"
+
+export interface Options {
+  readonly program: Adapter.Program
+  readonly transport: Adapter.Transport
+  readonly seed: number
+  readonly millis: number
+  /** The additional time in which a run with low counts starts further cycles of faults. */
+  readonly extensionMillis: number
+  /** The prefix of the run's lock names, which no other run may use. */
+  readonly prefix: string
+}
+
+const sampleIntervalMillis = 200
+
+/** A run continues until it has these counts, so that it also tests something on a slow machine. */
+const countsMin = { "conclusive samples": 300, "healthy seconds": 9, "released": 30, "cancelled": 1, "freed": 1 }
+
+/** A calm phase outlasts the reaction time. Until one has been long, each also outlasts a short lease after that. */
+const calmMillis = { short: 4_000, long: 9_000 }
+
+export const lowCounts = (counts: History["counts"]): ReadonlyArray<string> =>
+  Object.entries(countsMin).filter(([name, min]) => (counts[name] ?? 0) < min).map(([name]) => name)
+
+/** The healthy time after the last job in which all locks must be free: a minimum hold, and the TTL of its lock. */
+const drainMillis = 17_000
+
+/** Returns the counts of samples and results. A violation is a defect. */
+export const run = Effect.fnUntraced(
+  function*(testbed: Testbed, { extensionMillis, millis, prefix, program, seed, transport }: Options) {
+    const [rng, history, disruptions] = [new Rng(seed), new History(), new Disruptions(testbed.pauses)]
+    const proxy = yield* FaultProxy.make(testbed, history, rng.fork())
+    const adapter = yield* Adapter.start({ ...program, env: Adapter.variablesOf(transport) })
+    const client = yield* adapter.open(proxy.urls)
+    // The first lock loads code and opens connections.
+    yield* disruptions.fault(cycle(client, { name: `warm/${prefix}` }))
+    const operator = Operator.make(testbed, history, prefix, rng.fork())
+    const [{ backpressure }, scope] = [testbed, yield* Effect.scope]
+    const context = { adapter, backpressure, disruptions, history, operator, proxy, rng: rng.fork(), scope }
+    const checker = new Checker(history, disruptions, transport)
+    const check = disruptions.probe(sample(client, testbed.list(prefix)), sampleIntervalMillis).pipe(
+      Effect.tap((taken) => Effect.sync(() => checker.check(taken)))
+    )
+
+    let startedAt = nowMillis()
+    const countsAt = (time: number) => ({
+      ...history.counts,
+      "healthy seconds": Math.floor(disruptions.healthyMillis(startedAt, time) / 1_000)
+    })
+    // A probe in progress can still turn the latest moments into a pause.
+    const hasLowCounts = () => lowCounts(countsAt(nowMillis() - 500)).length > 0
+    let isOver = false
+    const faults = Effect.gen(function*() {
+      // Only a stream delivers a revocation before the next renewal. The delay lets all workers start.
+      if (transport === "stream") yield* Effect.delay(Faults.revokeAfterFailovers(context, calmMillis.short), 3_500)
+      // The minimum duration and counts apply to the cycles alone.
+      startedAt = nowMillis()
+      history.counts = {}
+      let calm = calmMillis.long
+      do if (yield* Faults.cycle(context, calm)) calm = calmMillis.short
+      while (nowMillis() < startedAt + millis + (hasLowCounts() ? extensionMillis : 0))
+      isOver = true
+    })
+    const parties = Effect.all([
+      faults,
+      Application.run({ ...context, client, isOver: () => isOver, pauses: testbed.pauses, prefix }, rng.fork()),
+      Effect.repeat(operator.contend, { until: () => isOver }),
+      Effect.repeat(Effect.delay(operator.revoke(() => true), 1_700), { until: () => isOver })
+    ], { concurrency: "unbounded" })
+    let doneAt = Infinity
+    const checks = Effect.repeat(check, {
+      until: ({ locks, startedAt: now }) => {
+        const isInTime = disruptions.healthyMillis(doneAt, now) < drainMillis
+        assert.ok(isInTime, `locks are held or queued without an owner: ${JSON.stringify(locks)}`)
+        return now > doneAt && locks.length === 0
+      }
+    })
+    yield* Effect.all([Effect.map(parties, () => (doneAt = nowMillis())), checks], { concurrency: 2 })
+    return countsAt(doneAt)
+  },
+  Effect.scoped
+)
+
+const sample = Effect.fnUntraced(function*(client: Adapter.Client, list: Effect.Effect<Sample["locks"]>) {
+  yield* Effect.sleep(sampleIntervalMillis)
+  const taken: Sample = {
+    startedAt: nowMillis(),
+    leases: yield* client.leases,
+    leasesReadAt: nowMillis(),
+    locks: yield* list,
+    locksReadAt: nowMillis(),
+    laterLeases: yield* client.leases
+  }
+  return taken
+})

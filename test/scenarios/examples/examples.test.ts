@@ -1,0 +1,129 @@
+/**
+ * The examples against a real node, each run as if on several hosts: the cron job runs once, one worker leads at a
+ * time, and the other examples never overlap.
+ */
+import { assert, layer } from "@effect/vitest"
+import { Effect } from "effect"
+import { readFileSync, writeFileSync } from "node:fs"
+import { delimiter, join } from "node:path"
+import * as RealNode from "../../cli/support/RealNode.ts"
+import { runToEnd } from "../../support/Holdfast.ts"
+import { tempDir } from "../../support/TempDir.ts"
+import { until } from "../../support/Until.ts"
+import { runExample, startExample } from "./runExample.ts"
+
+/** Allows for a busy machine. */
+const slow = 90_000
+
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examples", (it) => {
+  const env = Effect.map(RealNode.RealNode, ({ rpc }) => ({ HOLDFAST_NODES: rpc }))
+
+  it.effect(
+    "a short cron job on three hosts runs once, even if their clocks differ",
+    () =>
+      Effect.gen(function*() {
+        const log = join(yield* tempDir, "log")
+        const host = runExample("cron.sh", yield* env, [
+          "report",
+          "sh",
+          "-c",
+          `echo "ran with $HOLDFAST_TOKEN" >> '${log}'`
+        ])
+        const ends = [yield* host, yield* host, yield* host]
+        assert.deepStrictEqual(ends.map(({ code }) => code), [0, 0, 0], JSON.stringify(ends))
+        assert.match(readFileSync(log, "utf8"), /^ran with \d+\n$/)
+        const failing = yield* runExample("cron.sh", yield* env, ["other", "sh", "-c", "exit 5"])
+        assert.strictEqual(failing.code, 5)
+      }),
+    slow
+  )
+
+  it.effect(
+    "two runs of deploy.sh get different tokens, and effect-service.ts publishes under its lock",
+    () =>
+      Effect.gen(function*() {
+        const ends = yield* Effect.all(
+          ["a", "b"].map((each) =>
+            Effect.flatMap(env, (nodes) => runExample("deploy.sh", { ...nodes, TAKES: "0.3" }, [each]))
+          ),
+          { concurrency: 2 }
+        )
+        const tokens = ends.map((result) => {
+          assert.strictEqual(result.code, 0, result.stderr)
+          return /^deploying (a|b), with token (\d+)\ndeployed \1\n$/.exec(result.stdout)?.[2]
+        })
+        assert.isDefined(tokens[0])
+        assert.notStrictEqual(tokens[0], tokens[1])
+        const { code, stderr, stdout } = yield* runExample("effect-service.ts", yield* env, ["ann"])
+        assert.strictEqual(code, 0, stderr)
+        assert.match(stdout, /^ann is publishing 2026-01-31 with token \d+\nann has published 2026-01-31\n$/)
+      }),
+    slow
+  )
+
+  it.effect(
+    "terraform.sh rejects a second run with the holder's name, and stops Terraform on a force-release",
+    () =>
+      Effect.gen(function*() {
+        const folder = yield* tempDir
+        const script = "#!/bin/sh\ntrap 'echo ends in order; exit 1' TERM\necho \"$@\"\nwhile :; do sleep 0.1; done\n"
+        writeFileSync(join(folder, "terraform"), script, { mode: 0o755 })
+        const spawnOptions = { ...yield* env, PATH: [folder, process.env["PATH"]].join(delimiter) }
+        const first = yield* startExample("terraform.sh", spawnOptions, ["apply", "-auto-approve"])
+        yield* until(
+          "terraform has started",
+          Effect.sync(() => first.stdout().includes("apply -auto-approve") ? true : null)
+        )
+        const second = yield* runExample("terraform.sh", spawnOptions, ["apply"])
+        assert.deepInclude(second, { code: 75, stdout: "" })
+        assert.match(second.stderr, /"tfstate\/prod" is held by/)
+        yield* runToEnd(["free", "tfstate/prod"], { env: yield* env })
+        yield* until("terraform has exited", Effect.map(first.ended, ({ code }) => code))
+        assert.include(first.stdout(), "ends in order")
+      }),
+    slow
+  )
+
+  it.effect(
+    "worker.ts processes elect one leader, and elect another when the leader resigns or crashes",
+    () =>
+      Effect.gen(function*() {
+        const workers = yield* Effect.forEach(
+          ["a", "b", "c", "d"],
+          (name) => Effect.flatMap(env, (nodes) => startExample("worker.ts", nodes, [name]))
+        )
+        const another = (but: ReadonlyArray<unknown>) =>
+          until(
+            "another worker is the leader",
+            Effect.sync(() =>
+              workers.find((each) => !but.includes(each) && / is the leader, /.test(each.stdout())) ?? null
+            )
+          )
+        const first = yield* another([])
+        const standby = workers.find((each) => each !== first)!
+        const { http } = yield* RealNode.RealNode
+        const isWaitedFor = Effect.promise(async () => {
+          const lock = await (await fetch(`http://${http}/v1/locks/elections%2Freports`)).json() as {
+            readonly queueLength: number
+          }
+          return lock.queueLength === 3 ? true : null
+        })
+        yield* until("the others stand by", isWaitedFor)
+        // Workers of release 0.2.0 campaign for `reports`. No standby waits for it, so it raises no alert.
+        const released = yield* Effect.promise(async () => (await fetch(`http://${http}/v1/locks/reports`)).json())
+        assert.nestedInclude(released, { "holders.length": 1, queueLength: 0 })
+        yield* standby.kill("SIGTERM")
+        yield* until("a standby exits on SIGTERM", Effect.map(standby.ended, ({ code }) => code))
+        assert.deepStrictEqual([(yield* standby.ended).code, standby.stdout()], [0, ""])
+        yield* first.kill("SIGTERM")
+        yield* until("the leader resigns", Effect.sync(() => first.stdout().includes("resigns") ? true : null))
+        const second = yield* another([first])
+        yield* second.kill("SIGKILL")
+        yield* another([first, second])
+        const led = workers.filter((each) => each !== standby)
+        const tokens = led.map(({ stdout }) => Number(/token (\d+)/.exec(stdout())?.[1]))
+        assert.strictEqual(new Set(tokens).size, 3, `${tokens}`)
+      }),
+    slow
+  )
+})
