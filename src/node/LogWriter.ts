@@ -18,7 +18,7 @@ import type { Outbox } from "./peers/Outbox.ts"
 import type { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
 import type { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
 import type { ElectionTimer } from "./time/ElectionTimer.ts"
-import type { Batch, WriteQueue } from "./WriteQueue.ts"
+import type { WriteBatch, WriteQueue } from "./WriteQueue.ts"
 
 interface Dependencies {
   readonly corruptions: Pick<Corruptions, "repair">
@@ -136,7 +136,7 @@ export class LogWriter {
   }
 
   /** Writes the whole log instead of the batch. If the new file cannot be written, writes only the batch. */
-  #rewrite(batch: Batch, after: RaftState, onRewritten: OnRewritten): Effect.Effect<void, LogStoreError> {
+  #rewrite(batch: WriteBatch, after: RaftState, onRewritten: OnRewritten): Effect.Effect<void, LogStoreError> {
     return this.#deps.logStore.write(this.#whole(after)).pipe(
       Effect.onExit((exit) => Effect.sync(() => onRewritten(exit))),
       Effect.catch((error) =>
@@ -164,7 +164,7 @@ export class LogWriter {
     })
   }
 
-  #measure({ entries }: Batch): void {
+  #measure({ entries }: WriteBatch): void {
     const { env: { metrics, traces }, writes: { writingMillis } } = this.#deps
     this.#recentMillis[this.#count++ % this.#recentMillis.length] = writingMillis
     metrics.appendSeconds.observe(writingMillis / 1000)

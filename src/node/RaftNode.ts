@@ -263,7 +263,7 @@ const makeOperations = (
 }
 
 /** Builds the initial Raft state from the stored data and the configured peers. */
-const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot, start }: Recovery.Restored) {
+const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot, start }: Recovery.StartupState) {
   const { joins, nodeId: self, peers, snapshots: { retainedEntries } } = yield* NodeConfig
   const { recovered: { storeId } } = yield* LogStore
   // A joining node does not bootstrap a cluster. It knows the addresses of some members and waits for a leader.

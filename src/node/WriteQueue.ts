@@ -18,7 +18,7 @@ import type { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
 export type HeldMessage = Extract<Action, { readonly _tag: "SendAfterSync" }>
 
 /** The changes of one transaction. A received snapshot must be made durable before the log is written. */
-export interface Batch extends LogWrite {
+export interface WriteBatch extends LogWrite {
   readonly install: Snapshot | null
 }
 
@@ -31,7 +31,7 @@ export interface Released {
   readonly restartsTimer: boolean
 }
 
-interface Pending extends Batch {
+interface Pending extends WriteBatch {
   hardState: HardState | null
   reset: Position | null
   entries: Array<Entry>
@@ -136,7 +136,7 @@ export class WriteQueue {
   }
 
   /** Starts the next batch. Requires `canStart`. */
-  start(): Batch {
+  start(): WriteBatch {
     const batch = this.#next!
     batch.peers = this.#staleStores.takeUnwritten()
     this.#writing = batch

@@ -18,7 +18,7 @@ import * as ControlServer from "./ControlServer.ts"
 import { environmentOf } from "./DevEnvVariables.ts"
 import { DevFailed } from "./DevFailed.ts"
 import * as DevJson from "./DevJson.ts"
-import { type NamedPort, type Plan, type PlannedNode, portsOf } from "./NodeArguments.ts"
+import { type ClusterPlan, type NamedPort, type PlannedNode, portsOf } from "./NodeArguments.ts"
 import * as NodeProcess from "./NodeProcess.ts"
 import * as RunningNodes from "./RunningNodes.ts"
 import * as Secrets from "./Secrets.ts"
@@ -32,14 +32,14 @@ export interface Security {
 }
 
 /** Starts the nodes, and fails once all of them have exited. Closing the scope stops them. */
-export const run = (dataDir: string, plan: Plan, security: Security) =>
+export const run = (dataDir: string, plan: ClusterPlan, security: Security) =>
   Effect.provideService(runAll(dataDir, plan, security), CurrentCredentials, credentialsOf(plan[0]))
 
 /** Loads the local cluster's own key. Credentials in the environment are ignored: they belong to other clusters. */
 const credentialsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>
   credentialsFromEnv(clusterKeyFile === null ? {} : { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile })
 
-const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security: Security) {
+const runAll = Effect.fnUntraced(function*(dataDir: string, plan: ClusterPlan, security: Security) {
   yield* lockDataDir(dataDir)
   if (security.hasKey) yield* Secrets.makeClusterKey(dataDir)
   yield* requireFree(plan[0].config.host, plan.flatMap(portsOf))
@@ -61,7 +61,7 @@ const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security
 })
 
 const makeSpawn = (
-  plan: Plan,
+  plan: ClusterPlan,
   control: DevControl,
   format: "json" | "pretty",
   startupLog: StartupLogFilter.StartupLog
@@ -125,10 +125,12 @@ const untilLeaderKnown = (showLog: Effect.Effect<void>) => ({ ended, node, pid }
 /** How long to wait for a leader before printing the banner anyway. This is longer than any normal election. */
 const electionMillisMax = 10_000
 
-const stopAll = Effect.fnUntraced(function*(plan: Plan, running: RunningNodes.RunningNodes, devJson: DevJson.DevJson) {
-  yield* running.stopAll
-  yield* Effect.ignore(devJson.setPids(plan.map(({ config: { nodeId } }) => [nodeId, null])))
-})
+const stopAll = Effect.fnUntraced(
+  function*(plan: ClusterPlan, running: RunningNodes.RunningNodes, devJson: DevJson.DevJson) {
+    yield* running.stopAll
+    yield* Effect.ignore(devJson.setPids(plan.map(({ config: { nodeId } }) => [nodeId, null])))
+  }
+)
 
 /**
  * Creates the data directory, which holds the nodes' directories and `dev.json`, and locks it until the scope closes so

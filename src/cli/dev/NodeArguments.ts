@@ -28,7 +28,7 @@ export interface PlannedNode extends Loaded {
   readonly color: Color
 }
 
-export type Plan = Array.NonEmptyReadonlyArray<PlannedNode>
+export type ClusterPlan = Array.NonEmptyReadonlyArray<PlannedNode>
 
 type Variables = Readonly<Record<string, string | undefined>>
 
@@ -46,7 +46,7 @@ export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: 
   )
   const [conflict] = portConflicts(nodes)
   if (conflict !== undefined) return yield* SettingsError.about(conflict)
-  return nodes satisfies Plan
+  return nodes satisfies ClusterPlan
 })
 
 /** The colors of the nodes' log prefixes, chosen to differ from the colors of the log levels. */

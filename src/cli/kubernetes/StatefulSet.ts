@@ -9,7 +9,7 @@ import { Effect, Exit, type FileSystem, Schema, Struct } from "effect"
 import { warn } from "../output/Print.ts"
 import { fail, type Installation, Journal, replicasMin, RestoreStopped } from "./Installation.ts"
 import { container, type Kubectl } from "./Kubectl.ts"
-import * as RunningNodes from "./RunningNodes.ts"
+import * as NodeSnapshots from "./NodeSnapshots.ts"
 import * as Volume from "./Volume.ts"
 
 const Fields = Schema.Record(Schema.String, Schema.Unknown)
@@ -73,7 +73,7 @@ export const find = Effect.fnUntraced(function*(unchecked: Kubectl, name: string
     target: { context: kubectl.options.context, namespace: kubectl.options.namespace, name },
     size: Effect.map(read, ({ spec, status }) => ({ replicas: spec.replicas, ready: status.readyReplicas ?? 0 })),
     claims: claimsOf(kubectl, name),
-    snapshots: (replicas) => Effect.provideContext(RunningNodes.snapshots(kubectl, name, replicas), services),
+    snapshots: (replicas) => Effect.provideContext(NodeSnapshots.snapshots(kubectl, name, replicas), services),
     requireRetention,
     scale: (replicas) =>
       Effect.andThen(replicas === 0 ? requireRetention : Effect.void, kubectl.run(scaleArgs(replicas))),
@@ -84,7 +84,7 @@ export const find = Effect.fnUntraced(function*(unchecked: Kubectl, name: string
     ),
     mount: (journal) => Effect.map(mount(kubectl, set, journal), (mounts) => mounts.map(volumeOf)),
     awaitReady: (replicas) => kubectl.wait(`jsonpath={.status.readyReplicas}=${replicas}`, object),
-    tokenCounter: RunningNodes.tokenCounter(kubectl, `${name}-0`)
+    tokenCounter: NodeSnapshots.tokenCounter(kubectl, `${name}-0`)
   } satisfies Installation
 })
 

@@ -14,7 +14,7 @@ import { corruption } from "../../storage/snapshots/SnapshotErrors.ts"
 import { SnapshotStore, SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import { LockStore } from "../LockStore.ts"
 
-export interface Restored {
+export interface StartupState {
   readonly hardState: HardState
   readonly snapshot: Snapshot | null
   readonly start: Position
@@ -28,18 +28,18 @@ export const restore = Effect.gen(function*() {
   const snapshot = store.latest()?.snapshot ?? null
   const { entries, hardState, start } = recovered
   if (start.index > (snapshot?.index ?? 0)) return yield* missing(start)
-  if (snapshot === null) return { hardState, snapshot, start, entries } satisfies Restored
+  if (snapshot === null) return { hardState, snapshot, start, entries } satisfies StartupState
   const [logCluster, snapshotCluster] = [clusterIdIn(entries), snapshot.membership.clusterId]
   if (logCluster !== undefined && logCluster !== snapshotCluster && !mayBeAbandonedBootstrap(entries)) {
     return yield* clusterMismatch(logCluster, snapshotCluster)
   }
   yield* load(yield* LockStore, store)
-  if (logContains(recovered, snapshot)) return { hardState, snapshot, start, entries } satisfies Restored
+  if (logContains(recovered, snapshot)) return { hardState, snapshot, start, entries } satisfies StartupState
   // The node stopped between the two steps of an installation, so finish the second (figure 13, step 7).
   const reset = { index: snapshot.index, term: snapshot.term, time: snapshot.time }
   const reached = withSnapshotTerm(hardState, snapshot)
   yield* write({ hardState: reached, reset, entries: [] })
-  return { hardState: reached, snapshot, start: reset, entries: [] } satisfies Restored
+  return { hardState: reached, snapshot, start: reset, entries: [] } satisfies StartupState
 })
 
 /**

@@ -13,7 +13,7 @@ import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { Pacer } from "../CpuPacer.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
-import * as Dispatcher from "./Dispatcher.ts"
+import * as CallDispatcher from "./CallDispatcher.ts"
 import { PacedSocket } from "./grpc/PacedSocket.ts"
 
 export interface Options {
@@ -25,7 +25,7 @@ export interface Options {
 
 export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const settings = { maxConcurrentStreams: Dispatcher.callsPerConnectionMax, enablePush: false }
+    const settings = { maxConcurrentStreams: CallDispatcher.callsPerConnectionMax, enablePush: false }
     const server = createServer({ settings })
     // HTTP/1.1 is negotiated only to send an error response, which explains more than a failed handshake does.
     const protocols = ["h2", "http/1.1"]
@@ -42,7 +42,7 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
   const registry = yield* CurrentClientRegistry
   const run = yield* FiberSet.makeRuntime()
   const pacer = new Pacer(yield* FairScheduler.make)
-  const { dispatcherFor, logRejection } = yield* Dispatcher.make(pacer)
+  const { dispatcherFor, logRejection } = yield* CallDispatcher.make(pacer)
   const [startSession] = server.listeners("connection")
   const rejectHttp = (socket: Socket) =>
     logRejection({ request: "HTTP", reason: "not gRPC", message: notGrpc, from: identityOf(socket).from })

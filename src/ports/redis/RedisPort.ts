@@ -20,11 +20,11 @@ import * as ListenerSetup from "../ListenerSetup.ts"
 import { ClientMemory } from "./ClientMemoryLimit.ts"
 import { type Client, makeClient } from "./ClientState.ts"
 import { CommandDispatcher } from "./CommandDispatcher.ts"
-import { Connection } from "./Connection.ts"
 import { Rejection, UnknownCommand } from "./Errors.ts"
 import { Failover } from "./Failover.ts"
 import { makeFlush } from "./FlushDb.ts"
 import * as LockBackend from "./LockBackend.ts"
+import { RedisConnection } from "./RedisConnection.ts"
 import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
 
 export interface Options {
@@ -124,7 +124,7 @@ const makeConnection = (shared: Shared, limiter: ConnectionLimiter, socket: Sock
       return isDenied
     }
   })
-  const connection = new Connection({
+  const connection = new RedisConnection({
     ...shared,
     socket,
     dispatcher,

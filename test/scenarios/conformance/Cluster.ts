@@ -125,7 +125,9 @@ const sumOfMetric = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>, 
 })
 
 /** One cluster for all tests of a file. */
-export class SharedCluster extends Context.Service<SharedCluster, Cluster>()("test/scenarios/conformance/SharedCluster") {
+export class SharedCluster
+  extends Context.Service<SharedCluster, Cluster>()("test/scenarios/conformance/SharedCluster")
+{
   static readonly layer = Layer.effect(SharedCluster, make("current"))
 
   /** Restarts the nodes that an earlier test has killed. */

@@ -5,7 +5,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { type DevSetup, infoMessagesOf, makePlace, readDevJson, startDev, warningsOf } from "../../support/DevCluster.ts"
+import {
+  type DevSetup,
+  infoMessagesOf,
+  makePlace,
+  readDevJson,
+  startDev,
+  warningsOf
+} from "../../support/DevCluster.ts"
 import { occupy } from "../../support/FreePorts.ts"
 import { type Holdfast, isAlive, runToEnd } from "../../support/Holdfast.ts"
 import { request } from "../../support/Http.ts"

@@ -9,8 +9,8 @@ import * as Otlp from "../../../src/node/tracing/Otlp.ts"
 import * as Tracing from "../../../src/node/tracing/Tracing.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { makeClientCluster } from "../../client/ClientCluster.ts"
-import { clusterTest, during, pass, wanted } from "../cluster/Cluster.ts"
 import { untilTrue } from "../../support/Until.ts"
+import { clusterTest, during, pass, wanted } from "../cluster/Cluster.ts"
 import { attributesOf, makeCollector, type Span, treeOf } from "./Collector.ts"
 
 const ids = [1, 2, 3].map((at) => NodeId.make(`node${at}`))

@@ -8,9 +8,9 @@ import { Pacer } from "../../../../src/ports/CpuPacer.ts"
 import { ClientMemory } from "../../../../src/ports/redis/ClientMemoryLimit.ts"
 import { makeClient } from "../../../../src/ports/redis/ClientState.ts"
 import { CommandDispatcher, type DispatcherContext } from "../../../../src/ports/redis/CommandDispatcher.ts"
-import { Connection } from "../../../../src/ports/redis/Connection.ts"
 import { Failover } from "../../../../src/ports/redis/Failover.ts"
 import * as LockBackend from "../../../../src/ports/redis/LockBackend.ts"
+import { RedisConnection } from "../../../../src/ports/redis/RedisConnection.ts"
 import { ScriptCache } from "../../../../src/ports/redis/Scripts.ts"
 import { noCredentials } from "../../../../src/server/access/Caller.ts"
 import { LocalNode } from "../../../../src/server/LocalNodeState.ts"
@@ -61,7 +61,7 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
   })
   const [input, output] = [yield* Queue.make<Uint8Array, Cause.Done>(), yield* Queue.make<WireReply>()]
   const socket = makeSocket(output)
-  const connection = new Connection({
+  const connection = new RedisConnection({
     socket,
     dispatcher,
     pacer,

@@ -6,7 +6,7 @@ import { Effect, Queue } from "effect"
 import { TestClock } from "effect/testing"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
 import { ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
-import { Connection } from "../../../src/ports/redis/Connection.ts"
+import { RedisConnection } from "../../../src/ports/redis/RedisConnection.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { cluster, connect, type Line, release } from "./support/MemoryPort.ts"
 import { encode } from "./support/RawRedis.ts"
@@ -56,7 +56,7 @@ describe("A pipeline", () => {
     }).pipe(Effect.provide(cluster)))
 })
 
-describe("Connection shutdown", () => {
+describe("RedisConnection shutdown", () => {
   it.effect.each(
     [
       ["after QUIT", `${encode(["QUIT"])}SETNX c v\r\n`, ["OK"]],
@@ -112,7 +112,7 @@ describe("Reading ahead", () => {
     Effect.gen(function*() {
       const replies = yield* Queue.make<string>()
       let commandsRead = 0
-      const connection = new Connection({
+      const connection = new RedisConnection({
         socket: { writable: true, writableLength: 0, write: () => true, destroy: () => assert.fail("closed") },
         dispatcher: {
           prepare: () => null,

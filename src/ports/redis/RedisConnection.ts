@@ -42,7 +42,7 @@ type Chunks = ReadonlyArray<Uint8Array>
 
 type Run = (effect: Effect.Effect<void>) => unknown
 
-export class Connection implements MemoryUser {
+export class RedisConnection implements MemoryUser {
   readonly #options: ConnectionOptions
   readonly #parser: CommandParser
   readonly #sequencer: CommandSequencer
@@ -66,16 +66,19 @@ export class Connection implements MemoryUser {
   }
 
   /** Serves the connection until all replies have been written. `pull` reads more input, and fails at end of input. */
-  readonly serve = Effect.fnUntraced(function*<E>(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, E>) {
-    const run = yield* FiberSet.makeRuntime()
-    yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
-    yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
-    yield* this.#sequencer.finish
-    if (this.#protocolError !== null && !Deferred.isDoneUnsafe(this.#stopped)) this.#write([this.#protocolError])
-    // Thousands of connections can end at once, and their cleanup must not delay heartbeats.
-    yield* this.#options.pacer.admit
-    this.#options.pacer.charge(closeSteps)
-  }, Effect.scoped)
+  readonly serve = Effect.fnUntraced(
+    function*<E>(this: RedisConnection, first: Chunks, pull: Effect.Effect<Chunks, E>) {
+      const run = yield* FiberSet.makeRuntime()
+      yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
+      yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
+      yield* this.#sequencer.finish
+      if (this.#protocolError !== null && !Deferred.isDoneUnsafe(this.#stopped)) this.#write([this.#protocolError])
+      // Thousands of connections can end at once, and their cleanup must not delay heartbeats.
+      yield* this.#options.pacer.admit
+      this.#options.pacer.charge(closeSteps)
+    },
+    Effect.scoped
+  )
 
   /** Stops reading and starting commands. The commands that are already running still complete. */
   stop(): void {
@@ -109,7 +112,7 @@ export class Connection implements MemoryUser {
   }
 
   readonly #read = Effect.fnUntraced(
-    function*<E>(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, E>, run: Run) {
+    function*<E>(this: RedisConnection, first: Chunks, pull: Effect.Effect<Chunks, E>, run: Run) {
       const { memory, onCommand, pacer } = this.#options
       const sequencer = this.#sequencer
       for (let chunks = first;; chunks = yield* pull) {
