@@ -2,7 +2,7 @@
  * The releases, and the newest version of each format that they support. The codecs, the version gate, the downgrade
  * notice, the upgrade tests and the tables of the manual are derived from this table.
  *
- * The last row describes this source. Earlier rows never change, and `test/compatibility/golden/` pins their bytes independently.
+ * The last row describes this source. Earlier rows never change, and the golden tests pin their bytes independently.
  */
 
 export interface Release {

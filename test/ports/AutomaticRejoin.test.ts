@@ -1,4 +1,4 @@
-/** The advice for a node that is corrupt at startup. `test/scenarios/e2e/Corruption.test.ts` tests the rejoin itself. */
+/** The advice for a node that is corrupt at startup. `e2e/Corruption.test.ts` tests the rejoin itself. */
 import { NodeFileSystem } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"

@@ -2,7 +2,7 @@
  * One node of the explorer, as an immutable value: the production Raft core and write queue, with a simulated disk.
  * The result of an input depends only on the node, so the explorer computes each result once.
  */
-import { type Batch, WriteQueue } from "../../../src/node/WriteQueue.ts"
+import { type WriteBatch, WriteQueue } from "../../../src/node/WriteQueue.ts"
 import type { Action } from "../../../src/raft/Action.ts"
 import { Event } from "../../../src/raft/Event.ts"
 import { type Member, type NodeId, StoreId } from "../../../src/raft/Membership.ts"
@@ -21,7 +21,7 @@ export interface ExploredNode extends ObservedNode {
   /** Whether a sync is a step of its own. Otherwise, each write completes in the step that starts it. */
   readonly hasSlowDisk: boolean
   /** The batch that is being written, and the calls that rebuild the write queue, which cannot be copied. */
-  readonly writing: Batch | null
+  readonly writing: WriteBatch | null
   readonly queueCalls: ReadonlyArray<(queue: WriteQueue) => unknown>
 }
 

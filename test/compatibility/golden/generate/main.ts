@@ -1,5 +1,5 @@
 /**
- * Generates the fixtures in `test/compatibility/golden/fixtures` by running the source of each released commit. It only appends, and
+ * Generates the fixtures in `../fixtures` by running the source of each released commit. It only appends, and
  * skips bytes that any release has already contributed, so a second run changes nothing.
  */
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
