@@ -5,8 +5,8 @@
  * resent after a leader change or a reconnect can reach the log after a later one.
  */
 import { Cause, Deferred, Effect } from "effect"
+import type { Budget } from "../../net/Budget.ts"
 import { type Pacer, requestSteps } from "../CpuPacer.ts"
-import type { BatchQuota } from "./ClientMemoryLimit.ts"
 import { type CommandDispatcher, type Prepared, sizeOf } from "./CommandDispatcher.ts"
 import { requiresFailover } from "./Errors.ts"
 import { type Pushes, RedisError, type Reply } from "./Reply.ts"
@@ -14,6 +14,7 @@ import { type Command, oversized } from "./Resp.ts"
 import type { CommandTurn } from "./Transaction.ts"
 
 export const batchCommandsMax = 256
+const smallBatchCommands = 8
 
 /** The estimated memory of a waiting command, without its words. */
 const entryBytes = 64
@@ -23,7 +24,8 @@ export type Replies = ReadonlyArray<Reply | Pushes>
 export interface SequencerOptions {
   readonly dispatcher: Pick<CommandDispatcher, "execute" | "executeBatch" | "prepare">
   readonly pacer: Pacer
-  readonly quota: BatchQuota
+  /** The commands in the running batches of all connections. Beyond the limit, batches become small. */
+  readonly batched: Budget
   /** Called with the replies to the oldest commands, in order. */
   readonly onReplies: (replies: Replies) => void
   /** Called if the client should use another node, after the commands that failed have been answered. */
@@ -102,7 +104,7 @@ export class CommandSequencer {
       if (this.#isStopped) break
       let started = 1
       const execution = Effect.suspend(() => {
-        const batch = this.#prepare(Math.min(limit, this.#options.quota.available))
+        const batch = this.#prepare(Math.min(limit, Math.max(smallBatchCommands, this.#options.batched.available)))
         started = Math.max(1, batch.length)
         return this.#execute(batch)
       })
@@ -133,13 +135,13 @@ export class CommandSequencer {
   }
 
   #execute(batch: ReadonlyArray<Prepared>): Effect.Effect<Replies> {
-    const { dispatcher, quota } = this.#options
+    const { batched, dispatcher } = this.#options
     if (batch.length === 0) {
       return Effect.map(dispatcher.execute(this.#entries[0]!.command, this.#turn), (reply) => [reply])
     }
     const replies = dispatcher.executeBatch(batch, this.#turn)
-    quota.used += batch.length
-    return Effect.ensuring(replies, Effect.sync(() => quota.used -= batch.length))
+    batched.retain(batch.length)
+    return Effect.ensuring(replies, Effect.sync(() => batched.release(batch.length)))
   }
 
   readonly #turn: CommandTurn = {

@@ -6,8 +6,9 @@
  */
 import { Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
+import type { Budget } from "../../net/Budget.ts"
+import type { Buffers, ClientMemory } from "../../net/ClientMemory.ts"
 import { type Pacer, parseSteps } from "../CpuPacer.ts"
-import type { ClientMemory, MemoryUser } from "./ClientMemoryLimit.ts"
 import type { CommandDispatcher } from "./CommandDispatcher.ts"
 import { CommandSequencer, type Replies } from "./CommandSequencer.ts"
 import { overLimit, Rejection } from "./Errors.ts"
@@ -33,6 +34,7 @@ export interface ConnectionOptions {
   readonly commandBytesMax: number
   readonly pacer: Pacer
   readonly memory: ClientMemory
+  readonly batched: Budget
   readonly onCommand: () => void
   /** Called with the reason when the node closes the connection. */
   readonly onRejection: (rejection: Rejection) => void
@@ -42,7 +44,7 @@ type Chunks = ReadonlyArray<Uint8Array>
 
 type Run = (effect: Effect.Effect<void>) => unknown
 
-export class RedisConnection implements MemoryUser {
+export class RedisConnection implements Buffers {
   readonly #options: ConnectionOptions
   readonly #parser: CommandParser
   readonly #sequencer: CommandSequencer
@@ -50,7 +52,7 @@ export class RedisConnection implements MemoryUser {
   /** The encoded pub/sub messages that wait for the reply to the running command. */
   #pendingPushes = ""
   #protocolError: Rejection | null = null
-  #isEvicted = false
+  #isClosed = false
 
   constructor(options: ConnectionOptions) {
     this.#options = options
@@ -58,7 +60,7 @@ export class RedisConnection implements MemoryUser {
     this.#sequencer = new CommandSequencer({
       dispatcher: options.dispatcher,
       pacer: options.pacer,
-      quota: options.memory.batches,
+      batched: options.batched,
       onReplies: (replies) => this.#write(replies),
       // A sentinel client looks for another master only after it has lost its connection.
       onFailover: () => this.stop()
@@ -69,7 +71,7 @@ export class RedisConnection implements MemoryUser {
   readonly serve = Effect.fnUntraced(
     function*<E>(this: RedisConnection, first: Chunks, pull: Effect.Effect<Chunks, E>) {
       const run = yield* FiberSet.makeRuntime()
-      yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
+      yield* Effect.addFinalizer(() => Effect.sync(() => this.#releaseMemory()))
       yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
       yield* this.#sequencer.finish
       if (this.#protocolError !== null && !Deferred.isDoneUnsafe(this.#stopped)) this.#write([this.#protocolError])
@@ -92,8 +94,9 @@ export class RedisConnection implements MemoryUser {
     if (!this.#sequencer.isRunning) this.#write([])
   }
 
-  bytes(): number {
-    if (this.#isEvicted) return 0
+  /** Unparsed input, running commands, an open transaction and unread replies. */
+  get bytes(): number {
+    if (this.#isClosed) return 0
     const { dispatcher, socket } = this.#options
     return this.#parser.bufferedBytes + this.#sequencer.bytes + dispatcher.retainedBytes + this.#pendingPushes.length +
       socket.writableLength
@@ -104,11 +107,16 @@ export class RedisConnection implements MemoryUser {
   }
 
   #close(reason: Rejection): void {
-    if (this.#isEvicted) return
-    this.#isEvicted = true
+    if (this.#isClosed) return
+    this.#isClosed = true
     this.#options.onRejection(reason)
     this.#options.socket.destroy()
     this.stop()
+  }
+
+  #releaseMemory(): void {
+    this.#isClosed = true
+    this.#options.memory.update(this)
   }
 
   readonly #read = Effect.fnUntraced(
@@ -123,7 +131,7 @@ export class RedisConnection implements MemoryUser {
         for (let command = this.#next(); command !== null; command = this.#next()) {
           const name = command === endOfInput || command === oversized ? "" : command[0]!.toUpperCase()
           if (httpCommands.has(name)) return this.#options.onRejection(notResp)
-          if (command === endOfInput || this.#isEvicted) return
+          if (command === endOfInput || this.#isClosed) return
           while (this.#isFull()) {
             if (!sequencer.isRunning) run(sequencer.run)
             yield* sequencer.awaitProgress

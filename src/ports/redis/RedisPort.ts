@@ -4,6 +4,8 @@
 import { Clock, Effect, Layer } from "effect"
 import { createServer, type Socket } from "node:net"
 import { Limits } from "../../api/Limits.ts"
+import { Budget } from "../../net/Budget.ts"
+import { ClientMemory } from "../../net/ClientMemory.ts"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { readSocket } from "../../net/SocketReader.ts"
@@ -17,7 +19,6 @@ import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { makeRejectionLog } from "../../server/RejectedRequestLog.ts"
 import { Pacer } from "../CpuPacer.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
-import { ClientMemory } from "./ClientMemoryLimit.ts"
 import { type Client, makeClient } from "./ClientState.ts"
 import { CommandDispatcher } from "./CommandDispatcher.ts"
 import { Rejection, UnknownCommand } from "./Errors.ts"
@@ -35,6 +36,9 @@ export interface Options {
 }
 
 const clientBytesMax = 32 * 1024 * 1024
+
+/** The plan of a command takes a few KiB. Plans are not client memory, because the node chooses their number. */
+const batchedCommandsMax = 16_384
 
 export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
@@ -61,7 +65,8 @@ const makeShared = Effect.gen(function*() {
     scripts: new ScriptCache(),
     failover: new Failover(yield* LocalNode),
     pacer: new Pacer(yield* FairScheduler.make),
-    memory: new ClientMemory(clientBytesMax),
+    memory: new ClientMemory(clientBytesMax, "largest"),
+    batched: new Budget(batchedCommandsMax),
     flush: (yield* DevControl) === null ? null : yield* makeFlush,
     authenticateClient: yield* makeAuthenticate,
     logRejection: yield* makeRejectionLog("Redis", traffic.redisRefusals),

@@ -3,8 +3,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
 import { PassThrough } from "node:stream"
+import { Budget } from "../../../src/net/Budget.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
-import { Budget } from "../../../src/ports/etcd/grpc/Budget.ts"
 import { Call, framed, unreadBytesMax } from "../../../src/ports/etcd/grpc/Call.ts"
 
 it.effect("A stream that is paused and resumed repeatedly reserves memory for only one pause at a time", () =>

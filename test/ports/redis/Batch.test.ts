@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Forbidden, NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
-import { BatchQuota, ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
+import { Budget } from "../../../src/net/Budget.ts"
 import { batchCommandsMax } from "../../../src/ports/redis/CommandSequencer.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
@@ -229,8 +229,8 @@ describe("A batch", () => {
 
   it.effect("batches are small only while other connections use up the node's quota", () =>
     Effect.gen(function*() {
-      const memory = new ClientMemory(Infinity, new BatchQuota(32))
-      const [busy, client] = [yield* connect({ memory }), yield* connect({ memory })]
+      const batched = new Budget(32)
+      const [busy, client] = [yield* connect({ batched }), yield* connect({ batched })]
       yield* Effect.andThen(busy.pause, busy.send(...acquires(32)))
       yield* client.pipeline(...acquires(32))
       assert.lengthOf(client.operations.splice(0), 4)

@@ -4,8 +4,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import { TestClock } from "effect/testing"
+import { Budget } from "../../../src/net/Budget.ts"
+import { ClientMemory } from "../../../src/net/ClientMemory.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
-import { ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
 import { RedisConnection } from "../../../src/ports/redis/RedisConnection.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { cluster, connect, type Line, release } from "./support/MemoryPort.ts"
@@ -122,6 +123,7 @@ describe("Reading ahead", () => {
         },
         pacer: new Pacer((resume) => resume()),
         memory: new ClientMemory(Infinity),
+        batched: new Budget(Infinity),
         protocol: () => 2,
         commandBytesMax: 500_000,
         onCommand: () => commandsRead += 1,
@@ -224,11 +226,12 @@ describe("A transaction", () => {
 describe("Client memory", () => {
   it.effect("the connection that uses the most memory is closed when the node's limit is exceeded", () =>
     Effect.gen(function*() {
-      const memory = new ClientMemory(100_000)
+      const memory = new ClientMemory(100_000, "largest")
       const [small, large] = [yield* connect({ memory }), yield* connect({ memory })]
       const echo = ["ECHO", "x".repeat(10_000)]
+      for (const line of ["MULTI", echo]) yield* small.ask(line)
       for (const line of ["MULTI", ...repeat(7, echo)]) yield* large.ask(line)
-      for (const line of ["MULTI", ...repeat(3, echo)]) yield* small.ask(line)
+      for (const line of repeat(2, echo)) yield* small.ask(line)
       yield* large.closed
       assert.deepStrictEqual([large.rejections, large.socket.writable], [["memory"], false])
       assert.lengthOf((yield* small.ask("EXEC")) as ReadonlyArray<unknown>, 3)

@@ -5,10 +5,10 @@
  */
 import { Array as Arr, Cause, Effect, Pull, Result, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
+import { Budget } from "../../../net/Budget.ts"
 import { FifoSemaphore } from "../../../net/FifoSemaphore.ts"
 import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } from "../../../net/Framing.ts"
 import { type Pacer, parseSteps, requestSteps } from "../../CpuPacer.ts"
-import { Budget } from "./Budget.ts"
 import { GrpcError, statuses } from "./GrpcError.ts"
 
 /** The size of a gRPC message header: a one-byte compression flag and a four-byte length. */

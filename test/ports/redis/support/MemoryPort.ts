@@ -4,8 +4,9 @@
 import { type Cause, Effect, Fiber, Layer, Queue } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../../src/api/Limits.ts"
+import { Budget } from "../../../../src/net/Budget.ts"
+import { ClientMemory } from "../../../../src/net/ClientMemory.ts"
 import { Pacer } from "../../../../src/ports/CpuPacer.ts"
-import { ClientMemory } from "../../../../src/ports/redis/ClientMemoryLimit.ts"
 import { makeClient } from "../../../../src/ports/redis/ClientState.ts"
 import { CommandDispatcher, type DispatcherContext } from "../../../../src/ports/redis/CommandDispatcher.ts"
 import { Failover } from "../../../../src/ports/redis/Failover.ts"
@@ -32,6 +33,7 @@ export type Line = string | ReadonlyArray<string | number>
 export interface Options extends Partial<DispatcherContext> {
   readonly from?: string
   readonly memory?: ClientMemory
+  readonly batched?: Budget
   readonly mayAcquire?: LockBackend.MayAcquire
   readonly onForeignRelease?: LockBackend.OnForeignRelease
   /** Replaces parts of the cluster as this connection sees it. */
@@ -66,13 +68,14 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
     dispatcher,
     pacer,
     memory: options.memory ?? new ClientMemory(Infinity),
+    batched: options.batched ?? new Budget(Infinity),
     protocol: () => client.protocol,
     commandBytesMax: 20_480,
     onCommand: () => {},
     onRejection: ({ reason }) => rejections.push(reason)
   })
   const served = yield* Effect.forkScoped(connection.serve([], Queue.takeAll(input)))
-  const [closed, bytes] = [Fiber.join(served), () => connection.bytes()]
+  const [closed, bytes] = [Fiber.join(served), () => connection.bytes]
   return { ...clientSide(input, output, socket), closed, bytes, rejections, operations, pause, resume }
 })
 
