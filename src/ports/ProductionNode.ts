@@ -27,7 +27,6 @@ import { Events } from "../server/events/Events.ts"
 import * as IssuerReadiness from "../server/identity/IssuerReadiness.ts"
 import * as JwtVerifier from "../server/identity/JwtVerifier.ts"
 import { LocalNode } from "../server/LocalNodeState.ts"
-import * as BudgetedLocks from "../server/locks/BudgetedLocks.ts"
 import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
 import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
 import { Metrics } from "../server/metrics/Metrics.ts"
@@ -82,9 +81,6 @@ const rpc = fromConfig(({ connectionsMax, host, rpcPort }) =>
   Layer.provide(StatusHints.layer)
 )
 
-/** The Redis and etcd ports have their own memory budgets. */
-const nativePorts = Layer.provide(Layer.merge(http, rpc), BudgetedLocks.layer)
-
 const redis = fromConfig(({ connectionsMax, host, redisPort }) =>
   redisPort === null
     ? Layer.empty
@@ -130,7 +126,7 @@ const guarded = GuardedServices.layer.pipe(
 
 const layer = leadershipTransfer.pipe(
   Layer.provideMerge(
-    Layer.mergeAll(nativePorts, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, PostRestoreDelay.layer)
+    Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, PostRestoreDelay.layer)
   ),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provide(verifier),

@@ -12,6 +12,7 @@ import { Limits } from "../../api/Limits.ts"
 import { Logins } from "../../server/access/BrowserLogins.ts"
 import { DevControl } from "../../server/DevControlEndpoint.ts"
 import { Events } from "../../server/events/Events.ts"
+import * as BudgetedLocks from "../../server/locks/BudgetedLocks.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { makePaths, type Route, routerConfig } from "./AllowedMethods.ts"
 import * as AuthMiddleware from "./AuthMiddleware.ts"
@@ -32,7 +33,7 @@ const openApi = { method: "GET", path: "/openapi.json" } as const
 const routes = Layer.unwrap(Effect.gen(function*() {
   const api = makeApi(yield* Limits)
   const endpoints = HttpApiBuilder.layer(api).pipe(
-    Layer.provide(Handlers.layer(api)),
+    Layer.provide(Layer.provide(Handlers.layer(api), BudgetedLocks.layer)),
     Layer.provide([EndpointMiddleware.layer, AuthMiddleware.layer])
   )
   // Generating this blocks the event loop long enough to trigger an election, so it is done at startup.

@@ -19,6 +19,7 @@ import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { StatusHints } from "../../server/cluster/StatusHints.ts"
 import { Events, eventsIn } from "../../server/events/Events.ts"
+import * as BudgetedLocks from "../../server/locks/BudgetedLocks.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { ClientStreams } from "./ClientStreams.ts"
 import { frameBytesMax } from "./RpcConnection.ts"
@@ -78,7 +79,7 @@ const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
 }))
 
 const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
-  const locks = yield* Locks
+  const locks = yield* BudgetedLocks.make
   const { clients, losses } = yield* Clients
   const limits = yield* Limits
   const { pageLengthMax } = limits

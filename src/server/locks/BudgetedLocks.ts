@@ -2,7 +2,7 @@
  * Counts acquires and reads against the memory budget for clients, and rejects new work while that budget is full.
  * Renewals and releases are never rejected, nor is the resumption or cancellation of a wait in this node's state.
  */
-import { Context, Effect, flow, Layer } from "effect"
+import { Effect, flow, Layer } from "effect"
 import { Overloaded } from "../../api/Problems.ts"
 import { bytesOf } from "../../data/StringMemorySize.ts"
 import { type ClientMemory, CurrentClientMemory } from "../../net/ClientMemory.ts"
@@ -15,44 +15,34 @@ const heldLockBytes = 64
 const readBytes = 2_048
 
 /** Wraps the provided `Locks` with the provided budget, if there is one. */
-export const layer = Layer.effect(
-  Locks,
-  Effect.gen(function*() {
-    const [locks, memory, budgetRead] = [yield* Locks, yield* CurrentClientMemory, yield* makeBudgetRead]
-    return memory === null ? locks : makeLocks({
-      ...locks,
-      perform: budgetPerform(memory, locks),
-      check: flow(locks.check, budgetRead),
-      explain: flow(locks.explain, budgetRead),
-      get: flow(locks.get, budgetRead),
-      history: flow(locks.history, budgetRead),
-      list: flow(locks.list, budgetRead),
-      search: flow(locks.search, budgetRead),
-      sessions: flow(locks.sessions, budgetRead)
-    })
+export const make = Effect.gen(function*() {
+  const [locks, memory] = [yield* Locks, yield* CurrentClientMemory]
+  const budgetRead = budgetReadOf(memory)
+  return memory === null ? locks : makeLocks({
+    ...locks,
+    perform: budgetPerform(memory, locks),
+    check: flow(locks.check, budgetRead),
+    explain: flow(locks.explain, budgetRead),
+    get: flow(locks.get, budgetRead),
+    history: flow(locks.history, budgetRead),
+    list: flow(locks.list, budgetRead),
+    search: flow(locks.search, budgetRead),
+    sessions: flow(locks.sessions, budgetRead)
   })
-)
+})
+
+export const layer = Layer.effect(Locks, make)
 
 export type BudgetRead = <A, E, R>(read: Effect.Effect<A, E, R>) => Effect.Effect<A, E | Overloaded, R>
 
-const IsAdmitted = Context.Reference<boolean>("server/locks/IsAdmitted", { defaultValue: () => false })
-
-/** A stream also applies this to the reads in its own queue. Such a read is not counted or rejected again. */
-export const makeBudgetRead = Effect.map(CurrentClientMemory, (memory): BudgetRead => {
+export const budgetReadOf = (memory: ClientMemory | null): BudgetRead => {
   if (memory === null) return (read) => read
   const release = Effect.sync(() => memory.release(readBytes))
   const retain = Effect.suspend(() =>
     memory.isFull ? Effect.fail(reject(memory)) : Effect.succeed(memory.retain(readBytes))
   )
-  return (read) =>
-    Effect.flatMap(
-      IsAdmitted,
-      (isAdmitted) =>
-        isAdmitted
-          ? read
-          : Effect.acquireUseRelease(retain, () => Effect.provideService(read, IsAdmitted, true), () => release)
-    )
-})
+  return (read) => Effect.acquireUseRelease(retain, () => read, () => release)
+}
 
 const budgetPerform =
   (memory: ClientMemory, { hasClaimHere, perform }: LockPrimitives): Perform => (operation, inSession, settle) => {

@@ -3,10 +3,11 @@
  * iteration of the node's main loop reach a client in one write.
  */
 import { Effect, FiberSet, type Scope } from "effect"
+import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import { Tracing } from "../../node/tracing/Tracing.ts"
 import type { Caller } from "../access/Caller.ts"
 import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
-import { makeBudgetRead } from "../locks/BudgetedLocks.ts"
+import * as BudgetedLocks from "../locks/BudgetedLocks.ts"
 import { Locks } from "../locks/Locks.ts"
 import { aroundPerform } from "../ServerSpans.ts"
 import { ClientStream, type Encoding, type StreamObserver } from "./ClientStream.ts"
@@ -31,8 +32,9 @@ export interface StreamSet<Item> {
 
 export const make = Effect.fnUntraced(function*<Item>(transport: "stream" | "rpc", waitMillisMax: number) {
   const clients = yield* CurrentClientRegistry
-  const locks = traced(yield* Locks, yield* Tracing)
-  const budgetRead = yield* makeBudgetRead
+  // A stream admits a `get` itself, before the read waits in the stream's queue.
+  const locks = traced({ ...yield* BudgetedLocks.make, get: (yield* Locks).get }, yield* Tracing)
+  const budgetRead = BudgetedLocks.budgetReadOf(yield* CurrentClientMemory)
   const fork = yield* FiberSet.makeRuntime()
   const streams = new Map<ClientStream<Item>, Connection<Item>>()
   const pending: Array<ClientStream<Item>> = []

@@ -1,23 +1,39 @@
 /** Which requests a node rejects while its memory for clients is full. */
-import { assert, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { ClientMemory, CurrentClientMemory } from "../../../src/net/ClientMemory.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
+import { CurrentClientRegistry } from "../../../src/server/clients/ClientRegistry.ts"
 import * as BudgetedLocks from "../../../src/server/locks/BudgetedLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import type { SessionOperation } from "../../../src/server/locks/SessionOperations.ts"
+import * as StreamSet from "../../../src/server/streams/StreamSet.ts"
 import { clusterTest, during, makeCluster, pass } from "../../scenarios/cluster/Cluster.ts"
 
 const acquire = (owner: string, waitMs: number, value = "") =>
   ({ _tag: "Acquire", lock: "a", owner, waitMs, value }) as const
 
-it.effect("a read that a stream has admitted is not rejected when it starts, although it filled the budget", () =>
-  Effect.gen(function*() {
-    const memory = new ClientMemory(1_000)
-    const budgetRead = yield* Effect.provideService(BudgetedLocks.makeBudgetRead, CurrentClientMemory, memory)
-    assert.isTrue(yield* budgetRead(budgetRead(Effect.sync(() => memory.isFull))))
-    assert.strictEqual(memory.usedBytes, 0)
-  }))
+clusterTest("a read on a stream is admitted once, and completes although it has filled the budget", function*() {
+  const cluster = yield* makeCluster(1)
+  const memory = new ClientMemory(1_000)
+  const streams = yield* StreamSet.make<string>("stream", 1_000).pipe(
+    Effect.provideService(Locks, cluster.at(yield* cluster.elect).locks),
+    Effect.provideService(CurrentClientMemory, memory),
+    Effect.provideService(CurrentClientRegistry, null)
+  )
+  const responses: Array<string> = []
+  const stream = yield* streams.add({
+    caller: noCredentials,
+    encoding: { response: ({ id }, { _tag }) => `${id} ${_tag}`, notice: () => null },
+    send: (items) => responses.push(...items),
+    ended: () => {}
+  })
+  for (const id of [1, 2]) stream.start({ _tag: "Look", id, lock: "a" })
+  stream.start({ _tag: "Check", id: 3, lock: "a", token: 1 })
+  yield* pass(100)
+  assert.deepStrictEqual(responses.toSorted(), ["1 Seen", "2 Overloaded", "3 Overloaded"])
+  assert.strictEqual(memory.usedBytes, 0)
+})
 
 clusterTest(
   "waiters that fill the budget cause the rejection of new work only, and free it when they end",
