@@ -36,9 +36,8 @@ export const turn = (takeTurn: TakeTurn): Effect.Effect<void> =>
   Effect.callback((resume) => takeTurn(() => resume(Effect.void)))
 
 /**
- * Creates a per-client scheduler for servers that parse requests themselves and cannot pause reading. The client's
- * first `perTurn` requests start immediately. After that, up to `perTurn` requests start each time the shared scheduler
- * selects the client.
+ * Creates a scheduler for one source of callbacks that cannot be paused. Its first `perTurn` callbacks run immediately.
+ * After that, up to `perTurn` run each time the shared scheduler selects the source.
  */
 export const perClient = (takeTurn: TakeTurn, perTurn: number): TakeTurn => {
   const waiting: Array<() => void> = []

@@ -66,7 +66,11 @@ const make = Effect.gen(function*() {
       for (const batch of splitOutcomes(outcomes)) connection.send(BatchCodec.outcomes.encode(batch))
     }
     const stream = yield* add({ caller, encoding: encodings[version], send, ended })
-    yield* Effect.addFinalizer(() => Effect.sync(() => stream.cancel("detached")))
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        for (const cancel of stream.takeInFlight()) cancel("detached")
+      })
+    )
     // A caller that may not read the cluster status does not get the leader's address either.
     const mayReadStatus = yield* Effect.isSuccess(Effect.provideService(status, CurrentCaller, caller))
     if (mayReadStatus) yield* onState((state) => stream.send(state))

@@ -4,6 +4,7 @@
 import { Effect } from "effect"
 import type { Client, ClientConnection, ClientGroup, ClientQuery } from "../../api/ClientEndpoints.ts"
 import { OrderedIndex } from "../../data/OrderedIndex.ts"
+import { forEachInBatches } from "../../time/InBatches.ts"
 
 interface Entry {
   readonly key: string
@@ -15,7 +16,7 @@ interface Entry {
 
 /** Clients choose their library and version, so the number of groups needs a limit. */
 const groupsMax = 50
-const clientsPerTurn = 1_000
+const clientsPerBatch = 1_000
 
 export class ClientList {
   readonly #entries = new Map<string, Entry>()
@@ -42,16 +43,15 @@ export class ClientList {
     const matches = matcherFor(query)
     const groups = new Map<string, ClientGroup>()
     const found: Array<Entry> = []
-    let [scanned, total] = [0, 0]
-    for (const entry of this.#order.from("")) {
-      if (++scanned % clientsPerTurn === 0) yield* Effect.yieldNow
-      if (!matches(entry.active)) continue
+    let total = 0
+    yield* forEachInBatches(this.#order.from(""), { batchSize: clientsPerBatch }, (entry) => {
+      if (!matches(entry.active)) return
       const { library, transport, version } = entry.active
       const group = `${library}\0${version}\0${transport}`
       groups.set(group, { library, version, transport, count: (groups.get(group)?.count ?? 0) + 1 })
       total += 1
       if (found.length <= limit && entry.key > cursor) found.push(entry)
-    }
+    })
     return {
       total,
       summary: [...groups.values()].toSorted((left, right) => right.count - left.count).slice(0, groupsMax),

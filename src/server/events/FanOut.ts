@@ -7,6 +7,7 @@
  */
 import { Clock, Context, Effect } from "effect"
 import { compare, type Position } from "../../node/EventLog.ts"
+import { forEachInBatches } from "../../time/InBatches.ts"
 import * as Timer from "../../time/Timer.ts"
 import { makeBatchReader } from "./BatchReader.ts"
 import type { Batch } from "./EventBatch.ts"
@@ -15,8 +16,7 @@ import { deadlineOf, disconnect, firstBatch, type Log, nextBatch, type Watcher }
 /** The minimum interval between delivery rounds, in milliseconds. With 0, every event is delivered immediately. */
 export const PaceMillis = Context.Reference<number>("server/events/PaceMillis", { defaultValue: () => 50 })
 
-/** The number of watchers that a delivery round serves before it yields to other fibers. */
-const groupSize = 8
+const watchersPerBatch = 8
 
 type OnBatch = (batch: Batch) => void
 
@@ -69,12 +69,12 @@ export class FanOut {
     if (this.#log.isSuspended) return this.#disconnectAll()
     this.#release()
     const read = makeBatchReader(this.#log)
-    let delivered = 0
-    for (const watcher of [...this.#waiting.keys()].filter((watcher) => this.#isDue(watcher))) {
-      if (!this.#waiting.has(watcher)) continue
-      if (!this.#deliver(watcher, nextBatch(watcher, this.#log, read, this.#now()))) continue
-      if ((delivered += 1) % groupSize === 0) yield* Effect.yieldNow
-    }
+    yield* forEachInBatches(
+      [...this.#waiting.keys()].filter((watcher) => this.#isDue(watcher)),
+      { batchSize: watchersPerBatch },
+      (watcher) =>
+        this.#waiting.has(watcher) && this.#deliver(watcher, nextBatch(watcher, this.#log, read, this.#now()))
+    )
     for (const watcher of this.#waiting.keys()) this.#await(watcher)
   })
 

@@ -5,7 +5,7 @@
  * Operations in flight continue after the stream ends. A waiter keeps its position in the lock's queue, so a retry in
  * the same session resumes the wait.
  */
-import { Effect, type Fiber, Iterable, Struct } from "effect"
+import { Effect, type Fiber, Struct } from "effect"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
 import type { LossReport } from "../../api/LossReport.ts"
 import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
@@ -154,12 +154,9 @@ export class ClientStream<Item> {
     for (const fiber of this.#startedReads.values()) fiber.interruptUnsafe()
   }
 
-  /** Cancels the oldest operations in flight, or all of them. */
-  cancel(reason: "detached" | "not-resumed", countMax = inFlightMax): void {
-    for (const [id, cancel] of Iterable.take(this.#inFlight, countMax)) {
-      cancel(reason)
-      this.#inFlight.delete(id)
-    }
+  /** Removes the operations in flight one at a time, oldest first, and returns the handles that cancel them. */
+  *takeInFlight(): Generator<Cancel, undefined> {
+    for (const [id, cancel] of this.#inFlight) if (this.#inFlight.delete(id)) yield cancel
   }
 
   #respond(operation: StreamOperation, result: StreamResult, startedAt?: number): void {

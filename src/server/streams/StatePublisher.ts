@@ -2,8 +2,9 @@
  * Publishes the changes of a node's state to its connected clients. One fiber polls for all of them, and notifies them
  * in batches: thousands of writes just after an election would delay the heartbeats, and cause another election.
  */
-import { Effect, Equal, Iterable, Latch, type Scope } from "effect"
+import { Effect, Equal, Latch, type Scope } from "effect"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
+import { forEachInBatches } from "../../time/InBatches.ts"
 import { ClientDrain } from "./ClientDrain.ts"
 
 /** Calls `send` with the current state, and then after each change. Intermediate states may be skipped. */
@@ -40,19 +41,20 @@ export const make = Effect.fnUntraced(function*<State>(read: Effect.Effect<State
     batches = outdated.size / batchSize
     return latest = state
   })
-  const publishBatch = Effect.map(observe, (state) => {
-    for (const subscriber of Iterable.take(outdated, batchSize)) {
+  const pause = Effect.suspend(() =>
+    Effect.sleep(
+      drain.isActive() ? Math.min(pollMillis, Math.ceil(drainShare * drain.millisMax / batches)) : batchMillis
+    )
+  )
+  const publish = Effect.gen(function*() {
+    yield* Effect.andThen(CoalescedTimers.pause(pollMillis), observe)
+    yield* forEachInBatches(outdated, { batchSize, pause: Effect.andThen(pause, observe) }, (subscriber) => {
       outdated.delete(subscriber)
-      if (!Equal.equals(subscriber.sent, state)) subscriber.send(subscriber.sent = state)
-    }
+      if (!Equal.equals(subscriber.sent, latest)) subscriber.send(subscriber.sent = latest!)
+    })
     if (subscribers.size === 0) hasSubscribers.closeUnsafe()
   })
-  const pause = Effect.suspend(() => {
-    if (outdated.size === 0) return CoalescedTimers.pause(pollMillis)
-    if (!drain.isActive()) return Effect.sleep(batchMillis)
-    return Effect.sleep(Math.min(pollMillis, Math.ceil(drainShare * drain.millisMax / batches)))
-  })
-  yield* Effect.forkScoped(Effect.forever(hasSubscribers.whenOpen(Effect.andThen(pause, publishBatch))))
+  yield* Effect.forkScoped(Effect.forever(hasSubscribers.whenOpen(publish)))
 
   const add = (subscriber: Subscriber<State>) => {
     subscriber.send(subscriber.sent)

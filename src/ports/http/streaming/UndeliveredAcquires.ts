@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import type { FreshnessView } from "../../../node/Freshness.ts"
 import type { Cancel } from "../../../server/locks/Cancellation.ts"
 import { type ClientStream, waitingMax } from "../../../server/streams/ClientStream.ts"
+import { forEachInBatches } from "../../../time/InBatches.ts"
 
 export const graceMillis = 2_000
 
@@ -14,8 +15,8 @@ export const graceMillis = 2_000
 export const retryMillisMax = 10_000
 
 const graceStepMillis = 250
-const withdrawalStepMillis = 25
-const withdrawalsPerStep = 256
+const batchMillis = 25
+const withdrawalsPerBatch = 256
 
 /** The completed acquires of one connection that may have left a waiter or a grant of which the client is unaware. */
 export class UndeliveredAcquires {
@@ -45,19 +46,22 @@ export class UndeliveredAcquires {
   /** Waits for the grace period, and then withdraws these acquires and those that the closed stream has in flight. */
   withdrawAfterGrace(stream: ClientStream<string>): Effect.Effect<void> {
     const count = () => stream.inFlightCount + this.#attempts.length
+    // Without a leader, the client cannot resume its waits.
+    const pauseWithLeader = (millis: number) => Effect.repeat(Effect.sleep(millis), { until: () => this.#hasLeader })
     return Effect.gen({ self: this }, function*() {
-      let leftMillis = graceMillis + count()
-      while (count() > 0) {
-        yield* Effect.sleep(leftMillis > 0 ? graceStepMillis : withdrawalStepMillis)
-        // Without a leader, the client cannot resume its waits.
-        if (!this.#hasLeader) continue
-        leftMillis -= graceStepMillis
-        if (leftMillis > 0) continue
-        const completed = this.#attempts.splice(0, withdrawalsPerStep)
-        for (const { cancel } of completed) cancel("not-resumed")
-        stream.cancel("not-resumed", withdrawalsPerStep - completed.length)
+      for (let leftMillis = graceMillis + count(); leftMillis > 0; leftMillis -= graceStepMillis) {
+        if (count() === 0) return
+        yield* pauseWithLeader(graceStepMillis)
       }
+      const pace = { batchSize: withdrawalsPerBatch, pause: pauseWithLeader(batchMillis) }
+      yield* forEachInBatches(this.#takeAll(stream), pace, (cancel) => cancel("not-resumed"))
     })
+  }
+
+  /** Completed attempts come first, because each may hold a lock. More can complete during the withdrawal. */
+  *#takeAll(stream: ClientStream<string>): Iterable<Cancel> {
+    const inFlight = stream.takeInFlight()
+    for (let cancel; (cancel = this.#attempts.pop()?.cancel ?? inFlight.next().value) !== undefined;) yield cancel
   }
 
   get #hasLeader(): boolean {

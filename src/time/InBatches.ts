@@ -1,0 +1,20 @@
+/**
+ * Work that a node does for each of many clients, such as a notification. Done at once, it would delay heartbeats.
+ */
+import { Effect } from "effect"
+
+export interface Pace {
+  readonly batchSize: number
+  /** Runs after each batch. By default, the next batch starts in the next iteration of the event loop. */
+  readonly pause?: Effect.Effect<unknown>
+}
+
+/** Reads each item just before its turn, so the collection may change. An item for which `f` returns false is free. */
+export const forEachInBatches = Effect.fnUntraced(function*<A>(
+  items: Iterable<A>,
+  { batchSize, pause = Effect.yieldNow }: Pace,
+  f: (item: A) => boolean | void
+) {
+  let count = 0
+  for (const item of items) if (f(item) !== false && ++count % batchSize === 0) yield* pause
+})
