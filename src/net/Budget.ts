@@ -33,7 +33,7 @@ export class Budget {
     this.#parent?.retain(amount)
   }
 
-  /** Returns an amount to the budget, by default all that it has retained. */
+  /** Returns an amount to the budget, by default everything it has retained. */
   release(amount: number = this.#used): void {
     const released = Math.min(amount, this.#used)
     this.#used -= released

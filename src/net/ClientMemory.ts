@@ -21,7 +21,7 @@ export interface Buffers {
   readonly evict: () => void
 }
 
-/** An old buffer indicates a stalled client, except on the Redis port, whose connections keep state throughout. */
+/** An old buffer indicates a stalled client, except on the Redis port, where connections hold long-lived state. */
 type EvictionOrder = "oldest" | "largest"
 
 export class ClientMemory extends Budget {

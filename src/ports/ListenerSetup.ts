@@ -11,7 +11,16 @@ import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { OwnCertificate } from "../transport/keys/OperatorCertificate.ts"
 import { cannotListen, type ListenError } from "./ListenError.ts"
 
-export interface Options
+/** The options that all client ports have. */
+export interface PortOptions {
+  readonly host: string
+  /** 0 selects a free port. */
+  readonly port: number
+  /** Connections beyond this number are closed immediately. Default: `DefaultConnectionsMax`. */
+  readonly connectionsMax?: number | undefined
+}
+
+interface LimiterOptions
   extends
     Partial<Omit<TlsDetection.Options, "keys" | "certificate">>,
     Omit<ConnectionLimiter.Options, "connectionsMax" | "enter">
@@ -22,7 +31,7 @@ export interface Options
 /** Creates a port's connection limiter. When the scope closes, connections are closed after their pending writes. */
 export const makeLimiter = Effect.fnUntraced(function*(
   protocol: Protocol,
-  { alwaysRequestsCertificate = false, ...options }: Options
+  { alwaysRequestsCertificate = false, ...options }: LimiterOptions
 ) {
   const keys = yield* ClusterKeys
   const certificate = alwaysRequestsCertificate ? null : yield* OwnCertificate
@@ -41,7 +50,7 @@ export const makeLimiter = Effect.fnUntraced(function*(
 export const listen = (
   server: Server,
   protocol: Protocol,
-  { host, port }: { readonly host: string; readonly port: number }
+  { host, port }: PortOptions
 ): Effect.Effect<void, ListenError, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.callback((resume) => {

@@ -9,7 +9,7 @@ export interface Pace {
   readonly pause?: Effect.Effect<unknown>
 }
 
-/** Reads each item just before its turn, so the collection may change. An item for which `f` returns false is free. */
+/** The collection may change meanwhile. An item for which `f` returns false does not count toward its batch. */
 export const forEachInBatches = Effect.fnUntraced(function*<A>(
   items: Iterable<A>,
   { batchSize, pause = Effect.yieldNow }: Pace,

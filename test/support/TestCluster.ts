@@ -15,7 +15,7 @@ export class TestCluster extends Context.Service<TestCluster, {
   readonly settled: (nodes?: ReadonlyArray<TestNode>) => Effect.Effect<Roles>
   /** Starts dead nodes, resumes frozen ones, and waits until all agree on a leader. */
   readonly healed: Effect.Effect<Roles>
-}>()("test/scenarios/e2e/TestCluster") {
+}>()("test/support/TestCluster") {
   /** As a user would run it, except for some settings. */
   static readonly layerWith = (size: number, flags: ReadonlyArray<string>, within?: Within) =>
     Layer.effect(TestCluster, make(size, flags, within))

@@ -7,16 +7,13 @@ import * as Timer from "../../time/Timer.ts"
 import type { Pending } from "./PendingRequests.ts"
 import { isRenewal, type Leases, RenewalPace, UnpacedMax } from "./RenewalPace.ts"
 
-export interface RenewalBatcher {
-  /** Submits a request immediately, unless it is a renewal whose batch is not yet due. */
-  readonly offer: (pending: Pending) => void
-}
+type Submit = (pending: Pending) => void
 
-/** Passes each request to `submit` exactly once, in the order offered. */
+/** Delays a renewal until its batch is due. Passes each request to `submit` exactly once, and in order. */
 export const make = Effect.fnUntraced(function*(
   leases: Leases,
-  submit: (pending: Pending) => void
-): Effect.fn.Return<RenewalBatcher, never, Scope.Scope> {
+  submit: Submit
+): Effect.fn.Return<Submit, never, Scope.Scope> {
   const clock = yield* Clock.Clock
   const pace = new RenewalPace(() => Timer.monotonicMillis(clock), leases, yield* UnpacedMax)
   let waiting: Array<Pending> = []
@@ -35,7 +32,7 @@ export const make = Effect.fnUntraced(function*(
   }
   const timer: Timer.Timer = yield* Timer.make(Effect.sync(flushDue))
 
-  const offer = (pending: Pending): void => {
+  return (pending) => {
     if (!isRenewal(pending)) {
       flush()
       return submit(pending)
@@ -45,5 +42,4 @@ export const make = Effect.fnUntraced(function*(
     if (pace.isDue()) flushDue()
     else timer.set(pace.dueAtMillis)
   }
-  return { offer }
 })

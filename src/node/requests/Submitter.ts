@@ -48,8 +48,8 @@ export const make = Effect.fnUntraced(function*(
   leases: Leases,
   inbox: Queue.Enqueue<Submitted>
 ): Effect.fn.Return<Submitter, never, Scope.Scope> {
-  const pacer = yield* RenewalBatcher.make(leases, (pending) => {
-    // While the pacer held the request, it may have been sent or settled.
+  const submitInBatch = yield* RenewalBatcher.make(leases, (pending) => {
+    // While the batcher held the request, it may have been sent or settled.
     if (!requests.isUnsent(pending)) return
     const hasCapacity = inbox.messages.length < capacityFor(pending, inbox.capacity)
     if (hasCapacity && Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
@@ -66,7 +66,7 @@ export const make = Effect.fnUntraced(function*(
     }
     const deadlineMillis = nowMillis + waitMillis + requestTimeoutMillis
     const pending = makePending({ request, operation, origin: null, trace, deadlineMillis, settle }, nowMillis)
-    if (requests.add(pending)) pacer.offer(pending)
+    if (requests.add(pending)) submitInBatch(pending)
     else pending.settle({ failure: "overloaded" })
     return () => {
       requests.remove(request)

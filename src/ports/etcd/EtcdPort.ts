@@ -16,14 +16,7 @@ import * as ListenerSetup from "../ListenerSetup.ts"
 import * as CallDispatcher from "./CallDispatcher.ts"
 import { PacedSocket } from "./grpc/PacedSocket.ts"
 
-export interface Options {
-  readonly host: string
-  readonly port: number
-  /** The maximum number of connections. Excess connections are closed immediately. Default: `DefaultConnectionsMax`. */
-  readonly connectionsMax?: number | undefined
-}
-
-export const layer = (options: Options) =>
+export const layer = (options: ListenerSetup.PortOptions) =>
   Layer.effectDiscard(Effect.gen(function*() {
     const settings = { maxConcurrentStreams: CallDispatcher.callsPerConnectionMax, enablePush: false }
     const server = createServer({ settings })

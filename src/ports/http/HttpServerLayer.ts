@@ -22,12 +22,7 @@ import { withRuntimeOnly } from "./RequestContext.ts"
 import * as SocketBuffers from "./SocketBuffers.ts"
 import { closeIfRejected, StreamLimit, UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
 
-export interface Options {
-  readonly host: string
-  /** The port to listen on. With 0, a free port is chosen, and the `HttpServer` service reports it. */
-  readonly port: number
-  /** The maximum number of connections. Excess connections are closed immediately. Default: `DefaultConnectionsMax`. */
-  readonly connectionsMax?: number | undefined
+export interface Options extends ListenerSetup.PortOptions {
   /** Additional connections that cannot become streams. Default: 0. */
   readonly reservedConnections?: number | undefined
   /** How long a connection may be idle. Default: 620,000. */

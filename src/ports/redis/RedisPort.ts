@@ -28,19 +28,12 @@ import * as LockBackend from "./LockBackend.ts"
 import { RedisConnection } from "./RedisConnection.ts"
 import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
 
-export interface Options {
-  readonly host: string
-  readonly port: number
-  /** The maximum number of connections. Excess connections are closed immediately. Default: `DefaultConnectionsMax`. */
-  readonly connectionsMax?: number | undefined
-}
-
 const clientBytesMax = 32 * 1024 * 1024
 
 /** The plan of a command takes a few KiB. Plans are not client memory, because the node chooses their number. */
 const batchedCommandsMax = 16_384
 
-export const layer = (options: Options) =>
+export const layer = (options: ListenerSetup.PortOptions) =>
   Layer.effectDiscard(Effect.gen(function*() {
     const limiter = yield* ListenerSetup.makeLimiter("Redis", { connectionsMax: options.connectionsMax })
     const shared = yield* makeShared

@@ -20,12 +20,7 @@ import { ClientStreams } from "./ClientStreams.ts"
 import * as HttpHint from "./HttpHint.ts"
 import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from "./RpcConnection.ts"
 
-export interface Options extends Partial<ConnectionLimits> {
-  readonly host: string
-  /** The TCP port. 0 selects a free port, which is then available from `RpcPort`. */
-  readonly port: number
-  /** Connections beyond this number are closed immediately. Default: `DefaultConnectionsMax`. */
-  readonly connectionsMax?: number | undefined
+export interface Options extends ListenerSetup.PortOptions, Partial<ConnectionLimits> {
   /** Additional connections that cannot become streams. Default: 0. */
   readonly reservedConnections?: number | undefined
   /** How long a shutdown waits for requests in flight before it closes their connections. Default: 2,000. */

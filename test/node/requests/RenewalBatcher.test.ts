@@ -42,11 +42,11 @@ const leases = { renewalSlack: (session: SessionHash) => routineSlackMillisMin -
 /** A pacer, and the ids of the requests that it has submitted. */
 const paced = Effect.gen(function*() {
   const submitted: Array<string> = []
-  const pacer = yield* RenewalBatcher.make(leases, ({ request }) => void submitted.push(request))
+  const offer = yield* RenewalBatcher.make(leases, ({ request }) => void submitted.push(request))
   const offerRenewals = (from: number, until: number, fields?: Partial<RenewSession>) => {
-    for (let at = from; at < until; at++) pacer.offer(renewal(`${at}`, fields))
+    for (let at = from; at < until; at++) offer(renewal(`${at}`, fields))
   }
-  return { ...pacer, submitted, offerRenewals }
+  return { offer, submitted, offerRenewals }
 })
 
 const names = (from: number, until: number) => Array.from({ length: until - from }, (_, at) => `${from + at}`)

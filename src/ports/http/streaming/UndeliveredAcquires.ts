@@ -3,7 +3,7 @@
  * TTL. A withdrawal can end a grant, so it covers only attempts whose grant was never passed to the socket. ADR 19 has
  * the safety argument.
  */
-import { Effect } from "effect"
+import { Effect, Iterable } from "effect"
 import type { FreshnessView } from "../../../node/Freshness.ts"
 import type { Cancel } from "../../../server/locks/Cancellation.ts"
 import { type ClientStream, waitingMax } from "../../../server/streams/ClientStream.ts"
@@ -16,7 +16,7 @@ export const retryMillisMax = 10_000
 
 const graceStepMillis = 250
 const batchMillis = 25
-const withdrawalsPerBatch = 256
+const batchSize = 256
 
 /** The completed acquires of one connection that may have left a waiter or a grant of which the client is unaware. */
 export class UndeliveredAcquires {
@@ -46,22 +46,23 @@ export class UndeliveredAcquires {
   /** Waits for the grace period, and then withdraws these acquires and those that the closed stream has in flight. */
   withdrawAfterGrace(stream: ClientStream<string>): Effect.Effect<void> {
     const count = () => stream.inFlightCount + this.#attempts.length
-    // Without a leader, the client cannot resume its waits.
-    const pauseWithLeader = (millis: number) => Effect.repeat(Effect.sleep(millis), { until: () => this.#hasLeader })
+    const pause = Effect.repeat(Effect.sleep(batchMillis), { until: () => this.#hasLeader })
     return Effect.gen({ self: this }, function*() {
-      for (let leftMillis = graceMillis + count(); leftMillis > 0; leftMillis -= graceStepMillis) {
-        if (count() === 0) return
-        yield* pauseWithLeader(graceStepMillis)
+      for (let leftMillis = graceMillis + count(); leftMillis > 0 && count() > 0;) {
+        yield* Effect.sleep(graceStepMillis)
+        // Without a leader, the client cannot resume its waits.
+        if (this.#hasLeader) leftMillis -= graceStepMillis
       }
-      const pace = { batchSize: withdrawalsPerBatch, pause: pauseWithLeader(batchMillis) }
-      yield* forEachInBatches(this.#takeAll(stream), pace, (cancel) => cancel("not-resumed"))
+      yield* forEachInBatches(this.#takeAll(stream), { batchSize, pause }, (cancel) => cancel("not-resumed"))
     })
   }
 
   /** Completed attempts come first, because each may hold a lock. More can complete during the withdrawal. */
   *#takeAll(stream: ClientStream<string>): Iterable<Cancel> {
-    const inFlight = stream.takeInFlight()
-    for (let cancel; (cancel = this.#attempts.pop()?.cancel ?? inFlight.next().value) !== undefined;) yield cancel
+    while (stream.inFlightCount + this.#attempts.length > 0) {
+      for (const { cancel } of this.#attempts.splice(0)) yield cancel
+      yield* Iterable.take(stream.takeInFlight(), batchSize)
+    }
   }
 
   get #hasLeader(): boolean {
