@@ -11,10 +11,9 @@ import (
 )
 
 const (
-	maxAttemptsInFlight      = 6
-	firstBackoff, maxBackoff = 50 * time.Millisecond, time.Second
-	watchResendAfter         = 4 * time.Second
-	failureResetAfter        = 5 * time.Second
+	attemptsMax                                     = 6
+	watchResendMillis                               = 4_000
+	retryMillis, retryMillisMax, failureResetMillis = 50, 1_000, 5_000
 )
 
 // A call is one operation, and all attempts to get a definite response to it.
@@ -147,7 +146,7 @@ func (c *call) prepare(a *attempt) bool {
 	if c.build != nil {
 		a.request = c.build(a.conn.stream != nil && !c.needsHTTP)
 	}
-	if len(c.attempts) == maxAttemptsInFlight {
+	if len(c.attempts) == attemptsMax {
 		c.abandon(c.attempts[1]) // The oldest stays, so that a response can arrive however slow the nodes are.
 	}
 	if c.isWait {
@@ -157,7 +156,7 @@ func (c *call) prepare(a *attempt) bool {
 			c.resumeAt += c.responseTime()
 		}
 	} else if c.is(opWatch) {
-		a.resumes, c.resumeAt = true, a.writtenAt+watchResendAfter
+		a.resumes, c.resumeAt = true, a.writtenAt+watchResendMillis*time.Millisecond
 	}
 	c.attempts, c.current, c.queued = append(c.attempts, a), a, nil
 	c.firstSentAt = earliest(c.firstSentAt, a.writtenAt)
@@ -169,7 +168,7 @@ func (c *call) prepare(a *attempt) bool {
 
 // responseTime is the time within which a working node responds.
 func (c *call) responseTime() time.Duration {
-	return latest(earliest(c.ttl/6, maxBackoff), 2*firstBackoff)
+	return latest(earliest(c.ttl/6, retryMillisMax*time.Millisecond), 2*retryMillis*time.Millisecond)
 }
 
 // testsConnection reports whether the call's failures are faults of the active connection. A gateway that blocks only
@@ -262,7 +261,7 @@ func (c *call) retry(a *attempt, resp *response) {
 		c.send(true)
 		return
 	}
-	if now-a.writtenAt >= failureResetAfter {
+	if now-a.writtenAt >= failureResetMillis*time.Millisecond {
 		c.failures = 0
 	}
 	isRepeated := c.failures > 0 && c.failedOn == a.conn
@@ -283,7 +282,7 @@ func (c *call) retry(a *attempt, resp *response) {
 }
 
 func backoff(failures int, limit time.Duration) time.Duration {
-	delay := firstBackoff
+	delay := retryMillis * time.Millisecond
 	for ; failures > 1 && delay < limit; failures-- {
 		delay = earliest(2*delay, limit)
 	}

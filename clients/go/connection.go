@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/manager"
 )
 
-const drainTimeout = 30 * time.Second
+const drainMillis = 30_000
 
 // A connection carries attempts to one address, from the start of its dial. It never reconnects.
 type connection struct {
@@ -39,7 +39,7 @@ func (d *driver) dial(id int, n *node, kind manager.Kind) {
 		d.running.spawn(conn.runStream)
 	case manager.HTTP:
 		isSameAddress := d.active != nil && d.active.stream == nil && d.active.node == n
-		isLargeResend := isSameAddress && d.pendingExceptRenewals() > resendBurst
+		isLargeResend := isSameAddress && d.pendingExceptRenewals() > httpWaitBurst
 		d.running.spawn(func() { conn.openHTTP(isLargeResend) })
 	case manager.Probe:
 		d.running.spawn(conn.probe)
@@ -100,7 +100,7 @@ func (c *connection) deactivate() {
 
 func (c *connection) drain() {
 	c.deactivate()
-	limit := drainTimeout + time.Duration(len(c.inFlight)-c.unanswered)*resendInterval
+	limit := drainMillis*time.Millisecond + time.Duration(len(c.inFlight)-c.unanswered)*resendInterval
 	c.drainTimer = c.driver.after(limit, func() { c.close(errNoResponse) })
 	c.closeIfDrained()
 }

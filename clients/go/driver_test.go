@@ -211,9 +211,9 @@ func TestSwitchRepeatsOnlyTheOpensInFlightAndEndsTheirSurplusSessions(t *testing
 			}
 			return apply()
 		})
-		locks := s.hold(maxStreamOpens + 10)
+		locks := s.hold(streamOpensMax + 10)
 		s.runTo(3 * time.Second)
-		wantEqual(s.T, "ended sessions", len(s.sent("end")), maxStreamOpens)
+		wantEqual(s.T, "ended sessions", len(s.sent("end")), streamOpensMax)
 		s.wantGranted(true, locks...)
 	})
 }
@@ -234,22 +234,30 @@ func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
 		s.openStreams()
 		lock := s.acquire()
 		s.intercept("ping", delaying(10*time.Millisecond))
-		s.startWaiters(maxUnreadAcquires)
+		s.startWaiters(unreadWaitsMax)
 		wantError(s.T, lock.Renew(background), nil)
-		wantEqual(s.T, "acquires before the pong", len(s.sent("acquire")), maxUnreadAcquires)
+		wantEqual(s.T, "acquires before the pong", len(s.sent("acquire")), unreadWaitsMax)
 		s.runTo(10 * time.Millisecond)
-		wantEqual(s.T, "acquires after the pong", len(s.sent("acquire")), maxUnreadAcquires+1)
+		wantEqual(s.T, "acquires after the pong", len(s.sent("acquire")), unreadWaitsMax+1)
 		s.cut() // The resent waits exceed the size of a message.
 	})
 }
 
+func TestUnlimitedWaitOnAStreamRequestsAnHourAndIsResentAfterHalfOfIt(t *testing.T) {
+	c, body := &claim{ttl: time.Minute, wait: forever}, &lockRequest{}
+	req := c.request(body, 0, forever, true)
+	wantEqual(t, "waitMs", body.WaitMs, 3_600_000)
+	wantEqual(t, "is resent", req.resumes, true)
+	wantEqual(t, "time until the resend", req.blocks, 30*time.Minute)
+}
+
 func TestWaitsAreResentOverHTTPInABurstAndThenAtAFixedRate(t *testing.T) {
 	simulate(t, func(s *simulation) {
-		s.startWaiters(resendBurst + 2)
+		s.startWaiters(httpWaitBurst + 2)
 		s.locked(func() { s.operations = nil })
 		s.cut()
 		s.runTo(time.Second)
-		s.locked(func() { s.operations = s.operations[resendBurst-1:] })
+		s.locked(func() { s.operations = s.operations[httpWaitBurst-1:] })
 		s.wantSent("acquire", "1ms 6ms 11ms")
 	})
 }

@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	maxConcurrentCalls = 64  // Renewals have as many sockets again, and waits use neither.
-	maxBatchSize       = 500 // This keeps the request and the response below maxMessageBytes.
-	maxFallbackDelay   = 5 * time.Second
+	httpSockets      = 64  // Renewals have as many sockets again, and waits use neither.
+	maxBatchSize     = 500 // This keeps the request and the response below batchBytes.
+	maxFallbackDelay = 5 * time.Second
 
 	batchAPIVersion, streamAPIVersion = 4, 5
 
 	// Each wait needs a socket, so resending all of them at once would overload the next node.
-	resendInterval, resendBurst = 5 * time.Millisecond, 16
+	httpWaitMillis, httpWaitBurst = 5, 16
+	resendInterval                = httpWaitMillis * time.Millisecond
 )
 
 // An httpSender sends the attempts of a connection as HTTP requests.
@@ -95,16 +96,16 @@ func (h *httpSender) flush() {
 
 func (h *httpSender) sendQueued() {
 	h.isFlushing = false
-	for h.batched.running+h.renewals.running < maxConcurrentCalls {
+	for h.batched.running+h.renewals.running < httpSockets {
 		first := h.batched.takeSlots(h.batched.running + 1)
 		if first == nil {
 			break
 		}
 		h.start(h.batched.take(first, h.batchSize-1)...)
 	}
-	attempts := h.renewals.takeSlots(maxConcurrentCalls - h.batched.running)
-	attempts = append(attempts, h.requests.takeSlots(maxConcurrentCalls-h.opens.running)...)
-	attempts = append(attempts, h.opens.takeSlots(maxConcurrentCalls-h.requests.running)...)
+	attempts := h.renewals.takeSlots(httpSockets - h.batched.running)
+	attempts = append(attempts, h.requests.takeSlots(httpSockets-h.opens.running)...)
+	attempts = append(attempts, h.opens.takeSlots(httpSockets-h.requests.running)...)
 	for _, a := range append(h.waits.take(attempts, math.MaxInt), h.takeResentWaits()...) {
 		h.start(a)
 	}
@@ -112,7 +113,7 @@ func (h *httpSender) sendQueued() {
 
 func (h *httpSender) takeResentWaits() []*attempt {
 	now := h.driver.uptime()
-	h.nextTurn = latest(h.nextTurn, now-(resendBurst-1)*resendInterval)
+	h.nextTurn = latest(h.nextTurn, now-(httpWaitBurst-1)*resendInterval)
 	waits := h.resentWaits.take(nil, int((now-h.nextTurn+resendInterval)/resendInterval))
 	h.nextTurn += time.Duration(len(waits)) * resendInterval
 	if stopTimer(h.pacer); len(h.resentWaits.retries) > 0 {

@@ -416,10 +416,10 @@ func TestShortGrantIsNotReturnedIfItsRenewalFails(t *testing.T) {
 
 func TestOpensBeyondTheConcurrencyLimitAreSentWhenEarlierOnesComplete(t *testing.T) {
 	simulateEach(t, map[string]bool{"HTTP": false, "stream": true}, func(s *simulation, isStreamed bool) {
-		limit := maxConcurrentCalls
+		limit := httpSockets
 		if isStreamed {
 			s.openStreams()
-			limit = maxStreamOpens
+			limit = streamOpensMax
 		}
 		s.intercept("open", delaying(time.Millisecond))
 		s.wantGranted(true, s.hold(limit+1)...)

@@ -26,7 +26,7 @@ func TestCallBeyondTheLimitOfAttemptsKeepsItsOldestAttemptOpen(t *testing.T) {
 		time.AfterFunc(29*time.Second, func() {
 			s.cluster.driver.running.mu.Lock()
 			defer s.cluster.driver.running.mu.Unlock()
-			if open := s.cluster.driver.running.pending; open != maxAttemptsInFlight {
+			if open := s.cluster.driver.running.pending; open != attemptsMax {
 				s.Errorf("%d attempts are open", open)
 			}
 		})

@@ -63,7 +63,7 @@ func (n *node) connections(required trust) *httpPool {
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return n.dialTLS(ctx, network, address, required)
 		},
-		MaxIdleConnsPerHost: maxConcurrentCalls,
+		MaxIdleConnsPerHost: httpSockets,
 		IdleConnTimeout:     time.Minute,
 	}
 	n.poolTrust, n.pool = required, &httpPool{short: short, long: short.Clone()}

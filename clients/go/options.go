@@ -11,7 +11,8 @@ const (
 	maxHolding         = 64
 
 	// Every node accepts a wait of maxStreamWait. A longer wait is sent again early enough to outlast an outage.
-	maxStreamWait, resumeInterval = time.Hour, 10 * time.Minute
+	maxStreamWait, waitResendMillis = time.Hour, 1_800_000
+	longPollMillis                  = 30_000
 )
 
 // An Option changes how a lock is acquired.
@@ -105,7 +106,7 @@ func (c *claim) holdMargin() time.Duration { return c.maxHold - usable(c.maxHold
 // pollInterval is the length of one long poll. If a grant's response is lost, the lock is idle until the next poll.
 // A crashed holder costs as much time.
 func (c *claim) pollInterval() time.Duration {
-	return earliest(latest(c.ttl, time.Second), 30*time.Second)
+	return earliest(latest(c.ttl, time.Second), longPollMillis*time.Millisecond)
 }
 
 // A lockRequest is the body of an acquire or a release.
@@ -140,7 +141,7 @@ func (c *claim) request(body *lockRequest, waited, left time.Duration, isStreame
 	if len(body.Holding) > 0 && waited < deadlockCheckAfter {
 		body.Holding, poll = nil, deadlockCheckAfter // Nodes reject a shorter poll.
 	} else if isStreamed {
-		poll = resumeInterval
+		poll = waitResendMillis * time.Millisecond
 	}
 	req := request{method: opAcquire, body: body}
 	switch {

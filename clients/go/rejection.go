@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/manager"
 )
 
-// dialHangsAfter equals the manager's timeoutMillis.
-const dialHangsAfter = 500 * time.Millisecond
+// timeoutMillis equals the manager's private constant. A dial that takes longer is hanging.
+const timeoutMillis = 500
 
 // recordRejection records that a new connection has rejected the credentials, and reports whether that is conclusive. A
 // wiped node knows no access key, so the client first tries its other addresses.
@@ -21,9 +21,8 @@ func (c *connection) recordRejection() bool {
 		return true
 	}
 	// An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.
-	sessions, _ := d.renewer.summary()
 	for _, other := range d.connections {
-		if other != c && other.isManaged() && (sessions > 0 || other.hasOpened || !d.hasHangingDial(other.node)) {
+		if other != c && other.isManaged() && (d.renewer.size() > 0 || other.hasOpened || !d.hasHangingDial(other.node)) {
 			return false
 		}
 	}
@@ -32,7 +31,7 @@ func (c *connection) recordRejection() bool {
 
 func (d *driver) hasHangingDial(n *node) bool {
 	for _, c := range d.connections {
-		if c.node == n && !c.hasOpened && d.uptime()-c.dialedAt >= dialHangsAfter {
+		if c.node == n && !c.hasOpened && d.uptime()-c.dialedAt >= timeoutMillis*time.Millisecond {
 			return true
 		}
 	}

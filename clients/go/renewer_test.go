@@ -65,7 +65,7 @@ func TestBatchIsSplitIfTheNodeRejectsItsRouteOrSize(t *testing.T) {
 		inject := inject
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t)
-			locks := h.hold(2 * maxConcurrentCalls)
+			locks := h.hold(2 * httpSockets)
 			h.inject("abc", on("/renew-many", inject))
 			h.setClock(20 * time.Minute)
 			h.awaitRenewals(locks)
@@ -129,7 +129,7 @@ func TestBurstOfAcquiresIsLimitedAndDelaysNoRenewal(t *testing.T) {
 			_, _ = h.Acquire(locks[0].Context(), "lock-0", WithTTL(time.Hour))
 		}()
 	}
-	h.eventually("the limit is reached", func() bool { return h.count("/v1/sessions") > maxConcurrentCalls })
+	h.eventually("the limit is reached", func() bool { return h.count("/v1/sessions") > httpSockets })
 	h.setClock(20 * time.Minute)
 	h.awaitRenewals(locks)
 	locks[0].session.stop(ReasonClosed)

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxUnreadAcquires = 512 // How many acquires can be ahead of a renewal in the network's buffers.
-	maxStreamOpens    = 128 // A switch repeats each open that is in flight, which leaves a surplus session.
+	unreadWaitsMax = 512 // How many acquires can be ahead of a renewal in the network's buffers.
+	streamOpensMax = 128 // A switch repeats each open that is in flight, which leaves a surplus session.
 )
 
 var (
@@ -145,11 +145,11 @@ func (s *stream) write() error {
 func (s *stream) dequeue(batch []*attempt) []*attempt {
 	batch = s.renewals.take(batch, math.MaxInt)
 	batch = s.requests.take(batch, math.MaxInt)
-	batch = append(batch, s.opens.takeSlots(maxStreamOpens)...)
+	batch = append(batch, s.opens.takeSlots(streamOpensMax)...)
 	others := len(batch)
-	batch = s.acquires.take(batch, maxUnreadAcquires-s.unreadAcquires)
+	batch = s.acquires.take(batch, unreadWaitsMax-s.unreadAcquires)
 	s.unreadAcquires += len(batch) - others
-	if s.acquiresSincePing += len(batch) - others; s.acquiresSincePing >= maxUnreadAcquires/2 {
+	if s.acquiresSincePing += len(batch) - others; s.acquiresSincePing >= unreadWaitsMax/2 {
 		count := s.acquiresSincePing
 		s.acquiresSincePing = 0
 		s.post(opPing, nil, func(*response) {

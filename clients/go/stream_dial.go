@@ -96,7 +96,7 @@ func (t *transport) handshake(ctx context.Context, n *node, c credentials) (*soc
 	if c.key != "" {
 		header.Set("Authorization", "Bearer "+c.key)
 	}
-	dialer := websocket.Dialer{NetDialContext: dial, NetDialTLSContext: dial, WriteBufferSize: maxMessageBytes}
+	dialer := websocket.Dialer{NetDialContext: dial, NetDialTLSContext: dial, WriteBufferSize: batchBytes}
 	conn, resp, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(n.url, "http")+"/v1/stream", header)
 	switch {
 	case err == nil:

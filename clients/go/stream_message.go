@@ -10,8 +10,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// maxMessageBytes is below the frame limit of common gateways. Only a single request can exceed it.
-const maxMessageBytes = 32 << 10
+// batchBytes is below the frame limit of common gateways. Only a single request can exceed it.
+const batchBytes = 32_768
 
 var errTooLarge = errors.New("the request exceeds the message limit")
 
@@ -69,7 +69,7 @@ func (w *messageWriter) add(a *attempt, node *nodeState) error {
 		return errTooLarge
 	}
 	size += len(w.data)
-	if size >= maxMessageBytes || size > node.Limits.MessageBytes || w.count >= node.Limits.MessageRequests {
+	if size >= batchBytes || size > node.Limits.MessageBytes || w.count >= node.Limits.MessageRequests {
 		w.flush()
 	}
 	w.data = strconv.AppendInt(append(w.data, `,{"id":`...), a.id, 10)

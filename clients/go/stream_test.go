@@ -27,7 +27,7 @@ func TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers(t *
 		}
 		return true
 	})
-	const count = maxUnreadAcquires + 50
+	const count = unreadWaitsMax + 50
 	for i := 0; i < count; i++ {
 		s.wait(background, "x")
 	}

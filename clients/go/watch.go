@@ -152,7 +152,7 @@ func (w *watcher) next() (Event, error) {
 		case err != nil || event.Type == "cut-off":
 			w.stream.close()
 			w.stream = nil
-			time.Sleep(jitter(2 * firstBackoff))
+			time.Sleep(jitter(2 * retryMillis * time.Millisecond))
 		case event.Type == "at":
 			if w.lastID = event.ID; !isFirst {
 				go w.leaveIfNotReady(w.stream)

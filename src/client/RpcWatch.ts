@@ -69,7 +69,7 @@ export const watchEvents = Effect.fnUntraced(
         Effect.catchTag("NoNodeAnswers", (error) => hasStarted ? Effect.succeed(error.message) : Effect.fail(error))
       )
       yield* onUpdate({ event: "lost", message: why })
-      yield* Effect.sleep(retryMillis)
+      yield* Effect.sleep(reconnectMillis)
     }
   }
 )
@@ -85,4 +85,4 @@ const undecodable = "sent an event that this release cannot decode"
 const describeError = (error: unknown): string =>
   isConnectionError(error) || !(error instanceof Error) ? describeRpcError(error) : error.message
 
-const retryMillis = 500
+const reconnectMillis = 500

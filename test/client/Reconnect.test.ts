@@ -35,7 +35,7 @@ describe("A disconnected client", () => {
       client.pass(50)
       client.dispatcher.tick()
     }
-    assert.strictEqual(client.dispatcher.options.outbox.size, 0)
+    assert.isEmpty(client.dispatcher.options.outbox.takeAll())
     client.reconnect()
     assert.deepStrictEqual(client.take().map(({ operation }) => operation._tag).toSorted(), ["Acquire", "Release"])
   })

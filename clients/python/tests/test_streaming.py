@@ -67,7 +67,7 @@ async def test_oversized_request_uses_http_and_the_stream_stays_open(net: Networ
 
 @simulated
 async def test_wait_is_resent_only_before_the_longest_wait_ends(net: Network, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("holdfast._stream._RESUME_AFTER", 100)
+    monkeypatch.setattr("holdfast._stream._WAIT_RESEND_MILLIS", 100_000)
     await net.acquire(ttl=3000)
     with pytest.raises(WaitTimeout):
         await net.acquire(ttl=3000, wait=110)

@@ -16,6 +16,10 @@ const streamRequestsMax = 4_096
 /** Each repeated `OpenSession` may open a surplus session. */
 const streamOpensMax = 128
 
+/** A resend keeps a wait's position in the queue. Only the streaming API guarantees that a wait may last an hour. */
+const waitResendMillis = 1_800_000
+const shortWaitResendMillis = 120_000
+
 interface Window {
   free: number
   readonly queued: Set<Call>
@@ -26,14 +30,16 @@ const makeWindow = (free: number): Window => ({ free, queued: new Set() })
 export class Channel {
   /** Whether each request has its own socket. */
   readonly isPooled: boolean
+  readonly waitResendMillis: number
   /** Whether an operation has failed repeatedly since the driver's last tick. */
   isFailing = false
   readonly #renewals: Window
   readonly #opens: Window
   readonly #requests: Window
 
-  constructor(isPooled: boolean) {
+  constructor(isPooled: boolean, isStreamingApi = false) {
     this.isPooled = isPooled
+    this.waitResendMillis = isStreamingApi ? waitResendMillis : shortWaitResendMillis
     this.#renewals = makeWindow(isPooled ? httpSockets : streamRequestsMax)
     this.#requests = makeWindow(isPooled ? httpSockets : streamRequestsMax)
     this.#opens = isPooled ? this.#requests : makeWindow(streamOpensMax)

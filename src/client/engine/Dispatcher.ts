@@ -94,14 +94,8 @@ const unresponsiveMillisMax = 3_000
 /** How long the response to an older attempt is awaited. */
 export const drainMillis = 30_000
 
-/** An overdue call with this many unanswered older attempts is resent only after a switch. */
-const olderAttemptsMax = 3
-
-/**
- * A blocking acquire is resent at this interval, without losing its position in the queue. This is necessary because a
- * node limits each wait to one hour, and `fetch` in Node.js limits each request to five minutes.
- */
-const blockingResendMillis = 120_000
+/** An overdue call with this many unanswered attempts is resent only after a switch. */
+const attemptsMax = 4
 
 export class Dispatcher {
   readonly options: DispatcherOptions
@@ -235,7 +229,7 @@ export class Dispatcher {
     for (const call of this.#calls()) {
       const isOverdue = !call.isBlocking && call.channel !== null && now - call.sentAt >= ageMillis &&
         !isRecentFree(call, now)
-      if (isOverdue && call.olderAttempts < olderAttemptsMax) this.#repeat(call)
+      if (isOverdue && call.olderAttempts + 1 < attemptsMax) this.#repeat(call)
     }
   }
 
@@ -401,7 +395,7 @@ export class Dispatcher {
 
   #dueAt(call: Call): number {
     const { channel, deadline, isBlocking, isUpdated, retryAt, sentAt, updateAt = Infinity } = call
-    const refreshAt = isBlocking && channel !== null ? sentAt + blockingResendMillis : Infinity
+    const refreshAt = isBlocking && channel !== null ? sentAt + channel.waitResendMillis : Infinity
     return Math.min(deadline + this.#graceFor(call), retryAt, refreshAt, isUpdated ? Infinity : updateAt)
   }
 

@@ -17,10 +17,6 @@ export class Outbox {
     this.#scheduler = scheduler
   }
 
-  get size(): number {
-    return this.#calls.length
-  }
-
   /** Adds a call, unless it is already in the outbox. */
   add(call: Call): void {
     if (call.isInOutbox) return

@@ -257,7 +257,7 @@ const acquire = (node: NodeClient, inSession: InSession, operation: Acquire, pol
     operation
   const { client, version } = node
   const fields = { ...inSession, lockDelayMs, mode, permits, ...rest }
-  const overdue = Effect.andThen(Effect.delay(polling.onOverdue, pollMillisMax), Effect.never)
+  const overdue = Effect.andThen(Effect.delay(polling.onOverdue, longPollMillis + pollGraceMillis), Effect.never)
   const poll = (wait: Wait) => {
     const response = waitingWithin(
       { ...fields, ...wait, ...(holding && { holding }) },
@@ -314,8 +314,8 @@ const longPoll = (
     return null
   })
 
-/** After this time, the connection of a poll is presumed dead. */
-const pollMillisMax = longPollMillis + 5_000
+/** If a poll's response is this late, its connection is presumed dead. */
+const pollGraceMillis = 5_000
 
 const isWaiting = (error: unknown): boolean => error instanceof Waiting
 

@@ -211,7 +211,7 @@ const followEvents = Effect.fnUntraced(function*(
       yield* Effect.catchTag(Effect.scoped(listen), "NoAnswer", (error) => Effect.sync(() => failures.push(error)))
     }
     if (!hasStarted || failures.some(({ refusal }) => refusal !== undefined)) return yield* unreachableError(failures)
-    yield* Effect.sleep(retryMillis)
+    yield* Effect.sleep(reconnectMillis)
   }
 })
 
@@ -237,4 +237,4 @@ const listenTo = (
 /** The idle timeout of a watch: twice the longest interval between a node's messages. */
 const idleMillisMax = 30_000
 
-const retryMillis = 500
+const reconnectMillis = 500

@@ -1,6 +1,7 @@
 /** The client over the streaming API with scripted nodes: messages, node selection, and the fallback to HTTP. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
 import { LockHeld } from "../../../src/api/Problems.ts"
 import { constants } from "../../../src/client/manager/Constants.ts"
 import { decodeResponse, packMessages } from "../../../src/client/transport/streaming/Messages.ts"
@@ -59,6 +60,23 @@ describe("Messages of the streaming API", () => {
       assert.strictEqual((yield* Effect.flip(client.acquire("b", { value: "x".repeat(500) })))._tag, "InvalidRequest")
       assert.deepStrictEqual([sent("acquire").length, nodes.dials], [1, 1])
     }))
+
+  it.effect.each([["a stream", 1_800], ["HTTP", 120]] as const)(
+    "a wait on %s is resent with its sequence number after %d seconds, and not before",
+    ([transport, seconds]) =>
+      Effect.gen(function*() {
+        const { nodes, wait } = yield* start((nodes) => nodes.handshake = transport === "HTTP" ? "refused" : "succeeds")
+        const seqs = () =>
+          [...nodes.httpRequests, ...[...nodes.peers].flatMap(({ messages }) => messages.flat())]
+            .flatMap(({ name, seq }) => name === "busy" ? [seq] : [])
+        yield* wait
+        yield* Effect.replicateEffect(TestClock.adjust("1 second"), seconds - 1, { discard: true })
+        const [seq, ...resent] = seqs()
+        assert.isEmpty(resent)
+        yield* pass(1_000)
+        assert.deepStrictEqual(seqs(), [seq, seq])
+      })
+  )
 
   it.effect("an unknown event is ignored", () =>
     Effect.gen(function*() {

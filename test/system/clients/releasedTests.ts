@@ -158,6 +158,7 @@ const unpackTests = Effect.fnUntraced(function*({ commit, version }: Released, l
 const renamedInPython = [
   ["engine._nodes.streams", "engine._driver.streams"],
   ["engine._nodes", "engine._dispatcher"],
+  [`_stream._RESUME_AFTER", 100`, `_stream._WAIT_RESEND_MILLIS", 100_000`],
   ["sim.engine._renewer._renewing.add(second)", "second.pending_renewals = 1"],
   [`LockLost, match="'a'"`, `LockLost, match='"a"'`],
   [`LockLost, match="freed"`, `LockLost, match="force-released"`],
@@ -165,13 +166,24 @@ const renamedInPython = [
   ["process did not run for", "process was paused or blocked for"]
 ] as const
 
+const renamedInGo = [
+  ["maxAttemptsInFlight", "attemptsMax"],
+  ["maxConcurrentCalls", "httpSockets"],
+  ["maxStreamOpens", "streamOpensMax"],
+  ["maxUnreadAcquires", "unreadWaitsMax"],
+  ["resendBurst", "httpWaitBurst"]
+] as const
+
+const applyRenames = (pattern: string, renames: ReadonlyArray<readonly [from: string, to: string]>): void => {
+  for (const path of globSync(pattern)) {
+    writeFileSync(path, renames.reduce((text, [from, to]) => text.replaceAll(from, to), readFileSync(path, "utf8")))
+  }
+}
+
 export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "python", "tests")
-    for (const path of globSync(join(directory, "tests/test_*.py"))) {
-      const source = readFileSync(path, "utf8")
-      writeFileSync(path, renamedInPython.reduce((text, [from, to]) => text.replaceAll(from, to), source))
-    }
+    applyRenames(join(directory, "tests/test_*.py"), renamedInPython)
     // conftest.py imports the simulation and the network, which depend on private code.
     for (const path of ["src", "pyproject.toml", "tests/simulation.py", "tests/network.py"]) {
       cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })
@@ -195,6 +207,7 @@ const goHarnesses = new Set(["harness_test.go", "simulation_test.go", "stream_ha
 export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "go", "*_test.go")
+    applyRenames(join(directory, "*_test.go"), renamedInGo)
     for (const [file, test] of [rewordedInGo, ...outdatedInGo[release.version] ?? []]) {
       const path = join(directory, file)
       writeFileSync(path, withoutGoTest(readFileSync(path, "utf8"), test))

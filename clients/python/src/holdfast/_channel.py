@@ -27,8 +27,7 @@ ROUTES: dict[Name, tuple[str, str]] = {
     "watch": ("GET", "/v1/events"),
     "ready": ("GET", "/readyz"),
 }
-_MAX_DRAIN = 30.0
-_MAX_POLL, _POLL_MARGIN = 30.0, 0.5
+_DRAIN_MILLIS, _LONG_POLL_MILLIS, _POLL_GRACE_MILLIS = 30_000, 30_000, 500
 
 
 class Sessions(Protocol):
@@ -119,7 +118,7 @@ class BaseChannel(Channel):
         if not any(self._attempts.values()):
             self.close()
         elif self._drain_timer is None:
-            delay = _MAX_DRAIN + len(self._attempts[Lane.WAIT]) * HTTP_WAIT_MILLIS / 1000
+            delay = (_DRAIN_MILLIS + len(self._attempts[Lane.WAIT]) * HTTP_WAIT_MILLIS) / 1000
             self._drain_timer = self._loop.call_later(delay, self.close)
 
     def close(self) -> None:
@@ -180,12 +179,13 @@ class BaseChannel(Channel):
         def check_poll() -> None:
             nonlocal timer
             if now() < request.responds_by:  # The transport has queued the poll.
-                timer = self._loop.call_later(request.blocks + _POLL_MARGIN, check_poll)
+                timer = self._loop.call_later(overdue_after, check_poll)
             else:
                 self._dispatcher.poll_overdue(attempt)
 
         request = _encode(attempt)
-        timer = self._loop.call_later(request.blocks + _POLL_MARGIN, check_poll) if request.blocks else None
+        overdue_after = request.blocks + _POLL_GRACE_MILLIS / 1000
+        timer = self._loop.call_later(overdue_after, check_poll) if request.blocks else None
         try:
             if (response := await self._exchange([attempt], request)) is not None:
                 self._respond(attempt, response)
@@ -225,6 +225,6 @@ def _encode(attempt: Attempt) -> Request:
     if (wait := operation.wait) is None:
         return Request(path, operation.fields, method)
     # If a grant's response is lost, the lock is idle until the next poll. A crashed holder costs as much time.
-    poll = min(max(attempt.call.ttl, MIN_POLL), _MAX_POLL, wait.resume_after)
+    poll = min(max(attempt.call.ttl, MIN_POLL), _LONG_POLL_MILLIS / 1000, wait.resume_after)
     left = max(wait.until - now(), 0.001)
     return Request(path, operation.fields | poll_fields(left, poll), blocks=min(left, poll), wait_until=wait.until)

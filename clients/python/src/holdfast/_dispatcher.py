@@ -29,13 +29,12 @@ REQUEST_TIMEOUT = 10.0
 SURPLUS_TIMEOUT, SURPLUS_GRACE = 30.0, 1.0
 """How long an open and a closed client wait for a late response, and then for the request that undoes it."""
 
-_FIRST_BACKOFF, _MAX_BACKOFF, _FAILURE_RESET = 0.05, 1.0, 5.0
+_RETRY_MILLIS, _RETRY_MILLIS_MAX, _FAILURE_RESET_MILLIS = 50, 1_000, 5_000
 _MIN_TTL = 1.0
 """A shorter TTL does not shorten the timeouts any further."""
 _WARN_AFTER, _RECENT_REPLY = 3.0, 1.0
 _FIRST_API_WITH_BATCHES = 4
-_MAX_ATTEMPTS_IN_FLIGHT = 6
-_MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 128, 2
+_ATTEMPTS_MAX, _MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 6, 128, 2
 
 
 class Owner(Protocol):
@@ -230,10 +229,11 @@ class Dispatcher:
         call, loop = attempt.call, asyncio.get_running_loop()
         if attempt is not call.latest or call.result.done():
             return
-        if now() - attempt.sent_at >= _FAILURE_RESET:
+        if now() - attempt.sent_at >= _FAILURE_RESET_MILLIS / 1000:
             call.backoff = call.failures = 0
         call.error, call.failures = error, (call.failures + 1 if limit is None else 0)
-        backoff = call.backoff = min(2 * call.backoff or _FIRST_BACKOFF, _MAX_BACKOFF, max(call.ttl, _MIN_TTL) / 6)
+        longest = min(_RETRY_MILLIS_MAX / 1000, max(call.ttl, _MIN_TTL) / 6)
+        backoff = call.backoff = min(2 * call.backoff or _RETRY_MILLIS / 1000, longest)
         if limit is not None and limit.body.get("type") == "/problems/overloaded":
             call.overloaded = limit.body, now() + limit.retry_after * 1.2 + REQUEST_TIMEOUT / 2
         if limit is not None and attempt.operation.name != "renew":  # The limits of an account apply at every node.
@@ -276,7 +276,7 @@ class Dispatcher:
             return
         attempt = call.latest = Attempt(call, operation, channel, now(), is_first=call.latest is None)
         call.first_sent_at = min(call.first_sent_at, attempt.sent_at)
-        if len(call.in_flight) == _MAX_ATTEMPTS_IN_FLIGHT:
+        if len(call.in_flight) == _ATTEMPTS_MAX:
             # The oldest attempt stays open. Otherwise, no attempt would last long enough if all nodes were slow.
             call.in_flight[1].channel.remove(call.in_flight[1])
         if operation.wait is not None:

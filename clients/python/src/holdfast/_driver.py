@@ -12,7 +12,7 @@ from typing import NamedTuple
 from ._channel import BaseChannel, Sessions
 from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
 from ._dispatcher import Dispatcher
-from ._http_channel import RESEND_BURST, HttpChannel
+from ._http_channel import HTTP_WAIT_BURST, HttpChannel
 from ._manager.constants import NEVER, TIMEOUT_MILLIS
 from ._manager.events import Action, Addresses, ConnectionEvent, Event, Failure, Options
 from ._manager.manager import ConnectionManager
@@ -213,7 +213,7 @@ class Driver:
         if action.kind != "http":
             self.failures.setdefault(node, "no response")
             opening = self._handshake(action.id, node, UPGRADE if action.kind == "stream" else _PROBE)
-        elif is_same_address and self.dispatcher.pending_except_renewals > RESEND_BURST:
+        elif is_same_address and self.dispatcher.pending_except_renewals > HTTP_WAIT_BURST:
             opening = self._open_http_for_large_resend(action.id, node)
         else:
             self._open_http(action.id, node)

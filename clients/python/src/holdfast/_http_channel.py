@@ -11,11 +11,11 @@ from ._transport import RENEW_MANY, Node, NoResponse, Request, Response, Unreach
 from ._types import Json
 
 _FIRST_API_WITH_REPORTS = 6
-_MAX_SOCKETS = 64
+_HTTP_SOCKETS = 64
 _MAX_BATCH = 500
 """Keeps the request and its response below 32 KiB."""
 _MAX_FALLBACK_DELAY = 5.0
-_RESEND_INTERVAL, RESEND_BURST = HTTP_WAIT_MILLIS / 1000, 16
+_RESEND_INTERVAL, HTTP_WAIT_BURST = HTTP_WAIT_MILLIS / 1000, 16
 
 
 class HttpChannel(BaseChannel):
@@ -33,8 +33,8 @@ class HttpChannel(BaseChannel):
         if lane is Lane.WAIT or not sockets[lane]:  # Other requests must not starve the opens.
             return True
         if lane is Lane.RENEWAL:
-            return len(sockets[lane]) < _MAX_SOCKETS
-        return len(sockets[Lane.REQUEST]) + len(sockets[Lane.OPEN]) < _MAX_SOCKETS
+            return len(sockets[lane]) < _HTTP_SOCKETS
+        return len(sockets[Lane.REQUEST]) + len(sockets[Lane.OPEN]) < _HTTP_SOCKETS
 
     def flush(self) -> None:
         batch, self._batch = self._batch, []
@@ -92,7 +92,7 @@ class HttpChannel(BaseChannel):
 
     async def _resend_wait(self, attempt: Attempt, wait_until: float) -> None:
         """Each wait needs a socket, so all at once would overload the node."""
-        turn = max(self._resend_at, now() - RESEND_BURST * _RESEND_INTERVAL) + _RESEND_INTERVAL
+        turn = max(self._resend_at, now() - HTTP_WAIT_BURST * _RESEND_INTERVAL) + _RESEND_INTERVAL
         if turn <= wait_until:
             self._resend_at = turn
         await asyncio.sleep(min(turn, wait_until) - now())

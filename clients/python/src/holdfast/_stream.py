@@ -22,10 +22,10 @@ from ._websocket import WebSocket
 _API = 5
 """The first API version with streams."""
 _BATCH_BYTES = 32_768
-_WINDOWS = {Lane.RENEWAL: math.inf, Lane.REQUEST: 256, Lane.OPEN: 128, Lane.WAIT: 512}
-"""The limits on unanswered attempts, and on the waits that the node may not have read yet."""
-_MAX_WAIT, _RESUME_AFTER = 3600.0, 3000.0
-"""Every node accepts a wait of an hour. A longer wait is resumed well before that."""
+_STREAM_REQUESTS_MAX, _STREAM_OPENS_MAX, _UNREAD_WAITS_MAX = 256, 128, 512
+_WINDOWS = {Lane.REQUEST: _STREAM_REQUESTS_MAX, Lane.OPEN: _STREAM_OPENS_MAX, Lane.WAIT: _UNREAD_WAITS_MAX}
+_MAX_WAIT, _WAIT_RESEND_MILLIS = 3600.0, 1_800_000
+"""Every node accepts a wait of an hour. A longer wait is resent early enough to outlast an outage."""
 _RETRY_AFTER = 1.0
 _STILL_QUEUED = Response(202, {"expiresInMs": None}, _API)
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
@@ -49,7 +49,7 @@ class NodeStream(BaseChannel):
 
     def has_room(self, lane: Lane) -> bool:
         used = self._sent_waits - self._read_waits if lane is Lane.WAIT else len(self._attempts[lane])
-        return used < _WINDOWS[lane]
+        return lane is Lane.RENEWAL or used < _WINDOWS[lane]
 
     def flush(self) -> None:
         items, self._message, self._message_bytes = self._message, [], 0
@@ -78,7 +78,7 @@ class NodeStream(BaseChannel):
         return response.result()
 
     def tick(self) -> None:
-        due = now() - _RESUME_AFTER
+        due = now() - _WAIT_RESEND_MILLIS / 1000
         for attempt in list(itertools.takewhile(lambda each: each.sent_at <= due, self._attempts[Lane.WAIT])):
             self._resume(attempt)
         if (cache := self._cache) is None or self._state is None or now() < self._authenticate_at:
@@ -111,7 +111,7 @@ class NodeStream(BaseChannel):
             if wait.resume_after < wait.until - attempt.sent_at:
                 self._loop.call_later(wait.resume_after, self._resume, attempt)
             self._sent_waits += 1
-            if self._sent_waits % (_WINDOWS[Lane.WAIT] // 2) == 0:  # A wait has no acknowledgment of its own.
+            if self._sent_waits % (_UNREAD_WAITS_MAX // 2) == 0:  # A wait has no acknowledgment of its own.
                 self.ping(partial(self._acknowledge, self._sent_waits))
 
     def _append(self, name: str, fields: Json, handler: Callable[[Response], None]) -> bool:

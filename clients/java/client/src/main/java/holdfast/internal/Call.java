@@ -17,10 +17,10 @@ import org.jspecify.annotations.Nullable;
  * errors complete nothing, because the latest attempt may still take effect.
  */
 final class Call {
-    private static final int MAX_ATTEMPTS_IN_FLIGHT = 6;
-    private static final long FIRST_BACKOFF = 50;
-    private static final long MAX_BACKOFF = 1_000;
-    private static final long FAILURE_RESET = 5_000;
+    private static final int ATTEMPTS_MAX = 6;
+    private static final long RETRY_MILLIS = 50;
+    private static final long RETRY_MILLIS_MAX = 1_000;
+    private static final long FAILURE_RESET_MILLIS = 5_000;
 
     final Lane lane;
     /** Returns the request of each attempt. */
@@ -92,7 +92,7 @@ final class Call {
             latest.end();
         }
         attempts.removeIf(attempt -> attempt.isOver);
-        if (attempts.size() == MAX_ATTEMPTS_IN_FLIGHT) {
+        if (attempts.size() == ATTEMPTS_MAX) {
             abandon(attempts.remove(1)); // The oldest stays, so that a response can arrive however slow the nodes are.
         }
         latest = new Attempt(this, active);
@@ -183,16 +183,16 @@ final class Call {
     /** Returns the next backoff. */
     private long countFailure(Attempt attempt) {
         long now = scheduler.now();
-        failures = now - attempt.sentAt < FAILURE_RESET ? failures + 1 : 1;
+        failures = now - attempt.sentAt < FAILURE_RESET_MILLIS ? failures + 1 : 1;
         if (failures == 1) {
             failingSince = now;
         }
         cluster.outage.warnIfLong(now - failingSince, this);
-        return cluster.dispatcher.withJitter(Math.min(FIRST_BACKOFF << Math.min(failures - 1, 10), maxBackoff()));
+        return cluster.dispatcher.withJitter(Math.min(RETRY_MILLIS << Math.min(failures - 1, 10), maxBackoff()));
     }
 
     private long maxBackoff() {
-        return Math.max(FIRST_BACKOFF, Math.min(ttl / 6, MAX_BACKOFF));
+        return Math.max(RETRY_MILLIS, Math.min(ttl / 6, RETRY_MILLIS_MAX));
     }
 
     private void retry(Connection failed, long delay) {

@@ -10,14 +10,13 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
-import org.jspecify.annotations.Nullable;
 
 /** A connection to one address, from the start of its dial. It encodes attempts, and never selects a node. */
 abstract sealed class Connection permits StreamConnection, HttpConnection {
     /** Nodes reject a shorter poll. */
     static final long MIN_POLL = 1_000;
 
-    private static final long MAX_DRAIN = 30_000;
+    private static final long DRAIN_MILLIS = 30_000;
 
     final Cluster cluster;
     final Scheduler scheduler;
@@ -35,7 +34,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     CompletableFuture<Integer> report = CompletableFuture.completedFuture(204);
 
     private final Set<Attempt> requests = new LinkedHashSet<>();
-    private @Nullable Timer drainTimer;
+    private Timer drainTimer = Timer.NONE;
 
     Connection(Cluster cluster, long id, Node node) {
         this.cluster = cluster;
@@ -73,7 +72,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
 
     /** Returns whether the manager still knows the connection. */
     final boolean isManaged() {
-        return !isClosed && drainTimer == null;
+        return !isClosed && drainTimer == Timer.NONE;
     }
 
     final boolean hasRequests() {
@@ -92,18 +91,16 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
 
     final void remove(Attempt attempt) {
         (attempt.call.lane == Lane.WAIT ? waits : requests).remove(attempt);
-        if (drainTimer != null && requests.isEmpty() && waits.isEmpty()) {
+        if (drainTimer != Timer.NONE && requests.isEmpty() && waits.isEmpty()) {
             drain();
         }
     }
 
     /** Closes the connection when all attempts have ended, or when the waits have had time to move. */
     final void drain() {
-        if (drainTimer != null) {
-            drainTimer.cancel();
-        }
-        long delay = requests.isEmpty() && waits.isEmpty() ? 0 : MAX_DRAIN + waits.size() * Constants.HTTP_WAIT;
-        drainTimer = isClosed ? null : scheduler.schedule(delay, () -> close("no response"));
+        drainTimer.cancel();
+        long delay = requests.isEmpty() && waits.isEmpty() ? 0 : DRAIN_MILLIS + waits.size() * Constants.HTTP_WAIT;
+        drainTimer = isClosed ? Timer.NONE : scheduler.schedule(delay, () -> close("no response"));
     }
 
     final void close(String reason) {
@@ -113,9 +110,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     /** Can be repeated, because an internal error may have interrupted an earlier call. */
     final void close(Throwable cause) {
         isClosed = true;
-        if (drainTimer != null) {
-            drainTimer.cancel();
-        }
+        drainTimer.cancel();
         dispose();
         cluster.driver.onClosed(this);
         List.copyOf(requests).forEach(attempt -> attempt.fail(cause));

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 
 /** The pending calls of a client. It starts them within the windows of their lanes, and summarizes them for ticks. */
 final class Dispatcher {
-    private static final long WATCH_TIMEOUT = 4_000;
+    private static final long WATCH_RESEND_MILLIS = 4_000;
     /** A request counts as failing after this time without a response. */
     private static final long NORMAL_SILENCE = 1_000;
 
@@ -134,7 +134,7 @@ final class Dispatcher {
                 cluster.outage.warnIfLong(now - call.firstSentAt - NORMAL_SILENCE, call);
                 if (call.isHiddenFromManager()) {
                     hidden++;
-                    call.resendIfUnansweredFor(WATCH_TIMEOUT);
+                    call.resendIfUnansweredFor(WATCH_RESEND_MILLIS);
                     continue;
                 }
                 oldest = Math.max(oldest, now - call.firstSentAt);

@@ -17,15 +17,15 @@ import org.jspecify.annotations.Nullable;
 /** Plain HTTP to one address. It limits its sockets, sends renewals in batches, and turns waits into long polls. */
 final class HttpConnection extends Connection {
     /** For requests. Renewals have as many again, and each wait has its own. */
-    static final int SOCKETS = 64;
+    static final int HTTP_SOCKETS = 64;
     /** One fault affects all waits at once, so they are resent in bursts of this size. */
-    static final int WAIT_BURST = 16;
+    static final int HTTP_WAIT_BURST = 16;
     /** Keeps a batch and its response under 32 KiB. */
     private static final int MAX_BATCH_SIZE = 500;
 
-    private static final long MAX_POLL = 30_000;
+    private static final long LONG_POLL_MILLIS = 30_000;
     /** How late the response to a poll may be before the wait is resent. */
-    private static final long POLL_GRACE = 1_500;
+    private static final long POLL_GRACE_MILLIS = 1_500;
     /** How long a report may outlast its connection. */
     private static final long REPORT_LINGER = 1_000;
 
@@ -38,7 +38,7 @@ final class HttpConnection extends Connection {
     private boolean areBatchesSuspect;
 
     private boolean hasFailed;
-    private int waitBudget = WAIT_BURST;
+    private int waitBudget = HTTP_WAIT_BURST;
     private Timer refill = Timer.NONE;
     private @Nullable CompletableFuture<Response> probe;
 
@@ -54,7 +54,7 @@ final class HttpConnection extends Connection {
         cluster.transport.disconnect(node);
         if (cluster.driver.active() instanceof HttpConnection active
                 && active.node.equals(node)
-                && cluster.dispatcher.pendingExceptRenewals() > WAIT_BURST) {
+                && cluster.dispatcher.pendingExceptRenewals() > HTTP_WAIT_BURST) {
             probe = cluster.transport.send(node, Request.READY);
             scheduler.whenOnLoop(probe, (response, error) -> reportOpened()); // A gateway might block this route.
         } else {
@@ -162,9 +162,9 @@ final class HttpConnection extends Connection {
             if (next.isOver) {
                 continue;
             }
-            if (waitBudget-- == WAIT_BURST) {
-                refill = scheduler.schedule(WAIT_BURST * Constants.HTTP_WAIT, () -> {
-                    waitBudget = WAIT_BURST;
+            if (waitBudget-- == HTTP_WAIT_BURST) {
+                refill = scheduler.schedule(HTTP_WAIT_BURST * Constants.HTTP_WAIT, () -> {
+                    waitBudget = HTTP_WAIT_BURST;
                     resendWaits();
                 });
             }
@@ -177,10 +177,10 @@ final class HttpConnection extends Connection {
         Request request = call.request.get();
         long left = request.fields().number("waitMs");
         // If a response with a grant is lost, the lock is idle until the next poll. A crash costs as much time.
-        long length = Math.max(MIN_POLL, Math.min(call.ttl, MAX_POLL));
+        long length = Math.max(MIN_POLL, Math.min(call.ttl, LONG_POLL_MILLIS));
         limitToPoll(request, length);
         long sentAt = scheduler.now();
-        Timer overdue = scheduler.schedule(Math.min(left, length) + POLL_GRACE, () -> {
+        Timer overdue = scheduler.schedule(Math.min(left, length) + POLL_GRACE_MILLIS, () -> {
             if (call.isLatest(attempt)) {
                 cluster.transport.discardConnections(node, sentAt);
                 call.send();
@@ -206,7 +206,7 @@ final class HttpConnection extends Connection {
     // Renewals
 
     private void sendRenewals() {
-        while (!unbatched.isEmpty() && renewalSockets.used < SOCKETS) {
+        while (!unbatched.isEmpty() && renewalSockets.used < HTTP_SOCKETS) {
             var batch = new ArrayList<Attempt>();
             while (!unbatched.isEmpty() && batch.size() < batchSize) {
                 Attempt next = unbatched.remove();
@@ -297,7 +297,7 @@ final class HttpConnection extends Connection {
         }
 
         private void admit() {
-            while (used < SOCKETS && !queued.isEmpty()) {
+            while (used < HTTP_SOCKETS && !queued.isEmpty()) {
                 Attempt next = queued.remove();
                 if (!next.isOver) {
                     Request request = next.call.request.get();

@@ -3,15 +3,15 @@ package holdfast.internal;
 /** A class of calls. Each has its own limit on calls in progress, so that a burst in one does not delay the others. */
 enum Lane {
     RENEWAL(Integer.MAX_VALUE, Integer.MAX_VALUE),
-    RELEASE(1_024, HttpConnection.SOCKETS),
+    RELEASE(StreamConnection.STREAM_REQUESTS_MAX, HttpConnection.HTTP_SOCKETS),
     /** Reads, acquires that do not wait, and renewals that a caller awaits. */
-    REQUEST(1_024, HttpConnection.SOCKETS),
+    REQUEST(StreamConnection.STREAM_REQUESTS_MAX, HttpConnection.HTTP_SOCKETS),
     /** Each open that a switch repeats may create a surplus session. */
-    OPEN(128, HttpConnection.SOCKETS),
+    OPEN(StreamConnection.STREAM_OPENS_MAX, HttpConnection.HTTP_SOCKETS),
     /** The ends of sessions without a lock. */
-    CLEANUP(1_024, HttpConnection.SOCKETS / 2),
+    CLEANUP(StreamConnection.STREAM_REQUESTS_MAX, HttpConnection.HTTP_SOCKETS / 2),
     /** The requests that start a watch. */
-    WATCH(HttpConnection.SOCKETS, HttpConnection.SOCKETS),
+    WATCH(HttpConnection.HTTP_SOCKETS, HttpConnection.HTTP_SOCKETS),
     WAIT(Integer.MAX_VALUE, Integer.MAX_VALUE);
 
     final int streamWindow;

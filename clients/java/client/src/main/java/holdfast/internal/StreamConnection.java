@@ -22,12 +22,14 @@ import org.jspecify.annotations.Nullable;
 
 /** One connection to the streaming API. It batches requests, matches their responses, and keeps its key current. */
 final class StreamConnection extends Connection {
+    static final int STREAM_REQUESTS_MAX = 1_024;
+    static final int STREAM_OPENS_MAX = 128;
     /** Gateways limit the size of a message. */
     static final int BATCH_BYTES = 32_768;
     /** More than the bytes of a message's brackets, of one request's ID and operation, and of a ping. */
     private static final int OVERHEAD = 128;
     /** A node may end a wait after an hour. */
-    private static final long RESUME_INTERVAL = 1_800_000;
+    private static final long WAIT_RESEND_MILLIS = 1_800_000;
 
     private static final long CREDENTIALS_INTERVAL = 1_000;
     private static final long RETRY_AFTER = 1_000;
@@ -241,7 +243,7 @@ final class StreamConnection extends Connection {
 
     private void onReply(Attempt attempt, Request request, Json reply) {
         int status = (int) reply.number("status");
-        if (status == 401 && attempt.call.isLatest(attempt) && overHttp.size() < HttpConnection.SOCKETS) {
+        if (status == 401 && attempt.call.isLatest(attempt) && overHttp.size() < HttpConnection.HTTP_SOCKETS) {
             // An HTTP request reloads the credentials, and only then is the rejection final.
             sendOverHttp(attempt, request);
         } else if (status == 401) {
@@ -255,7 +257,7 @@ final class StreamConnection extends Connection {
     @Override
     void tick() {
         long now = scheduler.now();
-        if (now - resumedAt >= RESUME_INTERVAL) {
+        if (now - resumedAt >= WAIT_RESEND_MILLIS) {
             resumedAt = now;
             List.copyOf(waits).forEach(attempt -> attempt.call.resendIfUnansweredFor(0));
         }

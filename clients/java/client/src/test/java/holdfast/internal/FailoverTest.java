@@ -195,7 +195,7 @@ class FailoverTest {
         sim.freeze("a");
         IntStream.range(0, 1_000).forEach(i -> client.checkAsync("x", 1));
         sim.advance(0);
-        assertThat(sim.sent).hasSize(HttpConnection.SOCKETS);
+        assertThat(sim.sent).hasSize(HttpConnection.HTTP_SOCKETS);
     }
 
     @Test
@@ -258,16 +258,16 @@ class FailoverTest {
     @Test
     void failoverMovesWaitersAtALimitedRate() {
         sim.hold(sim.rival, "x");
-        IntStream.range(0, 4 * HttpConnection.WAIT_BURST).forEach(i -> client.acquireAsync("x"));
+        IntStream.range(0, 4 * HttpConnection.HTTP_WAIT_BURST).forEach(i -> client.acquireAsync("x"));
         sim.advance(1_000);
         sim.freeze("a");
         sim.sent.clear();
         client.holdersAsync("x");
         sim.advance(979);
-        assertThat(sim.sent(Op.ACQUIRE)).hasSize(HttpConnection.WAIT_BURST);
+        assertThat(sim.sent(Op.ACQUIRE)).hasSize(HttpConnection.HTTP_WAIT_BURST);
         sim.advance(161);
         assertThat(sim.sent(Op.ACQUIRE))
-                .hasSize(4 * HttpConnection.WAIT_BURST)
+                .hasSize(4 * HttpConnection.HTTP_WAIT_BURST)
                 .allMatch(sent -> sent.host().equals("b"));
     }
 

@@ -98,7 +98,7 @@ class RenewerTest {
         sim.drop(Op.OPEN);
         IntStream.range(0, 1_000).forEach(i -> client.acquireAsync("y"));
         sim.advance(0);
-        assertThat(sim.sent(Op.OPEN)).hasSize(1 + HttpConnection.SOCKETS);
+        assertThat(sim.sent(Op.OPEN)).hasSize(1 + HttpConnection.HTTP_SOCKETS);
         sim.advance(20_000);
         assertThat(lock.isHeld()).isTrue();
     }
@@ -222,20 +222,20 @@ class RenewerTest {
 
     @Test
     void batchThatSucceedsLateCancelsTheSingleRenewalsWithoutStartingQueuedOnes() {
-        hold(HttpConnection.SOCKETS + 6);
+        hold(HttpConnection.HTTP_SOCKETS + 6);
         sim.faults.put(
                 "a",
                 (node, request) ->
                         sim.slow(request.op() == Op.RENEW ? 40 : 3_800).send(node, request));
         sim.advance(8_800);
         // The first single renewal tests the route, and the batch has one socket.
-        assertThat(sim.sent(Op.RENEW).stream().skip(1)).hasSize(HttpConnection.SOCKETS - 1);
+        assertThat(sim.sent(Op.RENEW).stream().skip(1)).hasSize(HttpConnection.HTTP_SOCKETS - 1);
         assertThat(sim.inFlight()).isEmpty();
     }
 
     @Test
     void batchThatSucceedsLateCausesOneSingleRenewalAndCancelsIt() {
-        hold(HttpConnection.SOCKETS + 6);
+        hold(HttpConnection.HTTP_SOCKETS + 6);
         sim.faults.put("a", sim.slow(3_800));
         sim.advance(8_800);
         assertThat(sim.sent(Op.RENEW)).hasSize(1);
