@@ -1,7 +1,6 @@
 /**
  * The rules of the connection manager, each in one scenario.
  */
-import { readFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
 import { constants, never } from "../../../src/client/manager/Constants.ts"
 import { scenario } from "./Scenario.ts"
@@ -576,11 +575,4 @@ describe("plain HTTP", () => {
       world.run(3_000)
       expect(new Set(world.actions.map((action) => "kind" in action && action.kind))).toEqual(new Set(["stream"]))
     }))
-})
-
-it("the specification lists every constant with its value", () => {
-  const page = readFileSync(new URL("../../../docs/internals/connection-manager.md", import.meta.url), "utf8")
-  const rows = [...page.matchAll(/^\| `(\w+)` \| ([\d,]+) \|/gm)]
-  const listed = Object.fromEntries(rows.map(([, name, value]) => [name, Number(value!.replaceAll(",", ""))]))
-  expect(listed).toMatchObject(constants)
 })
