@@ -52,7 +52,7 @@ const titles: Record<Situation["client"], string> = {
   "first call": "A first call",
   "short wait": "A first call",
   "after idling": "A call after an idle period",
-  "after freezes": "A call after a freeze that has cost the connections",
+  "after freezes": "A call after the process was frozen and lost its connections",
   "holder": "A holder's renewal",
   "waiter": "A waiter's grant",
   "busy": "A busy client's call"
