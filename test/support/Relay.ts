@@ -134,6 +134,9 @@ const finish = (state: State, { dialer, target }: Pair): void => {
 
 const destroy = (state: State, pair: Pair): void => {
   state.pairs.delete(pair)
-  pair.dialer.resetAndDestroy()
-  pair.target.resetAndDestroy()
+  for (const socket of [pair.dialer, pair.target]) {
+    // A reset during a shutdown fails, and leaves a handle for which Node.js waits forever when the process exits.
+    if (socket.writableEnded) socket.destroy()
+    else socket.resetAndDestroy()
+  }
 }
