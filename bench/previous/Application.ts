@@ -8,20 +8,31 @@ import { Tally } from "./Tally.ts"
 
 const ttlMs = 15_000
 
+/** The interval between the jobs of all applications together. A higher rate would overload two cores. */
+const jobMillis = 100
+
+/** An application's place among those that run at the same time. */
+export interface Slot {
+  readonly index: number
+  readonly count: number
+}
+
 export class Application {
   readonly adapter: Adapter
   readonly relays: Array<Relay> = []
   /** The name under which the relays are listed. */
   host = "127.0.0.1"
   readonly #prefix: string
+  readonly #slot: Slot
   readonly #tally = new Tally()
   readonly #holders: Array<Run> = []
   #lockCount = 0
   #ignoredConnections = 0
 
-  constructor(adapter: Adapter, prefix: string) {
+  constructor(adapter: Adapter, prefix: string, slot: Slot) {
     this.adapter = adapter
     this.#prefix = prefix
+    this.#slot = slot
   }
 
   /** Gives the application an address for each of these ports. */
@@ -51,13 +62,11 @@ export class Application {
     return this.#tally.call(call)
   }
 
-  /** Starts short-lived programs, five per second. Each has a new client, and waits a second for a free lock. */
+  /** Starts short-lived programs, in turn with the other applications. Each waits a second for a free lock. */
   runJobs(count: number): Effect.Effect<void> {
     const job = Effect.scoped(this.record(Effect.flatMap(this.open, (client) => this.cycle(client, 1_000))))
-    return Effect.forEach(Array.range(0, count - 1), (at) => Effect.delay(job, 200 * at), {
-      concurrency: "unbounded",
-      discard: true
-    })
+    const delays = Array.makeBy(count, (at) => jobMillis * (at * this.#slot.count + this.#slot.index))
+    return Effect.forEach(delays, (millis) => Effect.delay(job, millis), { concurrency: "unbounded", discard: true })
   }
 
   /** Starts clients that each hold a lock until the scope closes. */

@@ -8,7 +8,7 @@ import * as Cluster from "../../test/support/Cluster.ts"
 import * as HAProxy from "../../test/support/servers/HAProxy.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { launcherOf } from "../standing/Systems.ts"
-import { Application } from "./Application.ts"
+import { Application, type Slot } from "./Application.ts"
 import { renewInTurn } from "./HttpClient.ts"
 import { type Situation, situations, type Stage } from "./Situations.ts"
 import type { Age, Row } from "./Verdict.ts"
@@ -58,12 +58,13 @@ const portsFor = Effect.fnUntraced(function*({ balancer }: Situation, nodes: Rea
 /** Starts a process, and acquires a lock so that the situation does not measure the loading of code. */
 const startApplication = Effect.fnUntraced(function*(
   { age, language, program }: Package,
+  slot: Slot,
   situation: Situation,
   nodes: ReadonlyArray<TestNode>
 ) {
   const [command, ...args] = [...yield* situation.launcher ?? Effect.succeed([]), program.command, ...program.args]
   const adapter = yield* Adapter.start({ command: command!, args, env: { ...program.env, ...situation.variables } })
-  const application = new Application(adapter, `${language}/${age}`)
+  const application = new Application(adapter, `${language}/${age}`, slot)
   const client = adapter.open(nodes.map(({ httpPort }) => `http://127.0.0.1:${httpPort}`))
   yield* Effect.scoped(Effect.flatMap(client, (opened) => application.cycle(opened, 30_000)))
   yield* application.routeTo(yield* portsFor(situation, nodes))
@@ -76,7 +77,7 @@ const runPackages = Effect.fnUntraced(function*(builds: Builds, name: keyof type
   const concurrently = { concurrency: "unbounded" } as const
   const applications = yield* Effect.forEach(
     builds.packages,
-    (one) => startApplication(one, situation, cluster),
+    (one, index) => startApplication(one, { index, count: builds.packages.length }, situation, cluster),
     concurrently
   )
   const each: Stage["each"] = (step) => Effect.forEach(applications, step, concurrently)
