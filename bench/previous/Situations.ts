@@ -79,8 +79,8 @@ const missDeadline = Effect.fnUntraced(function*(application: Application) {
   yield* application.record(Effect.map(canceled, (error) => error === "cancelled" ? null : error ?? "granted"))
 })
 
-/** Long enough for clients to open their spare connections. */
-const settle = Effect.sleep("8 seconds")
+/** A client opens its spare connection after a random delay of up to 11 s. */
+const settle = Effect.sleep("12 seconds")
 
 const fillProxy = (application: Application): Step =>
   Effect.all([application.startHolders(10), settle, application.runJobs(5)])
