@@ -7,6 +7,7 @@ import (
 )
 
 // leaseClock reads CLOCK_BOOTTIME. Unlike Go's monotonic clock, it keeps counting while the machine is suspended.
+// Each reading is a system call.
 func leaseClock() time.Duration {
 	const clockBoottime = 7
 	var now syscall.Timespec

@@ -133,7 +133,8 @@ func (d *driver) tickWithin(millis int64) {
 	if at := d.uptime() + delay; at < d.tickAt {
 		stopTimer(d.timer)
 		d.tickAt, d.timer = at, d.after(delay, d.tick)
-		d.observer.expectTick(d.now(), d.now()+delay)
+		now := d.now()
+		d.observer.expectTick(now, now+delay)
 	}
 }
 

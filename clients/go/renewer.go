@@ -134,10 +134,12 @@ func (r *renewer) run() {
 			r.mu.Unlock()
 			return
 		}
-		if now := r.now(); now >= r.scanAt {
+		now := r.now()
+		if now >= r.scanAt {
 			r.scanLocked(now)
+			now = r.now()
 		}
-		timer := time.NewTimer(earliest(r.scanAt-r.now(), clockCheckInterval))
+		timer := time.NewTimer(earliest(r.scanAt-now, clockCheckInterval))
 		r.mu.Unlock()
 		select {
 		case <-timer.C:
