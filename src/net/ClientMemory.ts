@@ -37,7 +37,8 @@ export class ClientMemory extends Budget {
     this.#order = order
   }
 
-  get usedBytes(): number {
+  /** Includes the buffers, whereas `used` counts only the requests. */
+  get totalBytes(): number {
     this.#measureAll()
     return this.used + this.#bufferedBytes
   }

@@ -30,7 +30,7 @@ it("a full budget closes the oldest large buffer, and no connection that has mad
   assert.strictEqual(memory.evictions, 0)
   latest.write(51 * kib)
   assert.deepStrictEqual(all.map(({ net }) => net.destroyed), [false, false, false, true, false])
-  assert.deepStrictEqual([memory.evictions, memory.usedBytes], [1, 2 * 301 * kib])
+  assert.deepStrictEqual([memory.evictions, memory.totalBytes], [1, 2 * 301 * kib])
 })
 
 it("requests displace buffers down to a quarter of the budget, and only then is the budget full", () => {
@@ -48,9 +48,9 @@ it("a close frees the bodies of a connection once, even if their responses never
   const memory = new ClientMemory(1_000 * kib)
   const { buffers, net } = connect(memory)
   for (const bytes of [100, 200]) buffers.retain(bytes)
-  assert.strictEqual(memory.usedBytes, 300)
+  assert.strictEqual(memory.totalBytes, 300)
   net.destroy().emit("close")
   buffers.release(100)
   buffers.retain(400)
-  assert.strictEqual(memory.usedBytes, 0)
+  assert.strictEqual(memory.totalBytes, 0)
 })

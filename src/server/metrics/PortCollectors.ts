@@ -46,9 +46,9 @@ export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
 
 export const collectClientMemory = (
   to: Exposition,
-  { evictions, max, rejections, usedBytes }: ClientMemory
+  { evictions, max, rejections, totalBytes }: ClientMemory
 ): void => {
-  to.gauge("client_memory_bytes", "Estimated memory of HTTP, RPC and stream requests and buffers.", usedBytes)
+  to.gauge("client_memory_bytes", "Estimated memory of HTTP, RPC and stream requests and buffers.", totalBytes)
   to.gauge("client_memory_max_bytes", "The memory budget for HTTP, RPC and stream clients.", max)
   to.counter("client_memory_rejections_total", "Requests rejected because the client memory was full.", rejections)
   to.counter("client_memory_evictions_total", "Connections closed to free their input or output buffers.", evictions)

@@ -27,6 +27,6 @@ it.live("a connection is closed if the responses behind its waiting request exce
     connect(address.port, "127.0.0.1").on("error", () => {}).on("close", () => closed.openUnsafe()).resume()
       .write(["/wait", "/large"].map((path) => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`).join(""))
     yield* closed.await
-    assert.deepStrictEqual([memory.evictions, memory.usedBytes], [1, 0])
+    assert.deepStrictEqual([memory.evictions, memory.totalBytes], [1, 0])
   }).pipe(Effect.scoped, Effect.provide(server))
 })

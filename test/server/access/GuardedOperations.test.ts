@@ -116,11 +116,11 @@ describe("An acquire", () => {
         const { reply, start, watches } = yield* Effect.provideService(setUp(), CurrentClientMemory, memory)
         const cancel = start({ ...acquire, value: "v".repeat(4_000) })
         cancel("detached")
-        assert.isAbove(memory.usedBytes, 4_000)
+        assert.isAbove(memory.totalBytes, 4_000)
         if (end === "denial") watches.get("Acquire a")!()
         reply(granted)
         cancel("detached")
-        assert.strictEqual(memory.usedBytes, 0)
+        assert.strictEqual(memory.totalBytes, 0)
       })
   )
 

@@ -32,7 +32,7 @@ clusterTest("a read on a stream is admitted once, and completes although it has 
   stream.start({ _tag: "Check", id: 3, lock: "a", token: 1 })
   yield* pass(100)
   assert.deepStrictEqual(responses.toSorted(), ["1 Seen", "2 Overloaded", "3 Overloaded"])
-  assert.strictEqual(memory.usedBytes, 0)
+  assert.strictEqual(memory.totalBytes, 0)
 })
 
 clusterTest(
@@ -64,6 +64,6 @@ clusterTest(
 
     yield* Fiber.interruptAll(waiters)
     assert.isTrue(yield* during(locks.check("a", 2)))
-    assert.deepStrictEqual([memory.usedBytes, memory.rejections], [0, 3])
+    assert.deepStrictEqual([memory.totalBytes, memory.rejections], [0, 3])
   }
 )
