@@ -99,12 +99,14 @@ const lateCommits = (context: Context): RequestFault => ({
 const renewOnly = (rng: Rng, passes: (item: Fields) => boolean): Required<Pick<RequestFault, "request">> => ({
   request: Effect.fnUntraced(function*(request, forward, via) {
     const items = itemsOf(request.fields)
-    if (!items.some(passes)) return yield* nodeResponse("no-leader")
-    if (items.every(passes)) return yield* forward
-    const response = yield* via.post("/v1/sessions/renew-many", { sessions: items.filter(passes) }, request)
+    // A concurrent batch can change the result of `passes` before the response arrives.
+    const sessions = items.filter(passes)
+    if (sessions.length === 0) return yield* nodeResponse("no-leader")
+    if (sessions.length === items.length) return yield* forward
+    const response = yield* via.post("/v1/sessions/renew-many", { sessions }, request)
     if (response.status !== 200) return response
     const renewed = fieldsOf(response.body)["results"] as Array<Fields>
-    const results = items.map((item) => passes(item) ? renewed.shift() : problem(rng.pick(retryable)))
+    const results = items.map((item) => sessions.includes(item) ? renewed.shift() : problem(rng.pick(retryable)))
     const body = JSON.stringify({ results })
     return { status: 200, headers: { ...response.headers, "content-length": String(Buffer.byteLength(body)) }, body }
   })
