@@ -55,9 +55,12 @@ const contend = (application: Application): Step => {
   return Effect.replicateEffect(worker, 4, { concurrency: "unbounded" })
 }
 
-/** A client that has a connection and an idle session. */
+/**
+ * A client that has a connection and an idle session. After more calls, a client could count as busy and use shorter
+ * timeouts, depending on the speed of the machine.
+ */
 const usedClient = (application: Application) =>
-  Effect.tap(application.open, (client) => Effect.replicateEffect(application.cycle(client, 10_000), 10))
+  Effect.tap(application.open, (client) => Effect.replicateEffect(application.cycle(client, 10_000), 2))
 
 /** A serverless function is frozen between its calls, and a NAT forgets its connections meanwhile. */
 const thaw = Effect.fnUntraced(function*(application: Application) {
