@@ -144,4 +144,36 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       }),
     slow
   )
+
+  it.effect.runIf(hasProcFs)(
+    "the command inherits descriptors below, between and above those of Node",
+    () =>
+      Effect.gen(function*() {
+        const sets = ["16 17", "3 18", "21", "3 22", "$(seq 3 15) 17", "$(seq 3 30) 49", "$(seq 3 2 41) 200"]
+        // Without `node`, dash would add the descriptor of the launcher if the numbers up to 15 are taken.
+        const { out } = yield* bash(`
+        list='cd /proc/$$/fd; echo *'
+        for set in ${sets.map((set) => `"${set}"`).join(" ")}; do (
+          for fd in $set; do eval "exec $fd> file-$fd"; done
+          sh -c "$list" >> plain; node holdfast run numbers -- sh -c "$list" >> under-lock
+        ) done
+        wc -l < plain; diff plain under-lock`)
+        assert.strictEqual(out, `${sets.length}\n`)
+      }),
+    slow
+  )
+
+  // Node reads NODE_EXTRA_CA_CERTS in another thread, so the number of such a file can be reused at any time.
+  it.effect.runIf(hasProcFs)(
+    "the command does not inherit a file that Node has opened after its start",
+    () =>
+      Effect.gen(function*() {
+        const { out } = yield* bash(`
+        echo 'require("node:fs").openSync(__filename)' > preload.cjs
+        NODE_OPTIONS="--require ./preload.cjs" holdfast run preloaded -- ls -l /proc/self/fd`)
+        assert.include(out, " 0 -> ")
+        assert.notInclude(out, "preload.cjs")
+      }),
+    slow
+  )
 })
