@@ -76,7 +76,15 @@ export const releases = [
     peerProtocol: 7,
     httpApi: 6
   },
-  { name: "0.6.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 7, httpApi: 6 }
+  {
+    name: "0.6.0",
+    commit: "437942da71e17e63e39e25b29256f21f3604cb6b",
+    lockSnapshot: 6,
+    entries: [9],
+    peerProtocol: 7,
+    httpApi: 6
+  },
+  { name: "0.7.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 7, httpApi: 6 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!

@@ -35,7 +35,8 @@ const privateTests = new Set([
 /** The private test files that define values for the other tests of their release. */
 const requiredFiles: Readonly<Record<string, ReadonlyArray<string>>> = {
   "0.4.0": ["credentials_test.go"],
-  "0.5.0": ["credentials_test.go"]
+  "0.5.0": ["credentials_test.go"],
+  "0.6.0": ["credentials_test.go"]
 }
 
 /** Prefixes of the Python tests that expect a wrong result, or a limit or heuristic that has since changed. */
