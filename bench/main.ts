@@ -8,6 +8,7 @@ import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { join } from "node:path"
 import { all, report } from "./all/Command.ts"
+import { backlog } from "./backlog/Command.ts"
 import { cost } from "./cost/Command.ts"
 import { failover } from "./failover/Command.ts"
 import { gray, stability } from "./gray/Command.ts"
@@ -21,7 +22,7 @@ const benchmarks = Command.make("bench").pipe(
   Command.withSubcommands([
     { group: "Compare", commands: [cost, peers, previous, standing, start] },
     { group: "Analyze", commands: [scale, stability] },
-    { group: "Inject faults", commands: [failover, gray] },
+    { group: "Inject faults", commands: [backlog, failover, gray] },
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),
   Command.run({ version: "1" }),

@@ -3,8 +3,9 @@
  */
 import { Effect } from "effect"
 import { Flag } from "effect/cli"
+import { releasesByName } from "../../test/support/Release.ts"
 
-const positiveInteger = (name: string, most: number) =>
+export const positiveInteger = (name: string, most: number) =>
   Flag.Int(name).pipe(Flag.filter((value) => value >= 1 && value <= most, () => `an integer from 1 to ${most}`))
 
 export const seconds = (defaultValue: number) =>
@@ -37,6 +38,13 @@ export const runs = (defaultValue: number) =>
   positiveInteger("runs", 100).pipe(
     Flag.withDescription(`Number of interleaved runs of each load (default ${defaultValue})`),
     Flag.withDefault(defaultValue)
+  )
+
+export const release = (name: string, of: string) =>
+  Flag.Literals(name, Object.keys(releasesByName)).pipe(
+    Flag.withDescription(`The release of ${of} (default current)`),
+    Flag.withDefault("current"),
+    Flag.map((chosen) => releasesByName[chosen]!)
   )
 
 export const json = Flag.Boolean("json").pipe(

@@ -3,21 +3,13 @@
  * Holdfast and in etcd. It fails if Holdfast misses a target. Requires Linux and two otherwise idle cores.
  */
 import { Effect, Record } from "effect"
-import { Command, Flag } from "effect/cli"
-import { releasesByName } from "../../test/support/Release.ts"
+import { Command } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import { clients } from "./Clients.ts"
 import { missedTargets, textOf } from "./Report.ts"
 import { scenarios } from "./Scenarios.ts"
 import { defaults, measure } from "./Standing.ts"
-
-const release = (name: string, of: string) =>
-  Flag.Literals(name, Object.keys(releasesByName)).pipe(
-    Flag.withDescription(`The release of ${of} (default current)`),
-    Flag.withDefault("current"),
-    Flag.map((chosen) => releasesByName[chosen]!)
-  )
 
 const flags = {
   scenarioNames: Flags.selection("scenario", Record.keys(scenarios)),
@@ -29,8 +21,8 @@ const flags = {
     defaults.drainSeconds,
     "Seconds for which a stopping node drains its clients, as in the chart"
   ),
-  release: release("release", "the nodes"),
-  packageRelease: release("package-release", "Holdfast's client packages"),
+  release: Flags.release("release", "the nodes"),
+  packageRelease: Flags.release("package-release", "Holdfast's client packages"),
   seconds: Flags.seconds(defaults.seconds),
   runs: Flags.runs(1),
   json: Flags.json

@@ -2,7 +2,7 @@
  * Three nodes of Holdfast or etcd with default settings, and with TLS for clients and peers. Holdfast also requires an
  * access key.
  */
-import { Effect, Schema, type Scope } from "effect"
+import { Array, Effect, Schema, type Scope } from "effect"
 import { cpSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { writeCommand } from "../../scripts/build/bundles.ts"
@@ -14,6 +14,7 @@ import * as Http from "../../test/support/Http.ts"
 import { installationOf, type Release } from "../../test/support/Release.ts"
 import { startEtcdCluster } from "../../test/support/servers/EtcdServer.ts"
 import { tempDir } from "../../test/support/TempDir.ts"
+import { until } from "../../test/support/Until.ts"
 
 export interface Member {
   readonly address: string
@@ -29,6 +30,19 @@ export interface System {
   readonly leader: Effect.Effect<number>
   readonly certificate: string
   readonly key: string
+}
+
+export const [nodesCore, clientsCore] = [["taskset", "-c", "0"], ["taskset", "-c", "1"]]
+
+/** The highest term among a majority of the nodes. */
+export const termOf = (members: ReadonlyArray<Pick<Member, "term">>): Effect.Effect<number> => {
+  const responses = Effect.forEach(members, ({ term }) => Effect.option(Effect.timeout(term, "10 seconds")), {
+    concurrency: "unbounded"
+  })
+  const highest = (terms: ReadonlyArray<number>) => terms.length > members.length / 2 ? Math.max(...terms) : null
+  return Effect.orDie(
+    until("a majority responds", Effect.map(responses, (all) => highest(Array.getSomes(all))), 300_000)
+  )
 }
 
 type Start = (site: Cluster.Site) => Effect.Effect<System, never, Scope.Scope>

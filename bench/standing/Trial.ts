@@ -2,14 +2,13 @@
  * Runs one scenario on a new cluster: established holders connect, the fleet arrives, the steady state is measured,
  * and the fault follows. The nodes share one core and the clients another, so that neither starves the other.
  */
-import { Array, Effect } from "effect"
+import { Effect } from "effect"
 import { loopback } from "../../test/support/Cluster.ts"
 import type { Command } from "../../test/support/Process.ts"
 import * as HAProxy from "../../test/support/servers/HAProxy.ts"
-import { until } from "../../test/support/Until.ts"
 import * as Fleet from "./Fleet.ts"
 import type { Scenario } from "./Scenarios.ts"
-import { type System, type SystemName, systems } from "./Systems.ts"
+import { clientsCore, nodesCore, type SystemName, systems, termOf } from "./Systems.ts"
 import { acceptedConnections, cpuPercent, footprintOf } from "./Usage.ts"
 
 export interface Options {
@@ -45,7 +44,6 @@ export interface Figures {
   readonly connectionKilobytes: number
 }
 
-const [nodesCore, clientsCore] = [["taskset", "-c", "0"], ["taskset", "-c", "1"]]
 const ttlSeconds = 15
 const established: Fleet.Arrival = { clients: 100, clientsPerLock: 1, perSecond: 30, concurrency: 100 }
 
@@ -80,17 +78,6 @@ const measureBestRate = Effect.fnUntraced(function*(options: Options) {
   return clients / ((yield* fleet.untilServed) ?? (yield* Effect.die(new Error("the fleet is too large to be served"))))
 }, Effect.scoped)
 
-/** The highest term among a majority of the nodes. */
-const termOf = ({ members }: System): Effect.Effect<number> => {
-  const responses = Effect.forEach(members, ({ term }) => Effect.option(Effect.timeout(term, "10 seconds")), {
-    concurrency: "unbounded"
-  })
-  const highest = (terms: ReadonlyArray<number>) => terms.length > members.length / 2 ? Math.max(...terms) : null
-  return Effect.orDie(
-    until("a majority responds", Effect.map(responses, (all) => highest(Array.getSomes(all))), 300_000)
-  )
-}
-
 export const run = Effect.fnUntraced(function*(options: Options, scenario: Scenario) {
   const { clients, rate, seconds } = options
   const { arrival, clientsPerLock, fault, hasBalancer = false } = scenario
@@ -99,7 +86,10 @@ export const run = Effect.fnUntraced(function*(options: Options, scenario: Scena
   const { holders, restartBalancer, startFleet, system } = yield* prepare(options, hasBalancer)
   const pids = system.members.map(({ pid }) => pid())
   // A connection through the load balancer is accepted twice.
-  const totals = Effect.map(termOf(system), (term) => ({ term, opened: acceptedConnections() / (hasBalancer ? 2 : 1) }))
+  const totals = Effect.map(
+    termOf(system.members),
+    (term) => ({ term, opened: acceptedConnections() / (hasBalancer ? 2 : 1) })
+  )
 
   const before = { ...footprintOf(pids), ...yield* totals }
   const fleet = yield* startFleet("bench/fleet", { clients, clientsPerLock, perSecond, concurrency: clients })

@@ -33,7 +33,7 @@ export const start = Effect.fnUntraced(function*(
     clusterKey
   )
   const { key } = yield* Schema.decodeUnknownEffect(KeyMade)(body)
-  return { key, nodes }
+  return { clusterKey, key, nodes }
 }, Effect.orDie)
 
 const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {

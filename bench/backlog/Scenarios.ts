@@ -1,0 +1,129 @@
+/**
+ * The scenarios of the benchmark: how the backlog arises, which targets apply, and which clients run by default.
+ */
+import { Effect, Record, type Scope } from "effect"
+import { type ClientName, clients } from "./Clients.ts"
+import { type Generator, openLoop } from "./Generator.ts"
+import type { Member } from "./Systems.ts"
+import { type Targets, targets } from "./Verdict.ts"
+
+export interface Stage {
+  readonly members: ReadonlyArray<Member>
+  readonly leader: Member
+  readonly service: Generator
+  /** Starts another process like the service. */
+  readonly startService: (prefix: string) => Effect.Effect<Generator, never, Scope.Scope>
+  readonly capacity: number
+  /** The calls per second that the service makes throughout. */
+  readonly steadyRate: number
+  /** The factor for the size of a burst and the duration of an overload. */
+  readonly scale: number
+  /** Injects a fault, during which elections and slow responses are expected. */
+  readonly fault: (inject: Effect.Effect<void>) => Effect.Effect<void, never, Scope.Scope>
+}
+
+export interface Scenario {
+  readonly clientNames: ReadonlyArray<ClientName>
+  readonly targets: Targets
+  readonly clients: number
+  readonly ttlMs: number
+  /** The number of contended locks, on which the capacity is measured; 0 for free locks. */
+  readonly locks: number
+  /** The steady load, as a fraction of the capacity. Without one, recovery is not measured. */
+  readonly steadyShare: number
+  readonly isSecure: boolean
+  /** The minimum time for which the cluster is observed after `run`. */
+  readonly lingerMs: number
+  /** Ends when the time for recovery starts. Returns the successful calls per second, if they have a target. */
+  readonly run: (stage: Stage) => Effect.Effect<number | null, never, Scope.Scope>
+}
+
+export const defaultTtlMs = 15_000
+const burstCalls = 20_000
+const deadlineMs = 5_000
+
+/** Waits until the condition holds, or for this long. */
+export const waitFor = (condition: () => boolean, millisMax: number): Effect.Effect<void> =>
+  Effect.sleep(50).pipe(Effect.repeat({ until: condition }), Effect.timeoutOption(millisMax), Effect.asVoid)
+
+/** The successful calls per second while an effect runs. */
+export const goodputDuring = Effect.fnUntraced(function*({ totals }: Generator, effect: Effect.Effect<unknown>) {
+  const [before, startedAt] = [totals.succeeded, performance.now()]
+  yield* effect
+  return 1_000 * (totals.succeeded - before) / (performance.now() - startedAt)
+})
+
+const signal = (members: ReadonlyArray<Member>, name: NodeJS.Signals) =>
+  Effect.sync(() => members.forEach(({ pid }) => process.kill(pid, name)))
+
+const burstOf = (calls: number, locks = 0) => ({ capacity, scale, service, steadyRate }: Stage) => {
+  const count = Math.ceil(calls * scale)
+  // A backlog that remains after this time has missed the target.
+  const drained = waitFor(() => service.backlog() <= steadyRate / 2, 5_000 + 2_500 * count / capacity)
+  return goodputDuring(service, Effect.andThen(service.send({ count, locks, ...locks > 0 && { holdMs: 0 } }), drained))
+}
+
+/** Waits until at most a quarter of a burst can have been served. */
+const partOfBurst = ({ capacity, scale }: Stage) => Effect.sleep(250 * burstCalls * scale / capacity)
+
+const killLeader = Effect.fnUntraced(function*(stage: Stage) {
+  const kill = Effect.andThen(partOfBurst(stage), stage.fault(signal([stage.leader], "SIGKILL")))
+  const [goodput] = yield* Effect.all([burstOf(burstCalls)(stage), kill], { concurrency: 2 })
+  return goodput
+})
+
+const killProgram = Effect.fnUntraced(function*(stage: Stage) {
+  const { kill, send } = yield* stage.startService("bench/killed")
+  yield* send({ count: Math.ceil(burstCalls * stage.scale) })
+  yield* Effect.andThen(partOfBurst(stage), kill)
+  return null
+})
+
+const pause = ({ fault, members }: Stage) =>
+  Effect.as(fault(Effect.andThen(signal(members, "SIGSTOP"), Effect.delay(signal(members, "SIGCONT"), 5_000))), null)
+
+const overload = ({ capacity, scale, service, steadyRate }: Stage) => {
+  const load = openLoop(service, 3 * capacity - steadyRate, { deadlineMs })
+  return goodputDuring(service, Effect.timeoutOption(load, 60_000 * scale))
+}
+
+/** Adds holders until ten seconds after the first rejection or loss. */
+const addHolders = ({ capacity, scale, service }: Stage) => {
+  const { failures, losses } = service.totals
+  return waitFor(() => failures.length + losses.length > 0, 90_000 * scale).pipe(
+    Effect.andThen(Effect.sleep("10 seconds")),
+    Effect.raceFirst(openLoop(service, capacity / 4, { deadlineMs, keeps: true })),
+    Effect.as(null)
+  )
+}
+
+const burst: Scenario = {
+  clientNames: ["go", "typescript"],
+  targets: targets.burst,
+  clients: 50,
+  ttlMs: defaultTtlMs,
+  locks: 0,
+  steadyShare: 0.05,
+  isSecure: false,
+  lingerMs: 0,
+  run: burstOf(burstCalls)
+}
+
+const inGo: Scenario = { ...burst, clientNames: ["go"] }
+const besideEtcd: Scenario = { ...burst, clientNames: [...burst.clientNames, "etcd"] }
+
+export const scenarios = {
+  "burst": { ...burst, clientNames: Record.keys(clients) },
+  "large-burst": { ...burst, run: burstOf(10 * burstCalls) },
+  "one-client": { ...inGo, clients: 1 },
+  "many-clients": { ...inGo, clients: 500 },
+  "tls": { ...inGo, isSecure: true },
+  "pause": { ...besideEtcd, targets: targets.interruption, steadyShare: 0.5, run: pause },
+  "overload": { ...besideEtcd, targets: targets.overload, run: overload },
+  "contended": { ...burst, locks: 10, run: burstOf(burstCalls, 10) },
+  "killed-leader": { ...burst, run: killLeader },
+  // The sessions of the killed program expire together.
+  "killed-program": { ...burst, targets: targets.interruption, lingerMs: defaultTtlMs + 3_000, run: killProgram },
+  // The Go client has a session for each lock, which it renews once per second at this TTL.
+  "renewals": { ...inGo, targets: targets.renewals, ttlMs: 3_000, steadyShare: 0, run: addHolders }
+} satisfies Record<string, Scenario>

@@ -1,0 +1,95 @@
+/**
+ * Derives the figures of a trial from its observations, and compares them with the targets. Times are Unix
+ * milliseconds.
+ */
+
+/** One second of the service's calls. The latency is NaN if no acquire succeeded. */
+export interface Sample {
+  readonly from: number
+  readonly backlog: number
+  readonly failed: number
+  readonly p99Ms: number
+}
+
+export interface Attempt {
+  readonly sentAt: number
+  readonly millis: number
+}
+
+/** The steady load before the backlog. */
+export interface Baseline {
+  readonly perSecond: number
+  readonly p99Ms: number
+}
+
+const stableSeconds = 3
+
+/**
+ * The seconds from `since` until latency is normal for three seconds in a row. Null unless it is also normal in the
+ * last three. The upper bound of the threshold keeps an already overloaded baseline from counting as normal.
+ */
+export const recoverySeconds = (samples: ReadonlyArray<Sample>, baseline: Baseline, since: number): number | null => {
+  const normalMs = Math.min(1_000, Math.max(250, 2 * baseline.p99Ms || 0))
+  const isNormal = ({ backlog, failed, p99Ms }: Sample) =>
+    p99Ms <= normalMs && failed === 0 && backlog <= baseline.perSecond * 2 * normalMs / 1_000
+  const later = samples.filter(({ from }) => from >= since)
+  const isStableFrom = (at: number) => later.slice(at, at + stableSeconds).every(isNormal)
+  if (later.length < stableSeconds || !isStableFrom(later.length - stableSeconds)) return null
+  return (later.find((_, at) => isStableFrom(at))!.from - since) / 1_000
+}
+
+/** The number of waiters that were never granted the lock, or only after a waiter that had queued later. */
+export const placesLost = (queue: ReadonlyArray<number>, grants: ReadonlyArray<number>): number => {
+  const turns = queue.map((waiter) => grants.indexOf(waiter))
+  return turns.filter((turn, at) => turn < 0 || turns.slice(at).some((other) => other >= 0 && other < turn)).length
+}
+
+export interface Figures {
+  /** Calls per second in a closed loop. */
+  readonly capacity: number
+  /** The successful calls per second during the backlog, as a fraction of the capacity. Null if not applicable. */
+  readonly shareOfCapacity: number | null
+  readonly recoverySeconds: number | null
+  readonly failed: number
+  /** The locks that the clients under load have lost. */
+  readonly lost: number
+  readonly bystandersLost: number
+  readonly bystandersFailed: number
+  readonly placesLost: number
+  /** This figure and the following ones exclude the time of a fault. */
+  readonly bystanderP99Ms: number
+  readonly livenessFailures: number
+  readonly elections: number
+}
+
+/** Conditions, by their description. */
+export type Targets = Readonly<Record<string, (figures: Figures) => boolean>>
+
+const always: Targets = {
+  "no bystander loses its lock": ({ bystandersLost }) => bystandersLost === 0,
+  "no bystander loses its place": (figures) => figures.placesLost === 0,
+  "no client under load loses a lock": ({ lost }) => lost === 0,
+  "no election without a fault": ({ elections }) => elections === 0,
+  "/healthz responds": ({ livenessFailures }) => livenessFailures === 0
+}
+
+const recoversWithin = (seconds: number): Targets => ({
+  ...always,
+  "no call of a bystander fails": ({ bystandersFailed }) => bystandersFailed === 0,
+  "a bystander's acquire takes under 1 s at p99": ({ bystanderP99Ms }) => bystanderP99Ms < 1_000,
+  [`normal latency within ${seconds} s`]: (figures) => (figures.recoverySeconds ?? Infinity) <= seconds
+})
+
+const noFailure: Targets = { "no call without a deadline fails": ({ failed }) => failed === 0 }
+const goodput: Targets = { "half of the capacity succeeds": ({ shareOfCapacity }) => (shareOfCapacity ?? 0) >= 0.5 }
+
+export const targets = {
+  burst: { ...recoversWithin(10), ...goodput, ...noFailure },
+  interruption: { ...recoversWithin(20), ...noFailure },
+  overload: { ...recoversWithin(10), ...goodput },
+  // A bystander's acquire may need a new session too.
+  renewals: { ...always, "new sessions are rejected": ({ failed }) => failed > 0 }
+} satisfies Record<string, Targets>
+
+export const missed = (of: Targets, figures: Figures): ReadonlyArray<string> =>
+  Object.keys(of).filter((name) => !of[name]!(figures))
