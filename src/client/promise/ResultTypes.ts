@@ -60,6 +60,10 @@ export interface Holder {
   readonly holdEndsInMs?: number
   /** The `value` option that the holder passed when acquiring the lock. */
   readonly value?: string
+  /** The number of permits that the holder has taken. Absent for one permit. */
+  readonly take?: number
+  /** The holder's account, if its client has authenticated. */
+  readonly account?: string
 }
 
 /**
@@ -98,6 +102,8 @@ interface EventData {
   readonly owner: string
   /** The time of the event in UTC, according to the leader's clock. Absent if the time was not recorded. */
   readonly at?: string
+  /** The account of the holder or waiter, if its client has authenticated. */
+  readonly account?: string
   readonly queueLength: number
 }
 
