@@ -3,7 +3,7 @@
  * grant may remain for a canceled caller.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { NoLeader } from "../../src/api/Problems.ts"
+import { Forbidden, NoLeader } from "../../src/api/Problems.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 
 describe("Canceled acquires with the same owner", () => {
@@ -160,5 +160,73 @@ describe("An acquire that is canceled from another call's callback", () => {
     client.dispatcher.tick()
     const acquires = client.take().filter(({ operation }) => operation._tag === "Acquire")
     assert.lengthOf(acquires, 1)
+  })
+})
+
+describe("An acquire that follows a canceled acquire of the same lock", () => {
+  /** The cluster has granted the canceled acquire, and its withdrawal is in flight. */
+  const afterCancel = () => {
+    const client = makeManualEngine()
+    client.acquire("other")
+    client.settle()
+    const cancelOne = () => {
+      const { acquisition } = client.acquire("a")
+      client.take().forEach(client.perform)
+      acquisition.cancel()
+      return client.take()[0]!
+    }
+    return { client, cancelOne, withdrawal: cancelOne() }
+  }
+
+  it.each([{ waitMillis: null }, { params: { permits: 2 } }])(
+    "with %o, it is granted after the withdrawal",
+    (options) => {
+      const { client, withdrawal } = afterCancel()
+      const next = client.acquire("a", options)
+      client.settle()
+      assert.deepStrictEqual([next.lock, next.error], [null, null])
+      client.perform(withdrawal)
+      client.settle()
+      assert.deepStrictEqual(client.holders("a"), [next.lock?.token])
+    }
+  )
+
+  it("it fails with LockHeld at its deadline if the withdrawal gets no response", () => {
+    const { client } = afterCancel()
+    const next = client.acquire("a", { waitMillis: null })
+    client.live(9_950)
+    assert.isNull(next.error)
+    client.pass(50)
+    client.wake()
+    assert.strictEqual(next.error, "LockHeld")
+  })
+
+  it("it fails with LockHeld at once if the withdrawal is rejected", () => {
+    const { client, withdrawal } = afterCancel()
+    const next = client.acquire("a", { waitMillis: null })
+    client.settle()
+    client.reject(withdrawal, new Forbidden({ detail: "no permission" }))
+    client.settle()
+    assert.strictEqual(next.error, "LockHeld")
+  })
+
+  it("it does not wait for a later withdrawal", () => {
+    const { cancelOne, client, withdrawal } = afterCancel()
+    const next = client.acquire("a", { waitMillis: null })
+    client.settle()
+    cancelOne()
+    client.perform(withdrawal)
+    client.settle()
+    assert.strictEqual(next.error, "LockHeld")
+  })
+
+  it("it leaves no grant if it is canceled too", () => {
+    const { client, withdrawal } = afterCancel()
+    const next = client.acquire("a", { waitMillis: null })
+    client.settle()
+    next.acquisition.cancel()
+    client.perform(withdrawal)
+    client.settle()
+    assert.deepStrictEqual([client.holders("a"), next.error], [[], null])
   })
 })

@@ -10,13 +10,14 @@ import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
 import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { isProxyRejection } from "../ClientErrors.ts"
 import { longPollMillis } from "../transport/ClientTransport.ts"
-import { type AcquireRequest, waitMillisMax } from "./AcquireRequestParams.ts"
+import { type AcquireRequest, heldLocksMax, waitMillisMax } from "./AcquireRequestParams.ts"
 import { type ClientSession, lostFraction } from "./ClientSession.ts"
 import { graceMillis } from "./Dispatcher.ts"
 import { type Grant, HeldLock } from "./HeldLock.ts"
 import type { Call, CallResult, TimedOut } from "./PendingCall.ts"
 import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import type { Waiter } from "./SequenceWindow.ts"
+import type { Withdrawals } from "./Withdrawals.ts"
 
 /** An acquire that waits for the result of an attempt. */
 export interface AttemptCaller {
@@ -36,9 +37,6 @@ type Granted = Extract<Outcome, { readonly _tag: "Granted" }>
 
 /** After waiting this long, an acquire sends the caller's held locks for deadlock detection. Most waits are shorter. */
 const deadlockCheckMillis = 1_000
-
-/** The maximum number of held locks that an acquire can report for deadlock detection. */
-const heldLocksMax = 64
 
 /** The earliest time at which the transport may have resent an acquire, allowing for a fast clock on the node. */
 const unnoticedResendMillisMin = longPollMillis * 2 / 3
@@ -62,6 +60,7 @@ export class AcquireAttempt implements Waiter {
   readonly #owner: string
   /** The state shared with other acquires by the same owner. Null unless the caller specified the owner. */
   readonly #claim: PerOwnerSerializer | null
+  readonly #withdrawals: Withdrawals
   readonly #callers = new Set<AttemptCaller>()
   #call: Call | null = null
   #phase: Phase = "unsent"
@@ -69,11 +68,17 @@ export class AcquireAttempt implements Waiter {
   /** The time at which the node will stop waiting for the lock on behalf of this attempt. */
   #waitsUntil = 0
 
-  constructor(session: ClientSession, request: AcquireRequest, claim: PerOwnerSerializer | null) {
+  constructor(
+    session: ClientSession,
+    request: AcquireRequest,
+    claim: PerOwnerSerializer | null,
+    withdrawals: Withdrawals
+  ) {
     this.#session = session
     this.#request = request
     this.#owner = request.owner ?? session.nextOwner()
     this.#claim = claim
+    this.#withdrawals = withdrawals
     this.seq = session.seqs.next()
     if (this.isWaiting) session.seqs.addWaiter(this)
   }
@@ -282,6 +287,11 @@ export class AcquireAttempt implements Waiter {
       claim?.removeAttempt(this)
       return done()
     }
+    const unblock = this.#withdrawals.add(this.#request.name)
+    const complete = () => {
+      unblock()
+      done()
+    }
     this.#call = session.dispatcher.submit({
       session,
       operation: (id, now) => this.#operation(id, now),
@@ -292,12 +302,14 @@ export class AcquireAttempt implements Waiter {
       onRejected: (problem) => {
         session.rejectedWithdrawals.add(this.seq)
         claim?.rejectQueued(problem)
+        // The rejection may be permanent.
+        unblock()
       },
       settle: (result) => {
         session.rejectedWithdrawals.delete(this.seq)
         session.seqs.done(this.seq)
-        if (result._tag === "Granted" && result.expiresInMs > 0) this.#discardGrant(this.#grantOf(result), done)
-        else done()
+        if (result._tag === "Granted" && result.expiresInMs > 0) this.#discardGrant(this.#grantOf(result), complete)
+        else complete()
         claim?.removeAttempt(this)
       }
     })

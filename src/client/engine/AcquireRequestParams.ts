@@ -9,6 +9,9 @@ export interface LockRef {
   readonly token: number
 }
 
+/** The maximum number of held locks that an acquire can report for deadlock detection. */
+export const heldLocksMax = 64
+
 /** Returns the locks that the caller holds at the time of the call. */
 export type GetHeldLocks = () => ReadonlyArray<LockRef>
 

@@ -26,6 +26,8 @@ export class Acquisition implements AttemptCaller {
   readonly #sessions: SessionPool
   readonly #listener: AcquireListener
   readonly #earlierResponses: number
+  /** Identifies the lock's withdrawals that were pending at the start, until the acquire has waited for them. */
+  #lastWithdrawalId: number | null
   #attempt: AcquireAttempt | null = null
   #isOver = false
 
@@ -35,6 +37,7 @@ export class Acquisition implements AttemptCaller {
     this.request = request
     this.#listener = listener
     this.#earlierResponses = dispatcher.observations.activeResponses
+    this.#lastWithdrawalId = sessions.withdrawals.lastIdFor(request.name)
     this.startedAt = dispatcher.now
     this.deadline = this.startedAt + (request.waitMillis ?? requestTimeoutMillis)
     if (dispatcher.isFull) this.#reject(overloadedError())
@@ -74,6 +77,8 @@ export class Acquisition implements AttemptCaller {
     const isRetryable = problem._tag === "SessionExpired" || problem._tag === "RequestStale" ||
       problem._tag === "WaitTimeout"
     if ((isRetryable || !isFresh) && !this.#isPastDeadline) return this.#start()
+    const isConflict = problem._tag === "LockHeld" || problem._tag === "ModeConflict"
+    if (isConflict && this.#lastWithdrawalId !== null) return this.#awaitWithdrawals(this.#lastWithdrawalId, problem)
     // The holder may be an abandoned session of this client that is about to end.
     if (problem._tag === "LockHeld" && this.#sessions.endRequests.wait(() => this.#retry(problem))) return undefined
     // A bounded wait fails with `WaitTimeout` whether or not it was part of a deadlock.
@@ -99,7 +104,7 @@ export class Acquisition implements AttemptCaller {
     if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) return this.#readInstead(claim)
     const shared = claim?.attempts.filter((attempt) => attempt instanceof AcquireAttempt)
       .find((attempt) => attempt.satisfies(this.request))
-    this.#attempt = shared ?? new AcquireAttempt(session, this.request, claim)
+    this.#attempt = shared ?? new AcquireAttempt(session, this.request, claim, this.#sessions.withdrawals)
     return this.#attempt.join(this)
   }
 
@@ -119,6 +124,13 @@ export class Acquisition implements AttemptCaller {
         return this.timedOut(result._tag === "Failed" || result._tag === "TimedOut" ? result.problem : null)
       }
     })
+  }
+
+  // The acquire was sent without waiting, so that it reports the node's own error during an outage.
+  #awaitWithdrawals(lastId: number, problem: Problem): void {
+    this.#lastWithdrawalId = null
+    const timeoutMillis = this.deadline - this.#dispatcher.now
+    this.#sessions.withdrawals.wait(this.request.name, lastId, timeoutMillis, () => this.#retry(problem))
   }
 
   #retry(problem: Problem): void {

@@ -11,6 +11,7 @@ import { WaitGroup } from "../../data/WaitGroup.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { endSurplusSession } from "./Cleanup.ts"
 import { ClientSession, type SessionOptions } from "./ClientSession.ts"
+import { Withdrawals } from "./Withdrawals.ts"
 
 type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label" | "sendAfterClose">
 
@@ -22,6 +23,7 @@ export class SessionPool {
   readonly endRequests = new WaitGroup()
   /** The pending release and `EndSession` requests that a closing client waits for. */
   readonly cleanup = new WaitGroup()
+  readonly withdrawals: Withdrawals
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Set<ClientSession>>()
   /** Sessions that the client has abandoned but that may still exist in the cluster. */
@@ -31,6 +33,7 @@ export class SessionPool {
 
   constructor(options: PoolOptions) {
     this.#options = options
+    this.withdrawals = new Withdrawals(options.fork)
   }
 
   get isClosed(): boolean {
@@ -51,9 +54,10 @@ export class SessionPool {
 
   /** Finds or opens a session for an acquire. An owner that already holds or awaits the lock reuses that session. */
   sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
-    const live = [...this.#byTtl.get(ttlMillis) ?? []].filter(({ isKnownOver }) => !isKnownOver)
     const needsDedicated = progressMillis !== undefined || atLeastMillis !== undefined
-    const shared = needsDedicated ? [] : live.filter(({ isDedicated }) => !isDedicated)
+    const shared = needsDedicated
+      ? []
+      : [...this.#byTtl.get(ttlMillis) ?? []].filter(({ isDedicated, isKnownOver }) => !isKnownOver && !isDedicated)
     const ofOwner = owner === null ? undefined : shared.find(({ claims }) => claims.has(name, owner))
     const existing = ofOwner ?? shared.find(({ acceptsAcquires }) => acceptsAcquires)
     if (existing !== undefined) return existing
