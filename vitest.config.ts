@@ -27,7 +27,11 @@ const clients = ["test/system/{conformance,random}/*.test.ts", "test/system/clie
 const withRealTime = ["test/**/*.slow.test.ts"]
 
 /** Tests that measure V8's heap, which must not contain the objects of other tests. */
-const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/LockStateMemoryLimit.test.ts"]
+const withOwnHeap = [
+  "test/lock/RecordList.test.ts",
+  "test/cli/daemon/LockStateMemoryLimit.test.ts",
+  "test/client/RescheduledJobs.test.ts"
+]
 
 /**
  * The slowest files, in the order in which they start. Started last, each would leave all other cores idle. Files that

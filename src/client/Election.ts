@@ -4,13 +4,14 @@
  * A leader is notified that it has lost the lock before another client can be elected. Only a paused process can learn
  * of the loss too late, and the fencing token protects resources in that case.
  */
-import { Effect, type Exit, Stream } from "effect"
+import { Effect, type Exit, Schedule, type Scope, Stream } from "effect"
 import type { WatchEvent } from "../api/Events.ts"
 import type { Holder } from "../api/Problems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "./ClientErrors.ts"
 import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import type { Client } from "./engine/Client.ts"
 import { acquireHeld, asWorkOf, CurrentLock, lockOf, recordFailure, whileHeld } from "./Lock.ts"
+import { inWorkScope } from "./WorkScope.ts"
 
 /**
  * The current leader of an election.
@@ -47,29 +48,44 @@ export const lead = <A, E, R>(
   client: Client["Service"],
   request: AcquireRequest,
   effect: Effect.Effect<A, E, R>
-): Effect.Effect<A, E | AcquireError, Exclude<R, CurrentLock>> => {
+): Effect.Effect<A, E | AcquireError, Exclude<Exclude<R, CurrentLock>, Scope.Scope>> => {
   const term = Effect.scoped(Effect.flatMap(acquireHeld(client, request), (held) => {
-    const led = recordFailure([held], Effect.provideService(effect, CurrentLock, lockOf(client, held)))
+    const work = inWorkScope(client, Effect.provideService(effect, CurrentLock, lockOf(client, held)))
     // The effect's failures are wrapped in an `Exit`, so that another lock's `LockLost` does not start a new campaign.
-    return asWorkOf([held], whileHeld([held], Effect.exit(led))).pipe(
+    return asWorkOf([held], whileHeld([held], Effect.exit(recordFailure([held], work)))).pipe(
       Effect.tapError(() => Effect.sync(() => held.logWorkFailure()))
     )
   }))
-  type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<R, CurrentLock>>
+  type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<Exclude<R, CurrentLock>, Scope.Scope>>
   const terms: Term = Effect.catchTag(term, "LockLost", () => Effect.suspend(() => terms)) as Term
   return Effect.flatMap(terms, (exit) => exit)
 }
 
-/** Emits the current leader and every change of leader. Emits null when there is no leader. */
+/**
+ * Emits the current leader and every change of leader. Emits null when there is no leader. After the first result, an
+ * outage only delays the next one.
+ */
 export const observe = (
   client: Client["Service"],
   name: string
-): Stream.Stream<Leader | null, AskError | NoNodeAnswers> =>
-  client.watch(name).pipe(
+): Stream.Stream<Leader | null, AskError | NoNodeAnswers> => {
+  const read = client.get(name)
+  const reread = Effect.retry(read, {
+    while: ({ _tag }) => transientErrors.has(_tag) && !client.isClosed(),
+    schedule: Schedule.spaced(retryMillis)
+  })
+  return client.watch(name).pipe(
     Stream.filter((event) => mayChangeLeader(event, name)),
-    Stream.mapEffect(() => Effect.map(client.get(name), ({ holders }) => leaderOf(holders[0]))),
+    Stream.mapEffect((_, index) => index === 0 ? read : reread),
+    Stream.map(({ holders }) => leaderOf(holders[0])),
     Stream.changesWith((one, other) => one?.token === other?.token)
   )
+}
+
+const transientErrors = new Set<AskError["_tag"]>(["Unavailable", "NoLeader", "Overloaded", "OutcomeUnknown"])
+
+/** A read retries until its own deadline, except that an overloaded client rejects it at once. */
+const retryMillis = 100
 
 /** Whether the leader may have changed. Events may have been missed before a watch starts and during a gap. */
 const mayChangeLeader = (event: WatchEvent, name: string): boolean => {

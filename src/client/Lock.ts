@@ -1,8 +1,9 @@
 /**
  * The lock handle of the Effect client, and combinators that run effects while locks are held.
  */
-import { Cause, Context, Effect, type Scope } from "effect"
+import { Cause, Context, Deferred, Effect, type Scope } from "effect"
 import type { AcquireError, LockLost } from "./ClientErrors.ts"
+import { addWork } from "./EnclosingLocks.ts"
 import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import { type Client, EnclosingWork } from "./engine/Client.ts"
 import type { HeldLock, LockState } from "./engine/HeldLock.ts"
@@ -86,6 +87,27 @@ export interface Lock {
  */
 export class CurrentLock extends Context.Service<CurrentLock, Lock>()("holdfast/CurrentLock") {}
 
+/**
+ * The locks of the enclosing `withLocks`, in the order of its `names` argument.
+ *
+ * @example
+ * ```ts
+ * import { Effect } from "effect"
+ * import { CurrentLocks, LockClient } from "holdfast"
+ *
+ * const transfer = Effect.gen(function*() {
+ *   for (const { name, token } of yield* CurrentLocks) yield* Effect.log(`writing ${name} with token ${yield* token}`)
+ * })
+ *
+ * const program = Effect.gen(function*() {
+ *   yield* (yield* LockClient).withLocks(["accounts/ann", "accounts/bob"])(transfer)
+ * })
+ *
+ * await Effect.runPromise(program.pipe(Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))))
+ * ```
+ */
+export class CurrentLocks extends Context.Service<CurrentLocks, ReadonlyArray<Lock>>()("holdfast/CurrentLocks") {}
+
 /** Acquires a lock that is held until the scope closes. */
 export const acquireHeld = (
   client: Client["Service"],
@@ -94,6 +116,23 @@ export const acquireHeld = (
   Effect.uninterruptibleMask((restore) =>
     Effect.tap(client.acquire(request, restore), (held) => Effect.addFinalizer(() => client.release(held)))
   )
+
+/** Acquires locks one at a time. If an acquired lock is lost, stops waiting for the others and fails. */
+export const acquireAll = Effect.fnUntraced(function*<E, R>(
+  names: ReadonlyArray<string>,
+  acquire: (name: string, acquired: ReadonlyArray<HeldLock>) => Effect.Effect<HeldLock, E, R>
+): Effect.fn.Return<ReadonlyArray<HeldLock>, E | LockLost, R> {
+  const all: Array<HeldLock> = []
+  const anyLost = yield* Deferred.make<never, LockLost>()
+  const acquireNext = (name: string) =>
+    Effect.map(acquire(name, all), (held) => {
+      all.push(held)
+      held.onLost((loss) => Deferred.doneUnsafe(anyLost, Effect.fail(loss)))
+    })
+  yield* Effect.raceFirst(Effect.forEach(names, acquireNext, { discard: true }), Deferred.await(anyLost))
+  yield* Effect.forEach(all, assertNotLost, { discard: true })
+  return all
+})
 
 /**
  * Runs an effect while all these locks are held, and fails with the first `LockLost`. The effect does not start if a
@@ -127,7 +166,7 @@ export const asWorkOf = <A, E, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.flatMap(EnclosingWork, (outer) => {
     for (const lock of locks) lock.beginWork()
-    return Effect.provideService(work, EnclosingWork, [...outer, ...locks])
+    return Effect.provideService(work, EnclosingWork, addWork(outer, locks))
   })
 
 /**

@@ -10,12 +10,12 @@ import type { InvalidRequest, NotAllowed } from "../api/Problems.ts"
 import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "./ClientErrors.ts"
 import { type ClientOptions, engineOf, type EngineOptions } from "./ClientOptions.ts"
 import * as Election from "./Election.ts"
-import { EnclosingLocks, whileHolding } from "./EnclosingLocks.ts"
+import { addAcquired, EnclosingLocks, whileHolding } from "./EnclosingLocks.ts"
 import { Client } from "./engine/Client.ts"
 import type { HeldLock } from "./engine/HeldLock.ts"
 import { forceRelease, type Freed, type FreeError, type FreeOptions } from "./ForceRelease.ts"
 import type { LeaseClock } from "./LeaseClock.ts"
-import { acquireHeld, CurrentLock, type Lock, lockOf, runWork, whileHeld } from "./Lock.ts"
+import { acquireAll, acquireHeld, CurrentLock, CurrentLocks, type Lock, lockOf, runWork } from "./Lock.ts"
 import { isLockEvent, type LockEvent } from "./LockEvents.ts"
 import {
   inLockOrder,
@@ -26,12 +26,14 @@ import {
   type WorkOptions
 } from "./LockOptionsValidation.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
+import { inWorkScope, recordInScope } from "./WorkScope.ts"
 
 type Acquired = Effect.Effect<Lock, AcquireError, Scope.Scope>
 
+// With two steps, generic callers can still declare their requirements as `Exclude<R, CurrentLock>`.
 type WithLock<Provided> = <A, E, R>(
   effect: Effect.Effect<A, E, R>
-) => Effect.Effect<A, E | AcquireError | LockLost, Exclude<R, Provided>>
+) => Effect.Effect<A, E | AcquireError | LockLost, Exclude<Exclude<R, Provided>, Scope.Scope>>
 
 /**
  * A leader election, identified by a lock name.
@@ -58,11 +60,11 @@ export interface ElectionOf {
   readonly campaign: Acquired
   /**
    * Runs an effect as the leader. If leadership is lost, the effect is interrupted, and is restarted when this client
-   * is elected again. Completes when the effect completes.
+   * is elected again. Completes when the effect completes. Each run has its own scope, as in `withLock`.
    */
   readonly lead: <A, E, R>(
     effect: Effect.Effect<A, E, R>
-  ) => Effect.Effect<A, E | AcquireError, Exclude<R, CurrentLock>>
+  ) => Effect.Effect<A, E | AcquireError, Exclude<Exclude<R, CurrentLock>, Scope.Scope>>
   /** Emits the current leader and every change of leader. Emits null when there is no leader. */
   readonly observe: Stream.Stream<Election.Leader | null, AskError | NoNodeAnswers>
 }
@@ -90,14 +92,14 @@ export class LockClient extends Context.Service<LockClient, {
   readonly tryAcquire: (name: string, options?: LockOptions) => Acquired
   /**
    * Runs an effect while holding the lock. If the lock is lost, the effect is interrupted and the call fails with
-   * `LockLost`.
+   * `LockLost`. The effect has its own scope, which closes before the lock is released.
    */
   readonly withLock: (name: string, options?: WorkOptions) => WithLock<CurrentLock>
   /**
    * Like `withLock`, but for several locks. All callers acquire the locks in the same order, which prevents deadlocks.
-   * `wait` limits the total wait for all locks.
+   * `wait` limits the total wait for all locks. The effect can read the locks from `CurrentLocks`.
    */
-  readonly withLocks: (names: ReadonlyArray<string>, options?: WorkOptions) => WithLock<never>
+  readonly withLocks: (names: ReadonlyArray<string>, options?: WorkOptions) => WithLock<CurrentLocks>
   /** Acquires one of `permits` permits. All users of the semaphore must specify the same number. */
   readonly semaphore: (name: string, permits: number, options?: ModeOptions) => Acquired
   /** Acquires a shared lock: other readers may hold it at the same time, but no writer. */
@@ -161,32 +163,33 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
   const hold = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
     Effect.flatMap(requestFor(name, options, waits, isForWork), (request) => acquireHeld(client, request))
   const acquired = (name: string, options: LockOptions, waits = true) =>
-    Effect.map(hold(name, options, waits), (held) => lockOf(client, held))
+    Effect.flatMap(hold(name, options, waits), (held) => recordInScope(lockOf(client, held)))
   const holdAll = Effect.fnUntraced(function*(names: ReadonlyArray<string>, options: LockOptions) {
     const remaining = yield* remainingWait(options)
-    const all: Array<HeldLock> = []
-    for (const name of inLockOrder(names)) {
-      const next = hold(name, { ...options, wait: yield* remaining }, true, true)
-      all.push(yield* whileHeld(all, whileHolding(all, next)))
-    }
-    return all
+    const outer = yield* EnclosingLocks
+    return yield* acquireAll(
+      inLockOrder(names),
+      (name, earlier) =>
+        Effect.flatMap(remaining, (wait) => hold(name, { ...options, wait }, true, true)).pipe(
+          Effect.provideService(EnclosingLocks, addAcquired(outer, earlier))
+        )
+    )
   })
+  const run = <A, E, R>(locks: ReadonlyArray<HeldLock>, work: Effect.Effect<A, E, R>) =>
+    runWork(client, locks, whileHolding(locks, inWorkScope(client, work)))
   return {
     acquire: (name, options = {}) => acquired(name, options),
     tryAcquire: (name, options = {}) => acquired(name, options, false),
     withLock: (name, options = {}) => (effect) =>
-      Effect.scoped(
-        Effect.flatMap(hold(name, options, true, true), (held) =>
-          runWork(
-            client,
-            [held],
-            whileHolding([held], Effect.provideService(effect, CurrentLock, lockOf(client, held)))
-          ))
-      ) as never,
+      hold(name, options, true, true).pipe(
+        Effect.flatMap((held) => run([held], Effect.provideService(effect, CurrentLock, lockOf(client, held)))),
+        Effect.scoped
+      ),
     withLocks: (names, options = {}) => (effect) =>
-      Effect.scoped(
-        Effect.flatMap(holdAll(names, options), (all) => runWork(client, all, whileHolding(all, effect)))
-      ) as never,
+      Effect.scoped(Effect.flatMap(holdAll(names, options), (all) => {
+        const byName = new Map(all.map((held) => [held.name, lockOf(client, held)]))
+        return run(all, Effect.provideService(effect, CurrentLocks, names.map((name) => byName.get(name)!)))
+      })),
     semaphore: (name, permits, options = {}) => acquired(name, { ...options, permits }),
     readLock: (name, options = {}) => acquired(name, { ...options, mode: "shared" }),
     writeLock: (name, options = {}) => acquired(name, { ...options, mode: "exclusive" }),

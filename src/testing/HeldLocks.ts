@@ -35,6 +35,7 @@ export class HeldLocks {
 
   #add(held: HeldLock): void {
     const locks = this.#locks.get(held.name) ?? new Set()
+    for (const earlier of locks) if (earlier.isKnownLost) locks.delete(earlier)
     this.#locks.set(held.name, locks.add(held))
   }
 

@@ -12,7 +12,7 @@ it("enclosingLocks returns the locks held through another copy of the library", 
     import("../../src/client/EnclosingLocks.ts?again")
   ])
   assert.notStrictEqual(one!.enclosingLocks, other!.enclosingLocks)
-  const held = { loss: null, grant: { name: "a", token: 7 } }
+  const held = { loss: null, isWorking: true, grant: { name: "a", token: 7 } }
   await one!.runWhileHolding([held as never], async () => {
     assert.deepStrictEqual(other!.enclosingLocks()(), [{ name: "a", token: 7 }])
   })

@@ -4,13 +4,22 @@
 import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { LockClient } from "../../src/index.ts"
+import { HeldLock } from "../../src/client/engine/HeldLock.ts"
+import { CurrentLocks, LockClient } from "../../src/index.ts"
 import { LockLost } from "../../src/promise.ts"
 import { createTestCluster } from "../../src/promise/testing.ts"
 import { TestClient, TestCluster } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
 
 describe("withLocks", () => {
+  inCluster("the work of withLocks can read each lock, in the order of the names", function*() {
+    const locks = yield* LockClient
+    const seen = yield* locks.withLocks(["b", "a", "b"])(CurrentLocks.use(
+      Effect.forEach(({ name, token }) => Effect.map(token, (value) => `${name} ${value}`))
+    ))
+    assert.deepStrictEqual(seen, ["b 2", "a 1", "b 2"])
+  })
+
   inCluster("withLocks fails immediately if one lock is lost while it waits for another", function*() {
     const { client, look } = yield* TestCluster
     const { lose } = yield* TestClient
@@ -79,5 +88,32 @@ describe("withLocks of the promise client", () => {
     assert.deepStrictEqual([error.lock, error.reason, runs], ["a", "max-hold", 0])
     const [a, b] = await Promise.all([client.get("a"), client.get("b")])
     assert.deepStrictEqual([a.holders.length, b.holders.length, b.queueLength], [0, 1, 0])
+  })
+})
+
+describe("The cost of withLocks", () => {
+  afterEach(() => void vi.restoreAllMocks())
+
+  /** Counts how often the client inspects a lock. Unlike CPU time, that count is deterministic. */
+  const assertLinear = Effect.fnUntraced(function*(run: (names: Array<string>) => Effect.Effect<void, unknown>) {
+    const spies = (["loss", "signal"] as const).map((key) => vi.spyOn(HeldLock.prototype, key, "get"))
+    const readsFor = (length: number) =>
+      Effect.map(
+        run(Array.from({ length }, (_, at) => `lock-${at}`)),
+        () => spies.reduce((sum, { mock }) => sum + mock.calls.splice(0).length, 0)
+      )
+    const few = yield* readsFor(20)
+    assert.isBelow(yield* readsFor(200), 11 * few)
+  })
+
+  inCluster("the Effect client needs ten times the work for ten times the locks", function*() {
+    const locks = yield* LockClient
+    yield* assertLinear((names) => locks.withLocks(names)(Effect.void))
+  })
+
+  it("the promise client needs ten times the work for ten times the locks", async () => {
+    await using cluster = createTestCluster()
+    const client = await cluster.createClient()
+    await Effect.runPromise(assertLinear((names) => Effect.promise(() => client.withLocks(names, {}, () => {}))))
   })
 })

@@ -85,6 +85,8 @@ export class Client extends Context.Service<Client, {
   readonly watch: (prefix: string) => Stream.Stream<WatchEvent, NoNodeAnswers | NotAllowed>
   /** The first step of closing: reports all locks as lost, stops renewing them, and rejects further acquires. */
   readonly stop: () => void
+  /** Whether the client has begun to close. */
+  readonly isClosed: () => boolean
   /** Whether any of these locks belongs to this client and still has work running under it. */
   readonly isWorking: (locks: ReadonlyArray<HeldLock>) => boolean
   /**
@@ -301,7 +303,7 @@ const warnOnce = (fork: Fork): (request: AcquireRequest) => AcquireRequest => {
   }
 }
 
-type Shutdown = Pick<Client["Service"], "stop" | "isWorking" | "drain">
+type Shutdown = Pick<Client["Service"], "stop" | "isClosed" | "isWorking" | "drain">
 
 const makeShutdown = (dispatcher: Dispatcher, sessions: SessionPool, clock: Clock.Clock): Shutdown => {
   const isWorking = (locks: ReadonlyArray<HeldLock>) =>
@@ -310,7 +312,7 @@ const makeShutdown = (dispatcher: Dispatcher, sessions: SessionPool, clock: Cloc
     sessions.close()
     return isWorking(locks) ? Effect.void : Effect.provideService(sessions.drained, Clock.Clock, clock)
   })
-  return { stop: () => sessions.close(), isWorking, drain }
+  return { stop: () => sessions.close(), isClosed: () => sessions.isClosed, isWorking, drain }
 }
 
 /** How long a closing client waits for the responses to its last releases and `EndSession` requests. */

@@ -5,7 +5,7 @@ import { Context, Deferred, Effect, Layer, ManagedRuntime, Stream } from "effect
 import type { InvalidRequest } from "../../api/Problems.ts"
 import { engineOf } from "../ClientOptions.ts"
 import * as Election from "../Election.ts"
-import { addLocks, enclosingLocks, enclosingWork } from "../EnclosingLocks.ts"
+import { addAcquired, enclosingLocks, enclosingWork } from "../EnclosingLocks.ts"
 import { closedError } from "../engine/CallErrors.ts"
 import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
@@ -24,7 +24,7 @@ import {
 import { defaultEnvironment, type Environment, retainTickShape } from "./Environment.ts"
 import { acquire } from "./PromiseAcquire.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
-import { doWhileHeld, lockOf, releaseAll, signalOf } from "./PromiseLock.ts"
+import { doWhileHeld, lockOf, releaseAll } from "./PromiseLock.ts"
 import type { LockEvent, LockInfo } from "./ResultTypes.ts"
 import { run, until } from "./RunPromise.ts"
 import type * as Types from "./Types.ts"
@@ -130,8 +130,9 @@ class PromiseClient implements Types.Client {
       checkNames(names) ?? checkOptions(options, lockOptionNames) ?? checkWork(work),
       () =>
         this.#holdAll(names, { ...options }).then((all) => {
-          const locks = names.map((name) => lockOf(all.get(name)!))
-          return doWhileHeld([...all.values()], options?.signal, (signal) => work({ locks, signal }))
+          const byName = new Map(all.map((held) => [held.name, held]))
+          const locks = names.map((name) => lockOf(byName.get(name)!))
+          return doWhileHeld(all, options?.signal, (signal) => work({ locks, signal }))
         })
     )
   }
@@ -200,29 +201,27 @@ class PromiseClient implements Types.Client {
     return acquire(this.#engine, () => readRequest(name, options, defaults), options.signal)
   }
 
-  #holdAll(names: ReadonlyArray<string>, options: Types.LockOptions): Promise<ReadonlyMap<string, HeldLock>> {
-    const all = new Map<string, HeldLock>()
-    const outer = enclosingLocks()
+  #holdAll(names: ReadonlyArray<string>, options: Types.LockOptions): Promise<ReadonlyArray<HeldLock>> {
+    const all: Array<HeldLock> = []
+    const heldLocks = addAcquired(enclosingLocks(), all)
+    // If a lock that is already held is lost, stop waiting for the remaining locks.
+    const anyLost = new AbortController()
     return this.#run(remainingWait(options)).then((remaining) => {
+      const signal = options.signal ? AbortSignal.any([anyLost.signal, options.signal]) : anyLost.signal
       const holdNext = (held: Promise<unknown>, name: string) =>
         held
           .then(() => this.#run(remaining))
-          .then((wait) => {
-            // If a lock that is already held is lost, stop waiting for the remaining locks.
-            const signal = all.size === 0 ? options.signal : signalOf([...all.values()], options.signal)
-            return this.#hold(
-              name,
-              { ...options, wait: wait as Types.DurationInput, signal },
-              true,
-              true,
-              addLocks(outer, [...all.values()])
-            )
+          .then((wait) =>
+            this.#hold(name, { ...options, wait: wait as Types.DurationInput, signal }, true, true, heldLocks)
+          )
+          .then((lock) => {
+            all.push(lock)
+            return lock.onLost((loss) => anyLost.abort(loss))
           })
-          .then((lock) => all.set(name, lock))
       return inLockOrder(names).reduce(holdNext, Promise.resolve()).then(
         () => all,
         (error: unknown) =>
-          releaseAll(all.values()).then(() => {
+          releaseAll(all).then(() => {
             throw error
           })
       )

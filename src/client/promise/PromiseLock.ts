@@ -31,7 +31,7 @@ export const lockOf = (held: HeldLock): Lock => {
 }
 
 /** Returns a signal that aborts when any of the locks is lost or the caller's signal aborts. */
-export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | undefined): AbortSignal => {
+const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | undefined): AbortSignal => {
   const signals = all.map((held) => held.signal)
   const [first] = signals
   if (first !== undefined && signals.length === 1 && signal === undefined) return first
