@@ -24,22 +24,6 @@ import (
 	"time"
 )
 
-func makeKey(pin []byte) string {
-	content := append([]byte(strings.Repeat("s", 16)), pin[:16]...)
-	sum := sha256.Sum256(content)
-	return "hfk_" + base64.RawURLEncoding.EncodeToString(append(content, sum[:4]...))
-}
-
-const token = "eyJhbGciOiJFUzI1NiJ9.e30.c2ln-_"
-
-var otherKey = makeKey([]byte("another cluster."))
-
-func clearEnvironment(t *testing.T) {
-	for _, name := range []string{"HOLDFAST_HTTP", "HOLDFAST_KEY", "HOLDFAST_KEY_FILE", "HOLDFAST_CA_FILE"} {
-		t.Setenv(name, "")
-	}
-}
-
 // serveTLS starts a server that counts its requests. It returns the URL, and the counter.
 func serveTLS(t *testing.T, certificate tls.Certificate) (string, *atomic.Int32) {
 	var requests atomic.Int32
@@ -148,30 +132,6 @@ func TestKeyAndCAFilesAreDecodedInEachEncoding(t *testing.T) {
 			if loaded.key != otherKey || loaded.ca != ca || err != nil {
 				t.Errorf("%q with %q: got %+v, %v", encoding, newline, loaded, err)
 			}
-		}
-	}
-}
-
-func TestInvalidConfigIsRejectedWithoutShowingSecrets(t *testing.T) {
-	clearEnvironment(t)
-	encrypted := []string{"https://node"}
-	for want, config := range map[string]Config{
-		"no nodes":              {},
-		"not a node URL":        {Nodes: []string{"127.0.0.1:7081"}},
-		"or password":           {Nodes: []string{"https://ann:secret@node"}},
-		"start with https://":   {Nodes: []string{"http://a"}, Key: token},
-		"more than 16384 bytes": {Nodes: encrypted, Key: token + strings.Repeat("secret", 2800)},
-		"or an identity token":  {Nodes: encrypted, Key: token + ".secret"},
-		"sent only over TLS":    {Nodes: []string{"https://a", "http://b"}, Key: otherKey},
-		"not an access key":     {Nodes: encrypted, Key: otherKey[:51]},
-		"invalid checksum":      {Nodes: encrypted, Key: strings.Replace(otherKey, "c3Nz", "c3Ny", 1)},
-		"no PEM certificate":    {Nodes: encrypted, CAFile: os.DevNull},
-	} {
-		_, err := New(config)
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		} else if strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), otherKey[12:50]) {
-			t.Errorf("%q shows a secret", err)
 		}
 	}
 }

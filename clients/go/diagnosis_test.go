@@ -3,81 +3,12 @@
 package holdfast
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
 )
-
-func TestDiagnosisNamesWhatTheClientObserved(t *testing.T) {
-	type test struct {
-		stage   func(*simulation, *Lock)
-		options []Option
-		want    string
-	}
-	renewalsGet := func(body fields) func(*simulation, *Lock) {
-		return func(s *simulation, _ *Lock) { s.setNetwork(returning(body)) }
-	}
-	forced, nothing := problem(404, "session-expired"), func(*simulation, *Lock) {}
-	forced["forceRelease"] = fields{"by": "ops"}
-	simulateEach(t, map[string]test{
-		"notice": {
-			func(s *simulation, lock *Lock) { s.server.Revoke(lock.Name(), 5*time.Second, "ops", "<a>\n") }, nil,
-			`force-released: force-released by "ops": "<a>\n"`,
-		},
-		"force-released session": {renewalsGet(forced), nil, `force-released: force-released by "ops"`},
-		"maximum hold": {
-			nothing, []Option{WithMaxHold(4 * time.Second)}, "max-hold: it reached its maximum hold of 4 s",
-		},
-		"pause": {
-			func(s *simulation, lock *Lock) { s.suspend(16300 * time.Millisecond); _ = lock.Err() }, nil,
-			"paused: this process was paused or blocked for 16.2 s, and the TTL is 12 s",
-		},
-		"pause before a tick": {
-			func(s *simulation, _ *Lock) { s.suspend(16 * time.Second) }, nil,
-			"paused: this process was paused or blocked for 16 s, and the TTL is 12 s",
-		},
-		"no progress": {
-			nothing, []Option{WithProgress(time.Second / 2)}, "no-progress: its work reported no progress within 0.5 s",
-		},
-		"credentials": {
-			renewalsGet(problem(401, "unauthenticated")), nil,
-			"credentials: the client's credentials were rejected (a: unauthenticated)",
-		},
-		"ended session": {(*simulation).expire, nil, "unknown: the cluster ended its session, and the cause is unknown"},
-		"no leader": {
-			renewalsGet(problem(503, "no-leader")), nil,
-			"no-leader: no renewal succeeded for 10.8 s, and a node reported that it had no leader (a, b, c: no-leader)",
-		},
-		"gateway": {
-			renewalsGet(fields{"status": 502}), nil,
-			"unreachable: no renewal succeeded for 10.8 s, and no node was reachable (a, b, c: status 502)",
-		},
-		"silence after an earlier pause and failure": {
-			func(s *simulation, _ *Lock) {
-				s.cut()
-				s.suspend(7 * time.Second)
-				s.runTo(8 * time.Second)
-				s.setNetwork(s.partitioned)
-			}, nil,
-			"unreachable: no renewal succeeded for 10.8 s, and no node was reachable (a, b, c: no response)",
-		},
-	}, func(s *simulation, test test) {
-		lock := s.acquire(test.options...)
-		done := lock.Context().Done()
-		test.stage(s, lock)
-		<-done
-		wantEqual(s.T, "diagnosis", diagnosisOf(lock), test.want)
-	})
-}
-
-func diagnosisOf(lock *Lock) string {
-	var lost *LostError
-	errors.As(lock.Err(), &lost)
-	return fmt.Sprint(lost.Diagnosis.Cause, ": ", lost.Diagnosis.Detail)
-}
 
 func TestDiagnosisOnAStreamNamesANodeOnlyForItsOwnResponse(t *testing.T) {
 	type test struct {

@@ -20,15 +20,6 @@ func wantAtMost(t *testing.T, what string, got, limit int) {
 	}
 }
 
-func onBothTransports(t *testing.T, test func(*simulation)) {
-	simulateEach(t, map[string]bool{"HTTP": false, "stream": true}, func(s *simulation, isStreamed bool) {
-		if isStreamed {
-			s.openStreams()
-		}
-		test(s)
-	})
-}
-
 // startWaiters starts waits that the cluster does not grant.
 func (s *simulation) startWaiters(count int, options ...Option) {
 	s.locked(func() { s.busyUntil = time.Hour })

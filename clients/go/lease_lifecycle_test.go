@@ -6,50 +6,10 @@ package holdfast
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"time"
 )
-
-func TestUnansweredAcquireFailsTwoSecondsAfterItsWaitOrAfterTenWithoutAWait(t *testing.T) {
-	steps := map[string]string{"open": "open", "minimum hold check": "renew", "acquire": "acquire"}
-	simulateEach(t, steps, func(s *simulation, op string) {
-		s.intercept(op, s.partitioned)
-		for wait, want := range map[time.Duration]time.Duration{0: 10 * time.Second, time.Second: 3 * time.Second} {
-			startedAt := s.now()
-			_, err := s.Acquire(background, "x", WithWait(wait), WithAtLeast(time.Minute))
-			wantError(s.T, err, ErrUnavailable)
-			wantEqual(s.T, "duration", s.now()-startedAt, want)
-		}
-	})
-}
-
-func TestCanceledWaitReturnsWhenItHasLeftTheQueueOrAfterHalfASecond(t *testing.T) {
-	type test struct {
-		latency, wantDelay time.Duration
-		want               error
-	}
-	simulateEach(t, map[string]test{
-		"confirmed":     {400 * time.Millisecond, 400 * time.Millisecond, context.Canceled},
-		"unconfirmed":   {3 * time.Second, 500 * time.Millisecond, context.Canceled},
-		"closed client": {400 * time.Millisecond, 400 * time.Millisecond, ErrClosed},
-	}, func(s *simulation, test test) {
-		s.openStreams()
-		s.busyUntil = time.Hour
-		s.intercept("end", delaying(test.latency))
-		ctx, cancel := context.WithCancel(background)
-		defer cancel()
-		if test.want == ErrClosed {
-			time.AfterFunc(time.Second, func() { _ = s.Close(background) })
-		} else {
-			time.AfterFunc(time.Second, cancel)
-		}
-		_, err := s.Acquire(ctx, "x")
-		wantError(s.T, err, test.want)
-		wantEqual(s.T, "delay", s.now()-time.Second, test.wantDelay)
-	})
-}
 
 func TestAcquireReturns100MillisecondsAfterItsDeadlineIfTheNodeHasSentNothingAndCloseAwaitsTheWithdrawal(t *testing.T) {
 	simulate(t, func(s *simulation) {
@@ -92,17 +52,6 @@ func TestWaiterThatKeepsLosingItsSessionOrItsPlaceStopsAtTheDeadline(t *testing.
 	})
 }
 
-func TestDeadlockIsAlsoATimeoutOnlyForAWaitWithALimit(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.intercept("acquire", returning(problem(409, "deadlock")))
-		for wait, want := range map[time.Duration]bool{time.Hour: true, forever / 2: false, forever: false} {
-			_, err := s.Acquire(background, "x", WithWait(wait))
-			wantError(s.T, err, ErrDeadlock)
-			wantEqual(s.T, "timeout", errors.Is(err, ErrWaitTimeout), want)
-		}
-	})
-}
-
 func TestGrantWithAMaxHoldIsRequestedAgainOnlyAfterAWaitOfOverFivePercent(t *testing.T) {
 	type test struct {
 		wait, maxHold time.Duration
@@ -129,42 +78,6 @@ func TestNestedWaitReportsOnlyTheLocksThatAreStillHeldAfterASecond(t *testing.T)
 		s.wantSent("acquire", "0s 0s 0s 1s")
 		want := []fields{{"name": "lock-1", "token": outer[1].Token()}}
 		wantEqual(s.T, "held locks", fmt.Sprint(s.sent("acquire")[3].Holding), fmt.Sprint(want))
-	})
-}
-
-func TestDurationBelowAMillisecondIsRoundedUpWithAWarning(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.acquire(WithLockDelay(30))
-		wantEqual(s.T, "lock delay", s.sent("acquire")[0].LockDelayMs, 1)
-		wantEqual(s.T, "warnings", s.logged("is a unit missing?"), 1)
-	})
-}
-
-func TestMinimumHoldAboveTheMaximumHoldLogsAWarning(t *testing.T) {
-	maxHolds := map[string]time.Duration{"none": 0, "equal": time.Hour, "shorter": time.Minute}
-	simulateEach(t, maxHolds, func(s *simulation, maxHold time.Duration) {
-		s.acquire(WithAtLeast(time.Hour), WithMaxHold(maxHold))
-		wantEqual(s.T, "warned", s.logged("exceeds the maximum hold") == 1, maxHold == time.Minute)
-	})
-}
-
-func TestTryAcquireWithAWaitWarnsOnce(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		must(s.TryAcquire(background, "a"))
-		must(s.TryAcquire(background, "b", WithWait(0)))
-		wantEqual(s.T, "warnings without a wait", s.logged("ignores WithWait"), 0)
-		must(s.TryAcquire(background, "c", WithWait(time.Second)))
-		must(s.TryAcquire(background, "d", WithWait(time.Second)))
-		wantEqual(s.T, "warnings", s.logged("ignores WithWait"), 1)
-	})
-}
-
-func TestMinimumHoldThatTheClusterRejectsFailsBeforeTheAcquire(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.intercept("renew", returning(problem(400, "invalid-request")))
-		_, err := s.Acquire(background, "x", WithAtLeast(time.Hour))
-		wantError(s.T, err, ErrInvalidRequest)
-		s.wantSent("acquire", "")
 	})
 }
 
@@ -207,32 +120,6 @@ func TestReleaseReturnsAfterFiveSecondsAndIsRetriedForAnHourAfterTheLease(t *tes
 	})
 }
 
-func TestResigningLeaderIsRenewedWhileItsWorkReportsProgress(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		ctx, resign := context.WithCancel(background)
-		wantError(s.T, s.Lead(ctx, "x", func(_ context.Context, lock *Lock) error {
-			for resign(); s.now() < 3*simulatedTTL; lock.Beat() {
-				time.Sleep(time.Second)
-			}
-			s.wantGranted(true, lock)
-			return nil
-		}, WithProgress(2*time.Second)), nil)
-		s.wantSent("end", "36s")
-	})
-}
-
-func TestCloseWaitsForUnfinishedWorkUntilItsSessionExpires(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		lock := s.acquire()
-		s.runTo(5 * time.Second)
-		wantError(s.T, s.Close(background), nil)
-		wantEqual(s.T, "time", s.now(), 4*time.Second+simulatedTTL)
-		s.wantLost(ReasonClosed, lock)
-		s.wantSent("renew", "4s")
-		s.wantSent("end", "")
-	})
-}
-
 func TestCloseWaitsUpToFiveSecondsForTheReleaseOfALockThatWasLostInAnOutage(t *testing.T) {
 	type test struct {
 		latency, wantWait time.Duration
@@ -262,17 +149,6 @@ func TestCloseWithAnEndedContextReturnsItsErrorAndStopsTheRenewerAtOnce(t *testi
 		wantError(s.T, s.Close(s.acquire().Context()), context.Canceled)
 		s.runTo(0)
 		wantEqual(s.T, "running", s.renewer.isRunning, false)
-	})
-}
-
-func TestReadsAreRetriedForTenSeconds(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.setNetwork(s.partitioned)
-		_, err := s.Holders(background, "x")
-		wantError(s.T, err, ErrUnavailable)
-		_, err = s.Check(background, "x", 1)
-		wantError(s.T, err, ErrUnavailable)
-		wantEqual(s.T, "time", s.now(), 20*time.Second)
 	})
 }
 

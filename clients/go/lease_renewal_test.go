@@ -78,18 +78,6 @@ func TestRejectedRenewalIsRetriedAtAFixedIntervalAndLoggedOnce(t *testing.T) {
 	})
 }
 
-func TestSuccessfulAndInterruptedRenewalsAreNotLogged(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		lock := s.acquire()
-		s.runTo(4 * time.Second)
-		s.intercept("renew", s.partitioned)
-		s.runTo(8 * time.Second)
-		wantError(s.T, lock.Release(background), nil)
-		s.runTo(time.Minute)
-		wantEqual(s.T, "warnings", s.logged("holdfast"), 0)
-	})
-}
-
 func TestInconclusiveResultInABatchNeitherRenewsNorEndsItsLease(t *testing.T) {
 	simulateEach(t, map[string]fields{
 		"empty":                {"status": 200},
@@ -167,62 +155,6 @@ func TestLostLocksAreForgottenWhenTheirSessionsExpireAndDelayNoRenewal(t *testin
 		s.runTo(simulatedTTL)
 		wantEqual(s.T, "sessions after the expiry", s.renewer.size(), 1)
 		wantEqual(s.T, "lease", locks[0].Remaining(), simulatedLease)
-	})
-}
-
-func TestRenewalAtTheProgressTimeoutDoesNotExtendTheLease(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		lock := s.acquire(WithProgress(4 * time.Second))
-		s.runTo(4 * time.Second)
-		s.wantSent("renew", "")
-		wantError(s.T, lock.Renew(background), nil)
-		wantEqual(s.T, "end of the lease", s.now()+lock.Remaining(), simulatedLease)
-	})
-}
-
-func TestLimitThatEndsTogetherWithTheLeaseIsTheReasonForTheLoss(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		limited, stalled := s.acquire(WithMaxHold(simulatedTTL)), s.acquire(WithProgress(simulatedLease))
-		s.revoke(limited, simulatedTTL)
-		wantError(s.T, limited.Renew(background), nil)
-		s.suspend(simulatedLease)
-		s.wantLost(ReasonMaxHold, limited)
-		s.wantLost(ReasonNoProgress, stalled)
-	})
-}
-
-func TestNoticeForTheCurrentGrantSetsTheDeadlineAndOneForThePreviousGrantIsSkipped(t *testing.T) {
-	simulateEach(t, map[string]int{"with a token": 2, "without a token": 0}, func(s *simulation, token int) {
-		s.openStreams()
-		wantError(s.T, s.acquire().Release(background), nil)
-		lock := s.acquire()
-		notices := []fields{{"token": 1, "endsInMs": 0}, {"token": token, "endsInMs": 10000}}
-		s.intercept("renew", returning(fields{"status": 200, "expiresInMs": 1, "notices": notices}))
-		wantError(s.T, lock.Renew(background), nil)
-		notice, _ := lock.Notice()
-		wantEqual(s.T, "deadline", time.Until(notice.Deadline), 9*time.Second)
-		wantEqual(s.T, "lease", lock.Remaining(), 9*time.Second)
-	})
-}
-
-func TestRefreshRenewsEveryLockAndReportsOnlyTheErrorOfAHeldLock(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.hold(2)
-		wantError(s.T, s.Refresh(background), nil)
-		s.wantSent("renew", "0s 0s")
-		s.setNetwork(returning(problem(403, "forbidden")))
-		wantError(s.T, s.Refresh(background), ErrForbidden)
-		s.setNetwork(s.partitioned)
-		wantError(s.T, s.Refresh(background), nil)
-	})
-}
-
-func TestRefreshOfManyLocksTakesOneResponseTime(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		s.hold(20)
-		s.setNetwork(delaying(100 * time.Millisecond))
-		wantError(s.T, s.Refresh(background), nil)
-		wantEqual(s.T, "duration", s.now(), 100*time.Millisecond)
 	})
 }
 

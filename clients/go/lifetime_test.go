@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"context"
 	"net/http"
 	"testing"
 	"time"
@@ -34,15 +33,6 @@ func TestReleaseIsRetriedThroughAnOutageThatOutlastsTheLease(t *testing.T) {
 	h.eventually("the release is retried", func() bool { return h.count("/end") > before+3 })
 	h.inject("abc", nil)
 	h.eventually("the lock is released", func() bool { return !h.isHeld("x") })
-}
-
-func TestWorkThatCloseAbortsIsReleasedWithoutItsMinimumHold(t *testing.T) {
-	h := newHarness(t)
-	work := func(ctx context.Context, _ *Lock) error { _ = h.Close(ctx); return nil }
-	wantLoss(t, h.Do(background, "x", work, WithAtLeast(time.Hour)), ReasonClosed)
-	if h.isHeld("x") {
-		t.Fatal("no other host can run the aborted job")
-	}
 }
 
 func TestCloseDuringAnOutageEndsEveryRequest(t *testing.T) {

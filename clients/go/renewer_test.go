@@ -1,28 +1,11 @@
 package holdfast
 
 import (
-	"fmt"
 	"net/http"
 	"sync"
 	"testing"
 	"time"
 )
-
-// hold acquires locks whose renewal is due after 20 minutes.
-func (h *harness) hold(count int) []*Lock {
-	locks := make([]*Lock, count)
-	for i := range locks {
-		locks[i] = h.acquire(fmt.Sprint("lock-", i), WithTTL(time.Hour), WithWait(0))
-	}
-	return locks
-}
-
-func (h *harness) awaitRenewals(locks []*Lock) {
-	h.t.Helper()
-	for _, lock := range locks {
-		h.eventually("the lock is renewed", func() bool { return lock.Remaining() == 54*time.Minute })
-	}
-}
 
 func TestThousandLocksAreRenewedInAFewRequests(t *testing.T) {
 	h := newHarness(t)
@@ -45,18 +28,6 @@ func TestSessionThatIsHalfwayToItsRenewalJoinsTheBatch(t *testing.T) {
 	h.awaitRenewals(locks)
 }
 
-func TestExpiredSessionInABatchEndsOnlyItsOwnLock(t *testing.T) {
-	h := newHarness(t)
-	locks := h.hold(3)
-	h.server.Expire("lock-0")
-	h.server.Revoke("lock-1", 24*time.Hour, "ann", "")
-	h.setClock(20 * time.Minute)
-	receive(t, locks[0].Context().Done())
-	wantLoss(t, locks[0].Err(), ReasonSessionEnded)
-	receive(t, locks[1].Revoked())
-	h.awaitRenewals(locks[1:])
-}
-
 func TestBatchIsSplitIfTheNodeRejectsItsRouteOrSize(t *testing.T) {
 	for name, inject := range map[string]fault{
 		"0.2.0":     withHeader("Holdfast-Api", "3", responding(404, `{"type": "/problems/not-found"}`)),
@@ -70,46 +41,6 @@ func TestBatchIsSplitIfTheNodeRejectsItsRouteOrSize(t *testing.T) {
 			h.setClock(20 * time.Minute)
 			h.awaitRenewals(locks)
 		})
-	}
-}
-
-func TestLocksAreRenewedSinglyIfAGatewayAnswersTheBatch(t *testing.T) {
-	faults := map[string]fault{"silence": frozen}
-	for _, status := range []int{200, 302, 401, 403, 503} {
-		faults[fmt.Sprint(status)] = responding(status, `{"type": "unauthenticated"}`)
-	}
-	for name, inject := range faults {
-		inject := inject
-		t.Run(name, func(t *testing.T) {
-			h := newHarness(t)
-			locks := h.hold(3)
-			h.inject("abc", on("/renew-many", inject))
-			h.setClock(54*time.Minute - ttl)
-			h.awaitRenewals(locks)
-		})
-	}
-}
-
-func TestNodeThatReportsAnOlderAPIGetsNoBatch(t *testing.T) {
-	h := newHarness(t)
-	serve := func(_ *http.Request, serve func() (*http.Response, error)) (*http.Response, error) { return serve() }
-	h.inject("abc", withHeader("Holdfast-Api", "3", serve))
-	locks := h.hold(3)
-	h.setClock(20 * time.Minute)
-	h.awaitRenewals(locks)
-	if h.count("/renew-many") > 0 {
-		t.Fatal("the client sent a batch")
-	}
-}
-
-func TestRejectedKeyEndsEveryLockOfABatch(t *testing.T) {
-	h := newHarness(t)
-	locks := h.hold(2)
-	h.inject("abc", responding(401, `{"type": "/problems/unauthenticated"}`))
-	h.setClock(20 * time.Minute)
-	for _, lock := range locks {
-		receive(t, lock.Context().Done())
-		wantLoss(t, lock.Err(), ReasonSessionEnded)
 	}
 }
 

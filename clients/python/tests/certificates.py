@@ -1,5 +1,8 @@
 """Certificates for the tests of the CA file. Their private keys were discarded."""
 
+import base64
+import hashlib
+
 CLUSTER_PIN = "933f5f7cf2ef4a42708dc8d10d592c29"
 CLUSTER = """\
 -----BEGIN CERTIFICATE-----
@@ -35,3 +38,14 @@ bTAFBgMrZXADQQAXM8OaUY+b854Zj3lbP3geTyWWanHjEmoCBssUBbFmaVhLGrPP
 Ku2uZ8Mu519zFBSaakvNZs/VOMhlm0o+k+cJ
 -----END CERTIFICATE-----
 """
+
+PIN = bytes(range(16))
+
+
+def make_key(pin: bytes) -> str:
+    content = b"s" * 16 + pin
+    return "hfk_" + base64.urlsafe_b64encode(content + hashlib.sha256(content).digest()[:4]).decode()
+
+
+KEY = make_key(PIN)
+TOKEN = "eyJhbGciOiJFUzI1NiJ9.e30.c2ln-_"

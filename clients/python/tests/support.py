@@ -1,4 +1,8 @@
-"""Helpers for the tests that use real threads and processes."""
+"""Helpers for the tests that use real threads and processes.
+
+The public tests of each release run with this module, `certificates` and the fixtures of `conftest`, so keep their
+names.
+"""
 
 import os
 import subprocess
@@ -7,8 +11,19 @@ import textwrap
 import time
 from collections.abc import Callable
 from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar
+
+if TYPE_CHECKING:
+    from holdfast import AsyncClient, Client
+    from holdfast.testing import FakeCluster
 
 TIMEOUT = 60
+
+_C = TypeVar("_C", bound="Client | AsyncClient")
+
+
+def connect(cluster: "FakeCluster", subclass: type[_C]) -> _C:
+    return cluster._connect(subclass, "test")
 
 
 def eventually(condition: Callable[[], object]) -> None:

@@ -1,7 +1,6 @@
 """Node URLs and credentials. The conformance suite covers TLS against real nodes."""
 
 import base64
-import hashlib
 import pickle
 from pathlib import Path
 
@@ -11,17 +10,7 @@ from holdfast import Client, ConfigError
 from holdfast._credentials import SYSTEM_CA, Trust, load_credentials
 
 import certificates
-
-PIN = bytes(range(16))
-
-
-def make_key(pin: bytes) -> str:
-    content = b"s" * 16 + pin
-    return "hfk_" + base64.urlsafe_b64encode(content + hashlib.sha256(content).digest()[:4]).decode()
-
-
-KEY = make_key(PIN)
-TOKEN = "eyJhbGciOiJFUzI1NiJ9.e30.c2ln-_"
+from certificates import KEY, PIN, TOKEN, make_key
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
@@ -40,13 +29,6 @@ def test_key_and_ca_files_are_decoded_in_each_encoding(
     assert KEY not in repr(credentials)
 
 
-@pytest.mark.parametrize("key", ["", KEY[:-1], KEY.replace("c3Nz", "c3Ny", 1)], ids=["empty", "truncated", "typo"])
-def test_malformed_key_is_rejected_without_being_quoted(key: str) -> None:
-    with pytest.raises(ConfigError, match="access key") as raised:
-        Client(["https://node"], key=key)
-    assert KEY[12:-1] not in str(raised.value)
-
-
 def test_key_with_a_pin_trusts_the_system_cas_only_if_they_are_configured() -> None:
     def checks_host_name(key: str, ca_file: str | None) -> list[bool]:
         return [context.check_hostname for context in load_credentials(key, ca_file).trust.tls_contexts()]
@@ -54,18 +36,6 @@ def test_key_with_a_pin_trusts_the_system_cas_only_if_they_are_configured() -> N
     assert checks_host_name(KEY, None) == [False]
     assert checks_host_name(KEY, "default") == [False, True]
     assert checks_host_name(make_key(bytes(16)), None) == [True]
-
-
-def test_ca_file_without_a_certificate_is_rejected(tmp_path: Path) -> None:
-    (tmp_path / "ca.pem").touch()
-    with pytest.raises(ConfigError, match="no PEM certificate"):
-        Client(["https://node"], ca_file=tmp_path / "ca.pem")
-
-
-def test_ca_file_with_a_malformed_certificate_is_rejected(tmp_path: Path) -> None:
-    (tmp_path / "ca.pem").write_text(certificates.CLUSTER.replace("MIIB", "AAAA"))
-    with pytest.raises(ConfigError, match="malformed certificate"):
-        Client(["https://node"], ca_file=tmp_path / "ca.pem")
 
 
 def test_identity_token_pins_only_the_self_signed_certificates_that_are_not_cas(tmp_path: Path) -> None:
@@ -79,32 +49,6 @@ def test_identity_token_pins_only_the_self_signed_certificates_that_are_not_cas(
 
 def test_identity_token_without_a_ca_file_uses_the_system_trust_store() -> None:
     assert load_credentials(TOKEN, None).trust == Trust((), SYSTEM_CA)
-
-
-@pytest.mark.parametrize(
-    ("token", "message"),
-    [(TOKEN.ljust(16385, "a"), "more than 16384 bytes"), (f"{TOKEN}.a", "not an"), (f"{TOKEN}é", "not an")],
-    ids=["too long", "four parts", "not ASCII"],
-)
-def test_malformed_identity_token_is_rejected_without_being_quoted(token: str, message: str) -> None:
-    with pytest.raises(ConfigError, match=message) as raised:
-        Client(["https://node"], key=token)
-    assert "eyJ" not in str(raised.value)
-
-
-@pytest.mark.parametrize("key", [KEY, TOKEN], ids=["access key", "identity token"])
-def test_key_argument_is_rejected_if_a_node_uses_plain_http(key: str) -> None:
-    with pytest.raises(ConfigError, match="https://"):
-        Client(["https://a", "http://b"], key=key)
-
-
-@pytest.mark.parametrize(
-    "nodes", [None, [], ["127.0.0.1:7081"], ["http://"], ["http://a:b"], ["https://ann:secret@node"]]
-)
-def test_invalid_nodes_are_rejected(nodes: list[str] | None) -> None:
-    with pytest.raises(ConfigError) as raised:
-        Client(nodes)
-    assert "secret" not in str(raised.value)
 
 
 def test_nodes_default_to_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -128,13 +72,6 @@ def test_client_with_an_identity_token_and_a_ca_file_uses_no_plain_node(monkeypa
     monkeypatch.setenv("HOLDFAST_KEY", TOKEN)
     assert Client(["http://a", "https://b"])._urls == ["https://b"]
     with pytest.raises(ConfigError, match="http://a cannot be verified"):
-        Client(["http://a"])
-
-
-@pytest.mark.usefixtures("_ca_file")
-def test_unreadable_key_file_does_not_allow_a_plain_node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("HOLDFAST_KEY_FILE", str(tmp_path / "missing"))
-    with pytest.raises(ConfigError, match="cannot read"):
         Client(["http://a"])
 
 

@@ -1,7 +1,8 @@
-"""Modules import in one direction, and only when a program starts."""
+"""Modules import in one direction, and only when a program starts. Public tests import no private code."""
 
 import ast
 import asyncio
+import re
 from graphlib import CycleError, TopologicalSorter
 from importlib.util import resolve_name
 from pathlib import Path
@@ -28,6 +29,19 @@ def check_layers(package: Path) -> None:
             elif isinstance(node, ast.Import):
                 graph.add(module, *(alias.name for alias in node.names))
     graph.prepare()
+
+
+def private_names(source: str) -> list[str]:
+    """Searches the text, because tests contain programs as strings."""
+    return re.findall(
+        r"(?<!self)(?<!os)(?:\.|import |import .*, )_[a-zA-Z]\w*|\b(?:Simulation|Network|simulated)\b", source
+    )
+
+
+def test_public_tests_use_no_private_name() -> None:
+    tests = Path(__file__).parent
+    assert private_names((tests / "test_hosts.py").read_text())
+    assert [name for path in tests.glob("public/*.py") for name in private_names(path.read_text())] == []
 
 
 def test_modules_form_no_cycle() -> None:

@@ -18,6 +18,7 @@ import { itSucceeds } from "../Succeeds.ts"
 import { applicationSupport } from "./applications.ts"
 import { controllerModule } from "./controllers.ts"
 import { goTest } from "./goTest.ts"
+import { withPublicTestsOf } from "./publicTests.ts"
 import { pytest } from "./pytest.ts"
 import { checkReleasedGoTests, checkReleasedPythonTests } from "./releasedTests.ts"
 import { assertSamplesFailOver } from "./samples.ts"
@@ -53,6 +54,10 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
     "has a fake that responds like a real node",
     assertFakeMatches((...files) => runIn(pythonPackage, { PYTHONPATH: "src" })(python, "tests/replay.py", ...files))
   )
+  itSucceeds(
+    "has public tests that need no private test",
+    Effect.flatMap(withPublicTestsOf(root, "python"), (copy) => pytest(python, copy, { args: ["--setup-plan"] }))
+  )
   itSucceeds("passes the tests of each release", checkReleasedPythonTests(python), previousRelease)
 })
 
@@ -68,6 +73,7 @@ describe.runIf(has(go))("The Go package", () => {
     assertFakeMatches((...files) => inGo(goPackage, ...replay, ...files)),
     goFrom(25)
   )
+  itSucceeds("has public tests that need no private test", Effect.flatMap(withPublicTestsOf(root, "go"), vet))
   itSucceeds("passes the tests of each release", checkReleasedGoTests("."), previousRelease)
 })
 

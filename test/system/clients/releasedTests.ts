@@ -1,20 +1,26 @@
 /**
  * Runs the Python and Go tests of each release against the current packages. The API snapshot detects a changed name
  * or signature, and these tests detect changed behavior.
+ *
+ * From 0.7.0 on, only the public tests run, and they run unchanged. Earlier releases mix public and private tests, so
+ * the tables in this module exclude or adapt some. Give the reason for each new entry.
  */
 import { Effect } from "effect"
 import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { goPackage, pythonPackage, root } from "../../../scripts/packages/tools.ts"
 import { runIn } from "../../support/Process.ts"
-import { previous, type Released, released } from "../../support/Release.ts"
+import { previous, type Released, released, unpack } from "../../support/Release.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { isShort } from "../Options.ts"
 import { goTest } from "./goTest.ts"
+import { withPublicTestsOf } from "./publicTests.ts"
 import { pytest } from "./pytest.ts"
 
 /** Release 0.1.0 has no packages. */
 const releases = isShort ? [previous] : Object.values(released).filter(({ version }) => !version.startsWith("0.1."))
+
+const hasMixedTests = ({ version }: Released): boolean => /^0\.[2-6]\./.test(version)
 
 /** The files that test private code, which may change. The conformance suite covers the behavior of that code. */
 const privateTests = new Set([
@@ -140,7 +146,7 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
   ]
 }
 
-/** In every release, this example prints the message of a loss, which now states the diagnosis. */
+/** This example prints the message of a loss, which now states the diagnosis. */
 const rewordedInGo = ["holdfasttest/example_test.go", "ExampleCluster_Expire"] as const
 
 /** Unpacks the test files of one package of a release, without the private tests, into a temporary directory. */
@@ -181,19 +187,14 @@ const applyRenames = (pattern: string, renames: ReadonlyArray<readonly [from: st
   }
 }
 
-export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
-  for (const release of releases) {
-    const directory = yield* unpackTests(release, "python", "tests")
-    applyRenames(join(directory, "tests/test_*.py"), renamedInPython)
-    // conftest.py imports the simulation and the network, which depend on private code.
-    for (const path of ["src", "pyproject.toml", "tests/simulation.py", "tests/network.py"]) {
-      cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })
-    }
-    const skipped = (outdatedInPython[release.version] ?? []).map((test) => `--deselect=${test}`)
-    yield* pytest(python, directory, { args: skipped }).pipe(
-      Effect.withSpan(`the tests of ${release.version}`)
-    )
+const mixedPythonTests = Effect.fnUntraced(function*(release: Released) {
+  const directory = yield* unpackTests(release, "python", "tests")
+  applyRenames(join(directory, "tests/test_*.py"), renamedInPython)
+  // conftest.py imports the simulation and the network, which depend on private code.
+  for (const path of ["src", "pyproject.toml", "tests/simulation.py", "tests/network.py"]) {
+    cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })
   }
+  return directory
 })
 
 /** A skipped test would still have to compile, and an unused import is an error. */
@@ -205,18 +206,35 @@ const withoutGoTest = (source: string, test: string): string => {
 /** These files contain no tests, and depend on private code. */
 const goHarnesses = new Set(["harness_test.go", "simulation_test.go", "stream_harness_test.go"])
 
+const mixedGoTests = Effect.fnUntraced(function*(release: Released) {
+  const directory = yield* unpackTests(release, "go", "*_test.go")
+  applyRenames(join(directory, "*_test.go"), renamedInGo)
+  for (const [file, test] of [rewordedInGo, ...outdatedInGo[release.version] ?? []]) {
+    const path = join(directory, file)
+    writeFileSync(path, withoutGoTest(readFileSync(path, "utf8"), test))
+  }
+  const isCurrent = (file: string) => !file.endsWith("_test.go") || goHarnesses.has(file)
+  cpSync(goPackage, directory, { recursive: true, filter: (path) => isCurrent(basename(path)) })
+  return directory
+})
+
+const publicTests = Effect.fnUntraced(function*(release: Released, language: "python" | "go") {
+  const tree = yield* tempDir
+  unpack(release, tree, `clients/${language}`)
+  return yield* withPublicTestsOf(tree, language)
+})
+
+export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
+  for (const release of releases) {
+    const directory = yield* hasMixedTests(release) ? mixedPythonTests(release) : publicTests(release, "python")
+    const skipped = (outdatedInPython[release.version] ?? []).map((test) => `--deselect=${test}`)
+    yield* pytest(python, directory, { args: skipped }).pipe(Effect.withSpan(`the tests of ${release.version}`))
+  }
+})
+
 export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {
   for (const release of releases) {
-    const directory = yield* unpackTests(release, "go", "*_test.go")
-    applyRenames(join(directory, "*_test.go"), renamedInGo)
-    for (const [file, test] of [rewordedInGo, ...outdatedInGo[release.version] ?? []]) {
-      const path = join(directory, file)
-      writeFileSync(path, withoutGoTest(readFileSync(path, "utf8"), test))
-    }
-    const isCurrent = (file: string) => !file.endsWith("_test.go") || goHarnesses.has(file)
-    cpSync(goPackage, directory, { recursive: true, filter: (path) => isCurrent(basename(path)) })
-    yield* goTest(join(directory, module)).pipe(
-      Effect.withSpan(`the tests of ${release.version}`)
-    )
+    const directory = yield* hasMixedTests(release) ? mixedGoTests(release) : publicTests(release, "go")
+    yield* goTest(join(directory, module)).pipe(Effect.withSpan(`the tests of ${release.version}`))
   }
 })

@@ -18,6 +18,7 @@ const testFiles = [
   ["acquisition", "session", "renewer", "session_reuse", "ownership", "diagnosis", "lease", "lease_rules"],
   ["driver", "failover", "streaming", "client", "async_client", "blocks", "cancellation"]
 ].flat().map((name) => `tests/test_${name}.py`)
+const publicTestFiles = ["client", "async_client", "blocks"].map((name) => `tests/public/test_${name}.py`)
 
 /** Ends an infinite loop long before the timeout of the whole run. The slowest test takes a few seconds. */
 const testTimeout = ["-o", "faulthandler_timeout=60", "-o", "faulthandler_exit_on_timeout=true"]
@@ -38,7 +39,7 @@ const mutants = Effect.gen(function*() {
   // By default, Python reuses bytecode if the source has the same size and was written in the same second.
   const compile = (path: string) => run(program, "-m", "compileall", "-f", "--invalidation-mode=checked-hash", path)
   yield* compile("src")
-  const pytest = [program, "-m", "pytest", "-x", "--tb=no", ...testTimeout, ...testFiles]
+  const pytest = [program, "-m", "pytest", "-x", "--tb=no", ...testTimeout, ...testFiles, ...publicTestFiles]
   const tests = yield* prepareTests(directory, pytest, /^FAILED/)
   return mutations.map(({ change, file, line, ...edit }): Mutant => {
     const compileAndTest = Effect.andThen(compile(file), tests).pipe(

@@ -9,6 +9,8 @@ import pytest
 from holdfast import AsyncClient, AsyncLock, Client, Lock, LockHeld, current_lock
 from holdfast.testing import FakeCluster
 
+from support import connect
+
 
 class Team(Client):
     def acquire(self, name: str, **options: Any) -> Lock:
@@ -21,7 +23,7 @@ class AsyncTeam(AsyncClient):
 
 
 def test_every_blocking_method_uses_the_override(cluster: FakeCluster) -> None:
-    client = cluster._connect(Team, "test")
+    client = connect(cluster, Team)
     with client.lock("a") as lock, client.locks(["c", "b"]) as locks:
         assert [lock.name, locks["b"].name, locks["c"].name] == ["team/a", "team/b", "team/c"]
     assert client.job("a", wait=0)(lambda: current_lock().name)() == "team/a"
@@ -30,7 +32,7 @@ def test_every_blocking_method_uses_the_override(cluster: FakeCluster) -> None:
 
 def test_asynchronous_blocks_use_the_override(cluster: FakeCluster) -> None:
     async def main() -> list[str]:
-        client = cluster._connect(AsyncTeam, "test")
+        client = connect(cluster, AsyncTeam)
         async with client.lock("a") as lock, client.locks(["b"]) as locks:
             return [lock.name, locks["b"].name]
 
@@ -40,7 +42,7 @@ def test_asynchronous_blocks_use_the_override(cluster: FakeCluster) -> None:
 
 def test_rejection_by_the_override_releases_the_earlier_locks(cluster: FakeCluster) -> None:
     cluster.client().acquire("team/b")
-    with pytest.raises(LockHeld), cluster._connect(Team, "test").locks(["a", "b"], wait=0, at_least=3600):
+    with pytest.raises(LockHeld), connect(cluster, Team).locks(["a", "b"], wait=0, at_least=3600):
         pass
     assert cluster.holders("team/a") == []
 
@@ -60,7 +62,7 @@ def test_subclass_that_also_overrides_lock_gets_one_prefix_and_a_warning(
         def lock(self, name: str, **options: Any) -> Any:
             return super().lock(f"team/{name}", **options)
 
-    with cluster._connect(Both, "test").lock("a") as lock:
+    with connect(cluster, Both).lock("a") as lock:
         assert lock.name == "team/a"
     assert "lock() does not call acquire()" in caplog.text
 
@@ -71,5 +73,5 @@ def test_override_that_enters_a_block_does_not_recurse_forever(cluster: FakeClus
             with self.lock("gate", wait=0):
                 return super().acquire(name, **options)
 
-    with cluster._connect(Gated, "test").lock("a") as lock:
+    with connect(cluster, Gated).lock("a") as lock:
         assert lock.name == "a"

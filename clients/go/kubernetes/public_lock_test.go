@@ -1,4 +1,4 @@
-package kubernetes
+package kubernetes_test
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 
 	"holdfast"
 	"holdfast/holdfasttest"
-	"holdfast/internal/memory"
+	. "holdfast/kubernetes"
 )
 
 const name = "elections/test"
@@ -43,7 +43,7 @@ func elect(ctx context.Context, l *Lock) (started, stopped chan struct{}) {
 	started, stopped = make(chan struct{}), make(chan struct{})
 	go leaderelection.RunOrDie(l.Context(ctx), leaderelection.LeaderElectionConfig{
 		Lock: l, ReleaseOnCancel: true,
-		LeaseDuration: l.config.LeaseDuration, RenewDeadline: l.config.RenewDeadline, RetryPeriod: l.config.RetryPeriod,
+		LeaseDuration: patient.LeaseDuration, RenewDeadline: patient.RenewDeadline, RetryPeriod: patient.RetryPeriod,
 		Callbacks: leaderelection.LeaderCallbacks{
 			OnStartedLeading: func(context.Context) { close(started) },
 			OnStoppedLeading: func() { close(stopped) },
@@ -70,7 +70,7 @@ func wantError(t *testing.T, got, want error) {
 
 // A network connects a client to an in-memory cluster until it is partitioned.
 type network struct {
-	memory.Server
+	Server
 	isPartitioned, isForbidden atomic.Bool
 }
 
@@ -170,7 +170,7 @@ func TestUpdateFailsIfTheLeaseEndsBeforeClientGoWouldStopLeading(t *testing.T) {
 func TestReleaseAfterAMissedRenewDeadlineEndsTheTermButKeepsTheLock(t *testing.T) {
 	var n network
 	l := n.leader(t)
-	l.updatedAt = time.Now().Add(-patient.RenewDeadline)
+	l.SetLastUpdate(time.Now().Add(-patient.RenewDeadline))
 	wantError(t, l.Update(t.Context(), resourcelock.LeaderElectionRecord{}), holdfast.ErrLockLost)
 	await(t, l.Context(t.Context()).Done())
 	if holders, _ := n.Inspect(name); len(holders) != 1 {

@@ -3,7 +3,7 @@
 // Runs every lease rule over both transports, with one lock and with many, with and without a wait, and with late,
 // retried and partly failed responses. After each step, the cluster must still grant every lock that counts as held.
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	. "holdfast"
 )
 
 // lateDelay exceeds the safety margin of a lease.
@@ -25,10 +27,11 @@ type variation struct {
 
 // A holder is a client that has acquired its locks under the conditions of one variation.
 type holder struct {
-	*simulation
+	*Simulation
 	variation
 	locks, affected, others []*Lock // A test ends the affected locks, and the others must stay held.
 
+	mu        sync.Mutex
 	failedAt  map[string]time.Duration   // By operation and session.
 	confirmed map[string][]time.Duration // By session: when each successful renewal was sent.
 }
@@ -45,57 +48,65 @@ func forEachVariation(t *testing.T, rule func(h *holder), options ...Option) {
 			}
 		}
 	}
-	simulateEach(t, variations, func(s *simulation, v variation) {
-		h := &holder{simulation: s, variation: v}
+	SimulateEach(t, variations, func(s *Simulation, v variation) {
+		h := &holder{Simulation: s, variation: v}
 		h.failedAt, h.confirmed = map[string]time.Duration{}, map[string][]time.Duration{}
-		if s.busyUntil, s.network = v.wait, h.respond; v.transport == "stream" {
-			s.openStreams()
+		s.SetBusyUntil(v.wait)
+		s.SetNetwork(h.respond)
+		if v.transport == "stream" {
+			s.OpenStreams()
 		}
-		h.locks = s.hold(v.count, options...)
+		h.locks = s.Hold(v.count, options...)
 		h.affected, h.others = h.locks[v.count/2:], h.locks[:v.count/2]
-		wantEqual(s.T, "the client has waited", s.now() >= v.wait, true)
+		WantEqual(s.T, "the client has waited", s.Now() >= v.wait, true)
 		rule(h)
 	})
 }
 
-func (h *holder) respond(o *operation, apply func() fields) fields {
-	if o.op == "renew-many" {
+func (h *holder) respond(o *Operation, apply func() Fields) Fields {
+	if o.Kind() == "renew-many" {
 		return apply()
 	}
 	hasEvenSession := o.Session != "" && o.Session[len(o.Session)-1]%2 == 0
 	if h.responses == "partly failed" && hasEvenSession && h.isFirstAttempt(o) {
-		return problem(503, "no-leader")
+		return Problem(503, "no-leader")
 	}
 	body := apply()
 	if h.responses == "retried" && h.isFirstAttempt(o) {
-		return problem(504, "outcome-unknown")
+		return Problem(504, "outcome-unknown")
 	}
 	if h.responses == "late" {
 		time.Sleep(lateDelay)
 	}
-	if o.op == "renew" {
-		h.locked(func() { h.confirmed[o.Session] = append(h.confirmed[o.Session], o.sentAt) })
+	if o.Kind() == "renew" {
+		h.locked(func() { h.confirmed[o.Session] = append(h.confirmed[o.Session], o.SentAt()) })
 	}
 	return body
 }
 
-func (h *holder) isFirstAttempt(o *operation) bool {
+func (h *holder) locked(access func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if at, hasFailed := h.failedAt[o.op+o.Session]; hasFailed && h.now() < at+time.Second {
+	access()
+}
+
+func (h *holder) isFirstAttempt(o *Operation) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if at, hasFailed := h.failedAt[o.Kind()+o.Session]; hasFailed && h.Now() < at+time.Second {
 		return false
 	}
-	h.failedAt[o.op+o.Session] = h.now()
+	h.failedAt[o.Kind()+o.Session] = h.Now()
 	return true
 }
 
 func (h *holder) run(d time.Duration) {
 	h.Helper()
-	for end := h.now() + d; h.now() < end; {
-		h.runTo(min(end, h.now()+250*time.Millisecond))
+	for end := h.Now() + d; h.Now() < end; {
+		h.RunTo(min(end, h.Now()+250*time.Millisecond))
 		for _, lock := range h.locks {
-			if lock.Err() == nil && !h.isGranted(lock) {
-				h.Fatalf("at %v, the client relies on %s, whose grant has ended", h.now(), lock.Name())
+			if lock.Err() == nil && !h.IsGranted(lock) {
+				h.Fatalf("at %v, the client relies on %s, whose grant has ended", h.Now(), lock.Name())
 			}
 		}
 	}
@@ -104,40 +115,19 @@ func (h *holder) run(d time.Duration) {
 func (h *holder) release(locks []*Lock) {
 	var releases sync.WaitGroup
 	for _, lock := range locks {
-		releases.Go(func() { must(lock, lock.Release(background)) })
+		releases.Go(func() { Must(lock, lock.Release(background)) })
 	}
 	releases.Wait()
 }
 
-func (s *simulation) wantHeld(locks ...*Lock) {
-	s.Helper()
-	for _, lock := range locks {
-		wantError(s.T, lock.Err(), nil)
-	}
-}
-
-func (s *simulation) wantLost(reason LossReason, locks ...*Lock) {
-	s.Helper()
-	for _, lock := range locks {
-		wantLoss(s.T, lock.Err(), reason)
-	}
-}
-
-func (s *simulation) wantGranted(want bool, locks ...*Lock) {
-	s.Helper()
-	for _, lock := range locks {
-		wantEqual(s.T, "the cluster grants "+lock.Name(), s.isGranted(lock), want)
-	}
-}
-
 func TestLeaseEndsAt90PercentOfTheTTLAfterASuccessfulRenewalWasSent(t *testing.T) {
 	forEachVariation(t, func(h *holder) {
-		h.run(simulatedTTL)
-		h.wantHeld(h.locks...)
+		h.run(SimulatedTTL)
+		h.WantHeld(h.locks...)
 		for _, lock := range h.locks {
-			start := h.now() + lock.Remaining() - simulatedLease
+			start := h.Now() + lock.Remaining() - SimulatedLease
 			h.locked(func() {
-				if sent := h.confirmed[lock.session.id]; !slices.Contains(sent, start) {
+				if sent := h.confirmed[SessionOf(lock)]; !slices.Contains(sent, start) {
 					h.Errorf("the lease starts at %v, but its renewals were sent at %v", start, sent)
 				}
 			})
@@ -148,65 +138,65 @@ func TestLeaseEndsAt90PercentOfTheTTLAfterASuccessfulRenewalWasSent(t *testing.T
 func TestPartitionAfterTheGrantEndsTheLockBeforeItsSessionExpires(t *testing.T) {
 	for _, atLeast := range []time.Duration{0, time.Minute} {
 		forEachVariation(t, func(h *holder) {
-			h.setNetwork(h.partitioned)
-			h.run(simulatedTTL)
-			h.wantGranted(false, h.locks...)
-			h.wantLost(ReasonExpired, h.locks...)
+			h.SetNetwork(h.Partitioned)
+			h.run(SimulatedTTL)
+			h.WantGranted(false, h.locks...)
+			h.WantLost(ReasonExpired, h.locks...)
 		}, WithAtLeast(atLeast))
 	}
 }
 
 func TestRenewalThatSucceedsAfterTheLeaseHasEndedRevivesNoLock(t *testing.T) {
 	forEachVariation(t, func(h *holder) {
-		ctx, deliver := context.WithCancel(h.ctx)
-		h.intercept("renew", func(_ *operation, apply func() fields) fields {
-			defer sleep(ctx, time.Hour)
+		ctx, deliver := context.WithCancel(h.Context())
+		h.Intercept("renew", func(_ *Operation, apply func() Fields) Fields {
+			defer func() { <-ctx.Done() }()
 			return apply()
 		})
 		h.run(5 * time.Second)
-		h.wantHeld(h.locks...)
-		h.suspend(simulatedLease - 5*time.Second)
+		h.WantHeld(h.locks...)
+		h.Suspend(SimulatedLease - 5*time.Second)
 		deliver()
 		h.run(time.Millisecond)
-		h.wantLost(ReasonExpired, h.locks...)
+		h.WantLost(ReasonExpired, h.locks...)
 	})
 }
 
 func TestEndedSessionLosesItsLockAtTheNextRenewalAndOtherLocksStayHeld(t *testing.T) {
 	forEachVariation(t, func(h *holder) {
 		for _, lock := range h.affected {
-			h.expire(lock)
+			h.Expire(lock)
 		}
-		h.runTo(h.now() + simulatedTTL/3 + lateDelay)
-		h.wantLost(ReasonSessionEnded, h.affected...)
-		h.run(simulatedTTL)
-		h.wantHeld(h.others...)
+		h.RunTo(h.Now() + SimulatedTTL/3 + lateDelay)
+		h.WantLost(ReasonSessionEnded, h.affected...)
+		h.run(SimulatedTTL)
+		h.WantHeld(h.others...)
 	})
 }
 
 func TestMaxHoldCountsFromTheGrantAndEndsTheLockBeforeTheClusterDoes(t *testing.T) {
 	forEachVariation(t, func(h *holder) {
 		h.run(8 * time.Second)
-		h.wantHeld(h.locks...)
+		h.WantHeld(h.locks...)
 		h.run(6 * time.Second)
-		h.wantGranted(false, h.locks...)
-		h.wantLost(ReasonMaxHold, h.locks...)
+		h.WantGranted(false, h.locks...)
+		h.WantLost(ReasonMaxHold, h.locks...)
 	}, WithMaxHold(14*time.Second))
 }
 
 func TestRevokedLockGetsANoticeAndIsLostInTimeAndOtherLocksStayHeld(t *testing.T) {
 	forEachVariation(t, func(h *holder) {
 		for _, lock := range h.affected {
-			h.revoke(lock, simulatedTTL)
+			h.Revoke(lock, SimulatedTTL)
 		}
-		h.run(simulatedTTL / 2)
-		h.wantHeld(h.locks...)
+		h.run(SimulatedTTL / 2)
+		h.WantHeld(h.locks...)
 		for _, lock := range h.locks {
-			wantEqual(h.T, "notice", isClosed(lock.Revoked()), slices.Contains(h.affected, lock))
+			WantEqual(h.T, "notice", IsClosed(lock.Revoked()), slices.Contains(h.affected, lock))
 		}
-		h.run(simulatedTTL / 2)
-		h.wantLost(ReasonFreed, h.affected...)
-		h.wantHeld(h.others...)
+		h.run(SimulatedTTL / 2)
+		h.WantLost(ReasonFreed, h.affected...)
+		h.WantHeld(h.others...)
 	})
 }
 
@@ -218,30 +208,30 @@ func TestLockWithoutProgressIsLostAndExpiresAndLocksWithProgressStayHeld(t *test
 			}
 			h.run(time.Second)
 		}
-		h.wantGranted(false, h.affected...)
-		h.wantLost(ReasonNoProgress, h.affected...)
-		h.wantHeld(h.others...)
+		h.WantGranted(false, h.affected...)
+		h.WantLost(ReasonNoProgress, h.affected...)
+		h.WantHeld(h.others...)
 	}, WithProgress(6*time.Second))
 }
 
 func TestMinimumHoldKeepsAReleasedLockBeyondItsTTLAndThenEnds(t *testing.T) {
 	forEachVariation(t, func(h *holder) {
-		acquiredAt := h.now()
+		acquiredAt := h.Now()
 		h.run(time.Second)
 		h.release(h.locks)
-		h.runTo(h.wait + 20*time.Second - 1)
-		h.wantGranted(true, h.locks...)
-		h.runTo(acquiredAt + 20*time.Second + time.Millisecond)
-		h.wantGranted(false, h.locks...)
+		h.RunTo(h.wait + 20*time.Second - 1)
+		h.WantGranted(true, h.locks...)
+		h.RunTo(acquiredAt + 20*time.Second + time.Millisecond)
+		h.WantGranted(false, h.locks...)
 	}, WithAtLeast(20*time.Second))
 }
 
 func TestReleasedLockBecomesFreeAndOtherLocksStayHeld(t *testing.T) {
 	forEachVariation(t, func(h *holder) {
 		h.release(h.affected)
-		h.wantGranted(false, h.affected...)
-		h.wantLost(ReasonReleased, h.affected...)
-		h.run(simulatedTTL)
-		h.wantHeld(h.others...)
+		h.WantGranted(false, h.affected...)
+		h.WantLost(ReasonReleased, h.affected...)
+		h.run(SimulatedTTL)
+		h.WantHeld(h.others...)
 	})
 }

@@ -1,0 +1,79 @@
+//go:build go1.25
+
+package holdfast_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	. "holdfast"
+)
+
+// rejectKeyAt makes the nodes in the string respond with 401, as a wiped node does.
+func rejectKeyAt(s *Simulation, nodes string) {
+	rejecting := func(o *Operation, apply func() Fields) Fields {
+		if strings.Contains(nodes, o.Node()) {
+			return Problem(401, "unauthenticated")
+		}
+		return apply()
+	}
+	s.SetNetworkAndDials(rejecting)
+}
+
+func TestNewClientSkipsANodeThatDoesNotKnowItsKey(t *testing.T) {
+	OnBothTransports(t, func(s *Simulation) {
+		rejectKeyAt(s, "a")
+		for _, lock := range s.Hold(3) {
+			WantEqual(s.T, "granted", s.IsGranted(lock), true)
+		}
+		WantEqual(s.T, "first node", s.FirstNode(), "a")
+		WantEqual(s.T, "prompt", s.Now() < time.Second/2, true)
+	})
+}
+
+func TestHolderKeepsItsLockIfItFailsOverToANodeThatDoesNotKnowItsKey(t *testing.T) {
+	OnBothTransports(t, func(s *Simulation) {
+		lock := s.MustAcquire()
+		rejectKeyAt(s, "b")
+		for i := 1; i <= 3; i++ {
+			s.Cut()
+			s.RunTo(time.Duration(i) * time.Minute)
+		}
+		WantError(s.T, lock.Err(), nil)
+	})
+}
+
+func TestRejectedKeyIsFinalIfNoOtherAddressAcceptsIt(t *testing.T) {
+	OnBothTransports(t, func(s *Simulation) {
+		rejectKeyAt(s, "abc")
+		_, err := s.Acquire(s.Context(), "x")
+		WantError(s.T, err, ErrUnauthenticated)
+		WantEqual(s.T, "prompt", s.Now() < time.Second/2, true)
+	})
+	OnBothTransports(t, func(s *Simulation) {
+		failing := func(o *Operation, _ func() Fields) Fields {
+			if o.Node() == "a" {
+				return Problem(401, "unauthenticated")
+			}
+			return Fields{"status": 502}
+		}
+		s.SetNetworkAndDials(failing)
+		_, err := s.TryAcquire(s.Context(), "x")
+		WantError(s.T, err, ErrUnauthenticated)
+	})
+}
+
+func TestRejectedKeyIsFinalIfTheOtherAddressesDoNotRespond(t *testing.T) {
+	OnBothTransports(t, func(s *Simulation) {
+		dropping := func(o *Operation, apply func() Fields) Fields {
+			if o.Node() == "a" {
+				return Problem(401, "unauthenticated")
+			}
+			return s.Partitioned(o, apply)
+		}
+		s.SetNetworkAndDials(dropping)
+		_, err := s.TryAcquire(s.Context(), "x")
+		WantError(s.T, err, ErrUnauthenticated)
+	})
+}

@@ -1,0 +1,1 @@
+"""The tests that use only the public API. Every later release must pass them unchanged."""
