@@ -1,7 +1,7 @@
 /**
  * The clients of the benchmark. To add one, write a load generator (see `Generator.ts`) and list it here.
  */
-import { go, type Program, typescript } from "../lib/Programs.ts"
+import { go, java, type Program, python, typescript } from "../lib/Programs.ts"
 import { Etcd } from "../peers/etcd/Etcd.ts"
 import type { Port } from "./Systems.ts"
 
@@ -11,7 +11,9 @@ export interface Client extends Program {
 
 const packages = {
   go: { ...go("backlog/go", "holdfast"), port: "http" },
-  typescript: { ...typescript("backlog/typescript/main.ts"), port: "http" }
+  typescript: { ...typescript("backlog/typescript/main.ts"), port: "http" },
+  python: { ...python("backlog/generator.py"), port: "http" },
+  java: { ...java("backlog/Generator.java"), port: "http" }
 } satisfies Record<string, Client>
 
 const previous = (client: Client): Client => ({ ...client, build: () => client.build("previous") })
@@ -21,6 +23,10 @@ export const clients = {
   "rpc": { ...packages.typescript, port: "rpc" },
   "previous-go": previous(packages.go),
   "previous-typescript": previous(packages.typescript),
+  "previous-python": previous(packages.python),
+  "previous-java": previous(packages.java),
+  "http": { ...go("backlog/go", "http"), port: "http" },
+  "redis-port": { ...go("backlog/go", "redis"), port: "redis" },
   "etcd-port": { ...go("backlog/go", "etcd"), port: "etcd" },
   /** Only this client runs against etcd itself. */
   "etcd": { ...go("backlog/go", "etcd"), needs: Etcd.needs, hint: Etcd.hint, port: "etcd" }

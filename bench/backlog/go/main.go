@@ -52,6 +52,8 @@ type client func(ctx context.Context, name string) (lock, error)
 var libraries = map[string]func(p plan, index int) (client, error){
 	"holdfast": connectHoldfast,
 	"etcd":     connectEtcd,
+	"http":     connectHTTP,
+	"redis":    connectRedis,
 }
 
 func millis(count int64) time.Duration { return time.Duration(count) * time.Millisecond }
