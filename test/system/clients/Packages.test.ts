@@ -27,6 +27,7 @@ const modules = [...pythonDependencies, "pytest", "ruff", "mypy"]
 const python = findPython(...modules) ?? "python3"
 const debianPython = "/usr/bin/python3"
 const fleet = join(root, "bench/standing/fleet.py")
+const backlog = join(root, "bench/backlog")
 const peers = join(root, "bench/peers")
 
 const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
@@ -35,7 +36,7 @@ const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-bu
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
 
 describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
-  const sources = ["src", "tests", join(adapters, "python"), join(peers, "python"), fleet, apiListers]
+  const sources = ["src", "tests", join(adapters, "python"), join(peers, "python"), fleet, backlog, apiListers]
   const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
   itSucceeds(
     "passes ruff",
@@ -62,7 +63,7 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
 })
 
 describe.runIf(has(go))("The Go package", () => {
-  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, peers, apiListers)
+  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, peers, backlog, apiListers)
   itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
   itSucceeds("passes go vet", vet(goPackage, join(adapters, "go")))
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
