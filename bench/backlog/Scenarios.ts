@@ -118,12 +118,12 @@ export const scenarios = {
   "one-client": { ...inGo, clients: 1 },
   "many-clients": { ...inGo, clients: 500 },
   "tls": { ...inGo, isSecure: true },
-  "pause": { ...besideEtcd, targets: targets.interruption, steadyShare: 0.5, run: pause },
+  "pause": { ...besideEtcd, targets: targets.pause, steadyShare: 0.5, run: pause },
   "overload": { ...besideEtcd, targets: targets.overload, run: overload },
   "contended": { ...burst, locks: 10, run: burstOf(burstCalls, 10) },
   "killed-leader": { ...burst, run: killLeader },
   // The sessions of the killed program expire together.
-  "killed-program": { ...burst, targets: targets.interruption, lingerMs: defaultTtlMs + 3_000, run: killProgram },
+  "killed-program": { ...burst, targets: targets.abandonedBurst, lingerMs: defaultTtlMs + 3_000, run: killProgram },
   // The Go client has a session for each lock, which it renews once per second at this TTL.
   "renewals": { ...inGo, targets: targets.renewals, ttlMs: 3_000, steadyShare: 0, run: addHolders }
 } satisfies Record<string, Scenario>

@@ -75,18 +75,20 @@ const always: Targets = {
 
 const recoversWithin = (seconds: number): Targets => ({
   ...always,
-  "no call of a bystander fails": ({ bystandersFailed }) => bystandersFailed === 0,
   "a bystander's acquire takes under 1 s at p99": ({ bystanderP99Ms }) => bystanderP99Ms < 1_000,
   [`normal latency within ${seconds} s`]: (figures) => (figures.recoverySeconds ?? Infinity) <= seconds
 })
 
-const noFailure: Targets = { "no call without a deadline fails": ({ failed }) => failed === 0 }
+const noBystanderFailure: Targets = { "no call of a bystander fails": ({ bystandersFailed }) => bystandersFailed === 0 }
+const noFailure: Targets = { ...noBystanderFailure, "no call without a deadline fails": ({ failed }) => failed === 0 }
 const goodput: Targets = { "half of the capacity succeeds": ({ shareOfCapacity }) => (shareOfCapacity ?? 0) >= 0.5 }
 
 export const targets = {
   burst: { ...recoversWithin(10), ...goodput, ...noFailure },
-  interruption: { ...recoversWithin(20), ...noFailure },
-  overload: { ...recoversWithin(10), ...goodput },
+  // A release has its own timeout, which a pause can outlast.
+  pause: recoversWithin(20),
+  abandonedBurst: { ...recoversWithin(20), ...noFailure },
+  overload: { ...recoversWithin(10), ...goodput, ...noBystanderFailure },
   // A bystander's acquire may need a new session too.
   renewals: { ...always, "new sessions are rejected": ({ failed }) => failed > 0 }
 } satisfies Record<string, Targets>

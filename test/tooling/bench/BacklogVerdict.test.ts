@@ -20,7 +20,7 @@ describe("The targets of the backlog benchmark", () => {
 
   it.each<[keyof typeof targets, Partial<Figures>]>([
     ["burst", {}],
-    ["interruption", { shareOfCapacity: null, recoverySeconds: 20 }],
+    ["pause", { failed: 1, shareOfCapacity: null, recoverySeconds: 20 }],
     ["overload", { failed: 1_000 }],
     ["renewals", { failed: 1, bystandersFailed: 1, shareOfCapacity: null, recoverySeconds: null }]
   ])("%s passes with %o", (kind, change) => {
@@ -36,8 +36,8 @@ describe("The targets of the backlog benchmark", () => {
     ["burst", { placesLost: 1 }, "no bystander loses its place"],
     ["burst", { bystanderP99Ms: 1_000 }, "a bystander's acquire takes under 1 s at p99"],
     ["burst", { bystanderP99Ms: Number.NaN }, "a bystander's acquire takes under 1 s at p99"],
-    ["interruption", { recoverySeconds: 20.1 }, "normal latency within 20 s"],
-    ["interruption", { elections: 1 }, "no election without a fault"],
+    ["pause", { recoverySeconds: 20.1 }, "normal latency within 20 s"],
+    ["abandonedBurst", { elections: 1 }, "no election without a fault"],
     ["overload", { shareOfCapacity: null }, "half of the capacity succeeds"],
     ["overload", { recoverySeconds: 10.1 }, "normal latency within 10 s"],
     ["overload", { livenessFailures: 1 }, "/healthz responds"],
