@@ -136,6 +136,9 @@ export interface LockTable {
   readonly session: (session: SessionHash, now: number) => SessionDetail | null
   /** Returns the queue position of a session and owner, or null if that owner is not waiting. */
   readonly place: (name: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
+  /** Whether the client has acknowledged the outcome of this request, so that any further attempt is stale. */
+  readonly isAcknowledged: (session: SessionHash, seq: number) => boolean
+  readonly hasClaim: (name: LockName, session: SessionHash, owner: Owner) => boolean
   /** The number of waiters that a new acquire would queue behind; 0 if the owner already holds or waits. */
   readonly waitersAhead: (name: LockName, session: SessionHash, owner: Owner) => number
   /** The approximate number of records in the result of a query. */
@@ -268,6 +271,8 @@ const readsOf = (state: () => LockState) =>
     renewalSlack: (session) => LockReader.renewalSlack(state(), session),
     check: (name, token) => LockReader.check(state(), name, token),
     place: (name, session, owner, now) => LockReader.place(state(), name, session, owner, now),
+    isAcknowledged: (session, seq) => state().sessions.get(session)?.memory?.isAcknowledged(seq) === true,
+    hasClaim: (name, session, owner) => LockReader.claim(state(), name, session, owner) !== null,
     waitersAhead: (name, session, owner) => LockReader.waitersAhead(state(), name, session, owner),
     keys: (names, now) => lockKeys(state(), names, now),
     readKeys: (txn) => readKeys(state(), txn),

@@ -90,6 +90,10 @@ export class SessionDedup {
     return this.#outcomes.get(seq) ?? (this.#outcomes.size < outcomesMax ? undefined : "Full")
   }
 
+  isAcknowledged(seq: number): boolean {
+    return seq <= this.#seqDone
+  }
+
   has(seq: number | undefined): boolean {
     return seq !== undefined && this.#outcomes.has(seq)
   }

@@ -52,6 +52,8 @@ export class LockStore extends Context.Service<LockStore, {
   readonly answer: (query: LockQuery.LockQuery, now: number) => LockQuery.LockQueryResult
   /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
+  readonly isAcknowledged: LockTable["isAcknowledged"]
+  readonly hasClaim: LockTable["hasClaim"]
   readonly waitersAhead: LockTable["waitersAhead"]
   readonly readSize: LockTable["readSize"]
   readonly isSmallRange: LockTable["isSmallRange"]
@@ -143,6 +145,8 @@ export class LockStore extends Context.Service<LockStore, {
 const figuresOf = (table: () => LockTable) => ({
   nextDeadline: () => table().nextDeadline(),
   renewalSlack: (session: SessionHash) => table().renewalSlack(session),
+  isAcknowledged: (session: SessionHash, seq: number) => table().isAcknowledged(session, seq),
+  hasClaim: (lock: LockName, session: SessionHash, owner: Owner) => table().hasClaim(lock, session, owner),
   hasSessions: () => table().hasSessions,
   heldBackMillis: () => table().heldBackMillis,
   totals: () => table().totals(),

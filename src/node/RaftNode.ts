@@ -31,6 +31,8 @@ import type { AdminOutcome, AdminRequest } from "../transport/AdminRequest.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { timeoutsFor } from "../transport/Timeouts.ts"
 import { Transport } from "../transport/Transport.ts"
+import type { Sender } from "./admission/Flow.ts"
+import { WindowSize } from "./admission/Window.ts"
 import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
@@ -75,21 +77,20 @@ export class RaftNode extends Context.Service<RaftNode, {
    * Proposes a command and waits for its reply. `waitMillis` extends the usual request timeout. Interruption ends the
    * wait but not the command.
    */
-  readonly submit: (command: Request, waitMillis?: number) => Effect.Effect<LockReply, RequestFailed>
+  readonly submit: (command: Request, waitMillis?: number, sender?: Sender) => Effect.Effect<LockReply, RequestFailed>
   /**
    * Like `submit`, but with a callback instead of a fiber. The `settle` callback is called once with the outcome; if
    * the node is overloaded, the call is synchronous. `parent` is the parent span for tracing. `isPrompt` exempts a
    * renewal from the routine pace.
-   *
-   * Returns a function that discards the outcome. That function does not cancel the command.
    */
   readonly propose: (
     commandOf: (request: RequestId) => Request,
     waitMillis: number,
     settle: (outcome: Outcome) => void,
     parent?: Tracer.AnySpan,
-    isPrompt?: boolean
-  ) => () => void
+    isPrompt?: boolean,
+    sender?: Sender
+  ) => Submitter.StopWaiting
   /** Calls the listener after each batch of settled requests. Returns an unsubscribe function. */
   readonly onSettled: (listener: () => void) => () => void
   /**
@@ -98,7 +99,7 @@ export class RaftNode extends Context.Service<RaftNode, {
    */
   readonly onNotice: (listener: (session: SessionHash) => void) => () => void
   /** A linearizable read. */
-  readonly query: (query: LockQuery) => Effect.Effect<LockQueryResult, RequestFailed>
+  readonly query: (query: LockQuery, sender?: Sender) => Effect.Effect<LockQueryResult, RequestFailed>
   /** A read of this node's applied state, which may be stale. */
   readonly queryStale: (query: LockQuery) => Effect.Effect<LockQueryResult>
   /** Whether the applied state may be used to serve clients. */
@@ -166,7 +167,7 @@ const start = Effect.gen(function*() {
   const recovered = yield* Recovery.restore
   yield* ClusterKeyStartupCheck.check((yield* LockStore).access(), recovered.entries)
   const replica = yield* makeReplica(yield* initialState(recovered), recovered.snapshot)
-  const { administration, applier, env, inbox, lockStore, memoryQuota, requests, router } = replica
+  const { administration, applier, env, lockStore, memoryQuota, router } = replica
   const state = () => replica.state
   replica.electionTimer.start(replica.state)
 
@@ -191,7 +192,7 @@ const start = Effect.gen(function*() {
     Effect.suspend(() => roles.pollUnsafe() === undefined ? step : Effect.void)
   // After a failed start, such as on a port that is in use, the check would give the node time to hold an election.
   yield* Effect.addFinalizer(() => hasRun ? unlessFailed(replica.lostFiles.beforeShutdown(wakeWriter)) : Effect.void)
-  const submitter = yield* Submitter.make(env, requests, lockStore, inbox)
+  const submitter = yield* Submitter.make(replica)
   const operations = makeOperations(replica, submitter, processId)
   const accessTable = yield* LatestAccessTable.make(
     lockStore.access,
@@ -215,20 +216,20 @@ const makeOperations = (
   const nextRequest = Effect.sync(newRequestId)
   return {
     nextRequest,
-    submit: (command, waitMillis = 0) => {
+    submit: (command, waitMillis = 0, sender) => {
       const run = (parent?: Tracer.AnySpan) =>
-        submitter.run<LockReply>(command.request, { command }, waitMillis, parent)
+        submitter.run<LockReply>(command.request, { command }, waitMillis, parent, sender)
       if (env.traces === null) return run()
       return Effect.flatMap(Effect.serviceOption(Tracer.ParentSpan), (parent) => run(Option.getOrUndefined(parent)))
     },
-    propose: (commandOf, waitMillis, settle, parent, isPrompt) => {
+    propose: (commandOf, waitMillis, settle, parent, isPrompt, sender) => {
       const command = commandOf(newRequestId())
       const operation = isPrompt ? { command, isPrompt } : { command }
-      return submitter.start(command.request, operation, waitMillis, settle, parent)
+      return submitter.start(command.request, operation, waitMillis, settle, parent, sender)
     },
     onSettled: (listener) => replica.requests.onSettled(listener),
     onNotice: (listener) => applier.onNotice(listener),
-    query: (query) => Effect.flatMap(nextRequest, (request) => submitter.run<LockQueryResult>(request, { query }, 0)),
+    query: (query, sender) => Effect.suspend(() => submitter.run(newRequestId(), { query }, 0, undefined, sender)),
     queryStale: (query) => Effect.sync(() => lockStore.answer(query, applier.time)),
     freshness,
     isDiverged: () => repair.isDiverged,
@@ -302,8 +303,9 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
     snapshotStore: yield* SnapshotStore,
     versionStore: yield* PeerVersionStore
   }
-  const [memoryLimit, startupCorruption, unpacedMax] = [yield* MemoryLimit, yield* StartupCorruption, yield* UnpacedMax]
-  return ReplicaAssembly.make({ env, inbox, ...stores, memoryLimit, startupCorruption, unpacedMax }, state, snapshot)
+  const limits = { memoryLimit: yield* MemoryLimit, unpacedMax: yield* UnpacedMax, windowSize: yield* WindowSize }
+  const startupCorruption = yield* StartupCorruption
+  return ReplicaAssembly.make({ env, inbox, ...stores, ...limits, startupCorruption }, state, snapshot)
 })
 
 const openTransport = Effect.fnUntraced(

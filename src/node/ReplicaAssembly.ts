@@ -8,6 +8,8 @@ import type { LogStore } from "../storage/LogStore.ts"
 import type { PeerVersionStore } from "../storage/PeerVersionStore.ts"
 import type { SnapshotStore } from "../storage/SnapshotStore.ts"
 import { Administration } from "./Administration.ts"
+import { AdmissionControl, queueBytesFor } from "./admission/AdmissionControl.ts"
+import { defaultWindowSize, type WindowSize } from "./admission/Window.ts"
 import { Applier } from "./Applier.ts"
 import { Comparison } from "./comparison/Comparison.ts"
 import { Repair } from "./comparison/Repair.ts"
@@ -55,6 +57,7 @@ export interface ReplicaOptions {
   readonly startupCorruption?: StartupCorruption | null
   /** The number of entries with only renewals that a leader appends before it paces them. */
   readonly unpacedMax?: number
+  readonly windowSize?: WindowSize
 }
 
 export interface Replica extends ReplicaOptions {
@@ -82,6 +85,7 @@ export interface Replica extends ReplicaOptions {
   readonly probes: LeaderProbes
   readonly freshness: Freshness
 
+  readonly admissionControl: AdmissionControl
   readonly requests: Requests
   readonly router: Router
   readonly renewalMerger: RenewalMerger
@@ -112,7 +116,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
   const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
-  const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax })
+  const { admissionControl, requests } = makeRequests(options, leaderTracker, (): number => applier.time)
   const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
   const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
@@ -146,6 +150,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     applier,
     probes,
     freshness,
+    admissionControl,
     requests,
     router: new Router({ ...common, leaderTracker, memberVersions, memoryQuota, requests }),
     renewalMerger: new RenewalMerger(requests, new RenewalPace(env.now, lockStore, options.unpacedMax)),
@@ -159,7 +164,22 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   return replica
 }
 
-/** The maximum number of pending requests. Further requests fail immediately with `overloaded`. */
+const makeRequests = (options: ReplicaOptions, leaderTracker: LeaderTracker, replicatedTime: () => number) => {
+  const { env: { config, now }, lockStore, memoryLimit, windowSize = defaultWindowSize } = options
+  const admissionControl = new AdmissionControl({
+    leaderTracker,
+    leaderWaitMillis: config.timings.leaderWaitMillis,
+    lockStore,
+    now,
+    queueBytesMax: queueBytesFor(memoryLimit),
+    replicatedTime,
+    size: windowSize
+  })
+  const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax, progress: admissionControl })
+  return { admissionControl, requests }
+}
+
+/** The maximum number of pending requests, which only waiters can reach. Further requests fail with `overloaded`. */
 const requestsMax = 200_000
 /** The maximum total size of the lock values in pending requests. */
 const requestBytesMax = 64 * 1024 * 1024

@@ -43,7 +43,10 @@ const make = Effect.gen(function*() {
     const command = commandOf(RequestId.make(`test/${requests += 1}`))
     waiting.set(command.request, settle)
     apply([table.prepareForLog(command, access.requiresAuthentication)])
-    return () => waiting.delete(command.request)
+    return () => {
+      waiting.delete(command.request)
+      return false
+    }
   }
   const query: RaftNode["Service"]["queryStale"] = (query) =>
     Effect.sync(() => {

@@ -10,6 +10,7 @@ import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Group, Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
 import * as FairScheduler from "../../src/net/FairScheduler.ts"
+import { Intake } from "../../src/net/Intake.ts"
 import { batchDecoder } from "../../src/ports/rpc/BatchSchema.ts"
 import type { StartBatch } from "../../src/ports/rpc/ClientStreams.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
@@ -25,9 +26,11 @@ class Pace {
     this.#started += count
     this.most = Math.max(this.most, this.#started)
   }
-  readonly turn = Effect.sync(() => {
-    this.#started = 0
-  })
+  readonly takeTurn = (resume: () => void): void =>
+    void setImmediate(() => {
+      this.#started = 0
+      resume()
+    })
 }
 
 const limits = { handshakeMillisMax: 1e4, idleMillisMax: 1e4, requestsMax: 1e5, unreadBytesMax: 1e9 }
@@ -39,7 +42,8 @@ const socketOf = (pace: Pace) =>
 /** A connection whose `effect/rpc` parser returns `requests` for every chunk. */
 const rpcConnection = (pace: Pace, requests: ReadonlyArray<unknown> = []) => {
   const serialization = { makeUnsafe: () => ({ encode: () => undefined, decode: () => requests }) } as never
-  return new RpcConnection(socketOf(pace), { limits, serialization, traffic: makeTraffic(), turn: pace.turn })
+  const intake = new Intake(pace.takeTurn, () => 0)
+  return new RpcConnection(socketOf(pace), { limits, serialization, traffic: makeTraffic(), intake })
 }
 
 const ping = (id: number): Operation => ({ _tag: "Ping", id })

@@ -5,6 +5,7 @@ import { Queue } from "effect"
 import type { Totals } from "../../lock/LockView.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, membersOf } from "../../raft/RaftState.ts"
+import type { AdmissionReadings } from "../admission/AdmissionControl.ts"
 import { inboxLengthMax } from "../Inbox.ts"
 import { type NodeStatus, statusOf } from "../NodeStatus.ts"
 import type { Replica } from "../ReplicaAssembly.ts"
@@ -30,6 +31,7 @@ export interface Readings {
   readonly peers: ReadonlyArray<PeerReading>
   readonly inboxLength: number
   readonly inboxLengthMax: number
+  readonly admission: AdmissionReadings
   readonly requestsPending: number
   /** The number of commands rejected because memory was full. */
   readonly refusals: number
@@ -58,6 +60,7 @@ export const readingsOf = (replica: Replica): Readings => {
     })),
     inboxLength: Queue.sizeUnsafe(inbox),
     inboxLengthMax,
+    admission: replica.admissionControl.readings,
     requestsPending: requests.size,
     refusals: replica.memoryQuota.rejections,
     snapshotBytes: snapshotStore.latest()?.bytes ?? 0

@@ -6,10 +6,9 @@
  * commit.
  */
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
-import type { KeyTxn } from "../../lock/keys/EtcdTxnSchemas.ts"
-import type { TransactStep } from "../../lock/LockCommand.ts"
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
+import { acquireIn, isNewWork, priorityOf } from "../admission/Priority.ts"
 import type { Answer, Command, Query, Reply } from "../Command.ts"
 import type { RequestTrace } from "../tracing/RequestTraces.ts"
 
@@ -36,7 +35,7 @@ export interface Pending {
   readonly targetTerm?: Term | undefined
   /** The arrival time and the deadline, on the monotonic clock. */
   readonly receivedAtMillis: number
-  readonly deadlineMillis: number
+  deadlineMillis: number
   readonly settle: (outcome: Outcome) => void
   /** Set if this node traces the request. */
   readonly trace: RequestTrace | undefined
@@ -72,42 +71,32 @@ export const makePending = (
   isQueued: false
 })
 
-/** The share of the request table, the inbox and the leader's uncommitted log that any request may use. */
+/** The share of the request table and of the leader's uncommitted log that any request may use. */
 const unreservedShare = 7 / 8
 
 /**
- * How much of a capacity a request may use. The rest is reserved for requests that keep or free locks, so an overloaded
- * node rejects acquires first.
+ * How much of a capacity a request may use. The rest is reserved for requests that keep or free locks, because
+ * admission control limits neither the waiters of locks nor the size of values.
  */
 export const capacityFor = ({ operation }: Pending, capacity: number): number =>
-  mayUseReserve(operation) ? capacity : capacity * unreservedShare
+  isNewWork(priorityOf(operation)) ? capacity * unreservedShare : capacity
 
-const mayUseReserve = (operation: Operation): boolean => {
-  // Renewals may be waiting for this query.
-  if ("query" in operation) return operation.query._tag === "AccessChanges"
-  const { command } = operation
-  if (command._tag === "Transact") return acquiresNothing(command)
-  if (command._tag === "KeyTxn") return onlyDeletes(command.txn)
-  return command._tag === "TransactBatch" ? command.steps.every(acquiresNothing) : keepingOrFreeing.has(command._tag)
+/** Observes the local requests that are in progress: those in the table that are not waiting in a lock's queue. */
+export interface Progress {
+  readonly started: (pending: Pending) => void
+  readonly finished: (pending: Pending, isDecided: boolean) => void
 }
-
-const acquiresNothing = ({ changes }: TransactStep): boolean => changes.every(({ _tag }) => _tag !== "Take")
-
-const onlyDeletes = ({ failure, success }: KeyTxn): boolean => {
-  const writes = [...success, ...failure].filter(({ _tag }) => _tag !== "Get")
-  return writes.length > 0 && writes.every(({ _tag }) => _tag === "Delete")
-}
-
-const keepingOrFreeing: ReadonlySet<Command["_tag"]> = new Set(["RenewSession", "Release", "EndSession", "Abandon"])
 
 export class Requests {
   readonly #table = new ShortLivedMap<string, Pending>()
   readonly #listeners = new Set<() => void>()
   readonly #countMax: number
   readonly #bytesMax: number
+  readonly #progress: Progress | undefined
   #bytes = 0
 
-  constructor(options: { readonly countMax: number; readonly bytesMax: number }) {
+  constructor(options: { readonly countMax: number; readonly bytesMax: number; readonly progress?: Progress }) {
+    this.#progress = options.progress
     this.#countMax = options.countMax
     this.#bytesMax = options.bytesMax
   }
@@ -123,6 +112,7 @@ export class Requests {
     if (isFull || this.#table.has(pending.request)) return false
     this.#table.set(pending.request, pending)
     this.#bytes = bytes
+    if (pending.origin === null) this.#progress?.started(pending)
     return true
   }
 
@@ -138,8 +128,7 @@ export class Requests {
   /** Whether a local request received at or before `millis` is still unsettled and not waiting for a lock. */
   hasUnsettledFrom(millis: number): boolean {
     for (const { isQueued, origin, receivedAtMillis } of this.#table.values()) {
-      if (receivedAtMillis > millis) return false
-      if (origin === null && !isQueued) return true
+      if (origin === null && !isQueued && receivedAtMillis <= millis) return true
     }
     return false
   }
@@ -150,13 +139,15 @@ export class Requests {
   }
 
   settle(request: string, reply: Reply | Answer): void {
-    this.#take(request)?.settle({ reply })
+    this.#take(request, true)?.settle({ reply })
   }
 
   /** Marks a request as waiting in a lock's queue. A later log entry will settle the request. */
   markQueued(request: string): void {
     const pending = this.#table.get(request)
-    if (pending) pending.isQueued = true
+    if (pending === undefined) return
+    this.#finish(pending, true)
+    pending.isQueued = true
   }
 
   /** Calls the listener on each `notifySettled`. Returns an unsubscribe function. */
@@ -244,12 +235,17 @@ export class Requests {
     return false
   }
 
-  #take(request: string): Pending | undefined {
+  #take(request: string, isDecided = false): Pending | undefined {
     const pending = this.#table.get(request)
     if (pending === undefined) return undefined
     this.#table.delete(request)
     this.#bytes -= valueBytesOf(pending)
+    this.#finish(pending, isDecided)
     return pending
+  }
+
+  #finish(pending: Pending, isDecided: boolean): void {
+    if (pending.origin === null && !pending.isQueued) this.#progress?.finished(pending, isDecided)
   }
 
   #fail(pending: Pending, failure: Failure): void {
@@ -262,8 +258,7 @@ export class Requests {
 export const forwardedDeadline = (operation: Operation, nowMillis: number): number =>
   nowMillis + forwardedTimeoutMillis + waitMillisOf(operation)
 
-const waitMillisOf = (operation: Operation): number =>
-  "command" in operation && operation.command._tag === "Acquire" ? operation.command.waitMs : 0
+export const waitMillisOf = (operation: Operation): number => acquireIn(operation)?.waitMs ?? 0
 
 const forwardedTimeoutMillis = 3_600_000
 

@@ -25,6 +25,9 @@ export const routineSlackMillisMin = 2_000
 export const unpacedMax = 10
 export const UnpacedMax = Context.Reference<number>("node/requests/UnpacedMax", { defaultValue: () => unpacedMax })
 
+/** A batch of this size is due at once. Its renewals occupy the admission window, which must have room for more. */
+export const batchSizeMax = 120
+
 export type Leases = Pick<LockStore["Service"], "renewalSlack">
 
 export class RenewalPace {
@@ -33,6 +36,7 @@ export class RenewalPace {
   readonly #prompt: TokenBucket
   readonly #routine: TokenBucket
   #dueAtMillis = Infinity
+  #size = 0
 
   constructor(now: () => number, leases: Leases, tokensMax = unpacedMax) {
     this.#now = now
@@ -53,7 +57,8 @@ export class RenewalPace {
   /** Adds a renewal to the current batch. */
   add(pending: Pending): void {
     const bucket = this.#isRoutine(pending) ? this.#routine : this.#prompt
-    this.#dueAtMillis = Math.min(this.#dueAtMillis, bucket.nextAtMillis)
+    this.#size += 1
+    this.#dueAtMillis = Math.min(this.#dueAtMillis, this.#size < batchSizeMax ? bucket.nextAtMillis : this.#now())
   }
 
   /** Ends a batch that has a log entry of its own. */
@@ -67,6 +72,7 @@ export class RenewalPace {
   /** Ends a batch that shares the log entry of another request, and so needs no token. */
   clear(): void {
     this.#dueAtMillis = Infinity
+    this.#size = 0
   }
 
   #isRoutine({ operation }: Pending): boolean {

@@ -1,19 +1,14 @@
 /**
- * Submits the requests of this node's own callers to the inbox. Each request gets exactly one outcome, which is
- * `overloaded` if the inbox or the request table is full.
+ * Submits the requests of this node's own callers to the inbox, through admission control. Each request gets exactly
+ * one outcome.
  */
 import { Effect, Queue, type Scope, type Tracer } from "effect"
+import type { AdmissionControl } from "../admission/AdmissionControl.ts"
+import type { Sender } from "../admission/Flow.ts"
 import type { Answer, Reply } from "../Command.ts"
 import type { Environment } from "../Environment.ts"
 import { RequestFailed } from "../NodeErrors.ts"
-import {
-  capacityFor,
-  makePending,
-  type Operation,
-  type Outcome,
-  type Pending,
-  type Requests
-} from "./PendingRequests.ts"
+import { makePending, type Operation, type Outcome, type Pending, type Requests } from "./PendingRequests.ts"
 import * as RenewalBatcher from "./RenewalBatcher.ts"
 import type { Leases } from "./RenewalPace.ts"
 
@@ -23,58 +18,76 @@ export interface Submitted {
   readonly pending: Pending
 }
 
+/**
+ * Stops waiting for an outcome. Returns true if the request was still queued for admission and has been dropped, which
+ * a detached acquire never is.
+ */
+export type StopWaiting = (isDetached?: boolean) => boolean
+
 /** `waitMillis` extends the request timeout. `parent` is the parent of the request's spans. */
 export interface Submitter {
-  /** Calls `settle` once with the outcome. Returns a function that discards the outcome. */
+  /** Calls `settle` once with the outcome. */
   readonly start: (
     request: string,
     operation: Operation,
     waitMillis: number,
     settle: (outcome: Outcome) => void,
-    parent?: Tracer.AnySpan
-  ) => () => void
+    parent?: Tracer.AnySpan,
+    sender?: Sender
+  ) => StopWaiting
   /** Waits for the outcome. Interruption ends the wait but not the request. */
   readonly run: <A extends Reply | Answer>(
     request: string,
     operation: Operation,
     waitMillis: number,
-    parent?: Tracer.AnySpan
+    parent?: Tracer.AnySpan,
+    sender?: Sender
   ) => Effect.Effect<A, RequestFailed>
 }
 
+interface Dependencies {
+  readonly admissionControl: AdmissionControl
+  readonly env: Environment
+  readonly inbox: Queue.Enqueue<Submitted>
+  readonly lockStore: Leases
+  readonly requests: Requests
+}
+
 export const make = Effect.fnUntraced(function*(
-  { now, traces }: Environment,
-  requests: Requests,
-  leases: Leases,
-  inbox: Queue.Enqueue<Submitted>
+  { admissionControl, env: { fibers, now, traces }, inbox, lockStore, requests }: Dependencies
 ): Effect.fn.Return<Submitter, never, Scope.Scope> {
-  const submitInBatch = yield* RenewalBatcher.make(leases, (pending) => {
+  const submitInBatch = yield* RenewalBatcher.make(lockStore, (pending) => {
     // While the batcher held the request, it may have been sent or settled.
     if (!requests.isUnsent(pending)) return
-    const hasCapacity = inbox.messages.length < capacityFor(pending, inbox.capacity)
-    if (hasCapacity && Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
+    if (Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
     requests.remove(pending.request)
     pending.settle({ failure: "overloaded" })
   })
+  const submit = (pending: Pending) =>
+    requests.add(pending) ? submitInBatch(pending) : pending.settle({ failure: "overloaded" })
+  yield* fibers.forkScoped(admissionControl.run(submit))
 
-  const start: Submitter["start"] = (request, operation, waitMillis, onOutcome, parent) => {
+  const start: Submitter["start"] = (request, operation, waitMillis, onOutcome, parent, sender) => {
     const nowMillis = now()
     const trace = traces?.of(parent)
-    const settle = trace === undefined ? onOutcome : (outcome: Outcome) => {
-      traces?.settled(trace, outcome)
+    let isAwaited = true
+    const settle = (outcome: Outcome) => {
+      if (!isAwaited) return
+      if (trace !== undefined) traces?.settled(trace, outcome)
       onOutcome(outcome)
     }
     const deadlineMillis = nowMillis + waitMillis + requestTimeoutMillis
     const pending = makePending({ request, operation, origin: null, trace, deadlineMillis, settle }, nowMillis)
-    if (requests.add(pending)) submitInBatch(pending)
-    else pending.settle({ failure: "overloaded" })
-    return () => {
+    if (admissionControl.offer(pending, sender)) submit(pending)
+    return (isDetached = false) => {
+      isAwaited = false
       requests.remove(request)
       traces?.ended(trace, "hung up")
+      return admissionControl.cancel(pending, isDetached)
     }
   }
 
-  const run: Submitter["run"] = (request, operation, waitMillis, parent) =>
+  const run: Submitter["run"] = (request, operation, waitMillis, parent, sender) =>
     Effect.callback((resume) => {
       const settle = (outcome: Outcome) =>
         resume(
@@ -82,7 +95,8 @@ export const make = Effect.fnUntraced(function*(
             ? Effect.succeed(outcome.reply as never)
             : Effect.fail(new RequestFailed({ reason: outcome.failure }))
         )
-      return Effect.sync(start(request, operation, waitMillis, settle, parent))
+      const stopWaiting = start(request, operation, waitMillis, settle, parent, sender)
+      return Effect.sync(() => void stopWaiting(true))
     })
 
   return { start, run }

@@ -84,17 +84,17 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
   const methods = yield* makeMethods(status, (effect) => void run(effect))
   const nodeBudgets = makeBudgets()
   const dispatcherFor = (connection: Connection): Dispatch => {
-    const own = makeBudgets(nodeBudgets)
-    const scanSlot = new FifoSemaphore(1)
-    const { identity } = connection
+    const [own, scanSlot] = [makeBudgets(nodeBudgets), new FifoSemaphore(1)]
+    const { caller: { flow }, identity } = connection
     return (stream, headers) => {
       const path = headers[":path"] ?? ""
       const name = path.slice(path.lastIndexOf(".") + 1).slice(0, 100)
       const method = methods.get(path)
       const messageBytesMax = method?.kind === "public" ? publicMessageBytesMax : limits.bodyBytesMax
       const call = new Call(stream, { buffers: own.buffers, messageBytesMax, pacer })
+      const agent = boundedAgent(headers["user-agent"])
       const client: Client = {
-        caller: { needsKey: noUser, agent: boundedAgent(headers["user-agent"]), ...callerOf(identity, keyIn(headers)) },
+        caller: { agent, flow, needsKey: noUser, ...callerOf(identity, keyIn(headers)) },
         label: labelOf(headers["user-agent"], identity.from, limits.labelBytesMax),
         timeoutMillis: timeoutIn(headers["grpc-timeout"]),
         isEncrypted: identity.isEncrypted,

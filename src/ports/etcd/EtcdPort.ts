@@ -8,6 +8,7 @@ import type { Socket } from "node:net"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
+import { Flow } from "../../node/admission/Flow.ts"
 import { callerOf } from "../../server/access/Caller.ts"
 import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
@@ -44,7 +45,7 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
     // Until a call is authenticated, the connection may be evicted near the connection limit.
     setUnauthenticated(true)
     const identity = identityOf(socket)
-    const connection = { identity, setUnauthenticated, caller: callerOf(identity, null) }
+    const connection = { identity, setUnauthenticated, caller: { flow: new Flow(), ...callerOf(identity, null) } }
     const dispatch = dispatcherFor(connection)
     const registration = registry?.add("etcd", connection)
     socket.once("close", () => registration?.close())

@@ -9,6 +9,7 @@ import { parse } from "../../access/AccessKeyFormat.ts"
 import { Authentication, cookieName, keyHeader } from "../../api/Authentication.ts"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
+import { Flow } from "../../node/admission/Flow.ts"
 import { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { Logins } from "../../server/access/BrowserLogins.ts"
 import {
@@ -66,7 +67,9 @@ const makeAuthenticate = Effect.gen(function*() {
         : Effect.flatMap(keyOf(cookie), (key) => identify(request, key ?? sent))
       return Effect.flatMapEager(identified, (caller) => {
         // Dashboards, monitors and other nodes only read.
-        if (request.method === "POST" && request.url.startsWith("/v1/")) clients?.recordHttpRequest(caller)
+        const isClient = request.method === "POST" && request.url.startsWith("/v1/")
+        // A connection has only one request at a time, unless it pipelines.
+        caller.flow = isClient ? clients?.recordHttpRequest(caller) : new Flow()
         return Effect.provideService(handle, CurrentCaller, caller)
       })
     })

@@ -10,6 +10,7 @@ import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLim
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { identityOf, plainHost } from "../../net/TlsIdentity.ts"
+import { Flow } from "../../node/admission/Flow.ts"
 import { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { callerOf, credentialIn, makeCallerOf } from "../../server/access/Caller.ts"
 import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
@@ -78,7 +79,7 @@ const serve = Effect.fnUntraced(
     const { failover, guard, traffic } = shared
     const pull = yield* readSocket(socket)
     const local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 }
-    const client = makeClient(id, local, callerOf(identityOf(socket), null))
+    const client = makeClient(id, local, { flow: new Flow(), ...callerOf(identityOf(socket), null) })
     yield* guard.catchUpFor(client.caller)
     const first = yield* limiter.idle.during(socket, pull)
     const { connection, dispatcher: { subscriptions } } = makeConnection(shared, limiter, socket, client)
@@ -139,7 +140,7 @@ const makeAuthenticate = Effect.gen(function*() {
   const callerOf = yield* makeCallerOf
   return Effect.fnUntraced(function*(client: Client, socket: Socket, password: string) {
     const credential = credentialIn(password)
-    const caller = callerOf(identityOf(socket), credential)
+    const caller = { flow: client.caller.flow, ...callerOf(identityOf(socket), credential) }
     if (credential !== null) {
       yield* Effect.mapError(guard.catchUpFor(caller), ({ _tag, detail }) => new Rejection("CLUSTERDOWN", _tag, detail))
     }

@@ -68,6 +68,7 @@ const make = Effect.gen(function*() {
     const stream = yield* add({ caller, encoding: encodings[version], send, ended })
     yield* Effect.addFinalizer(() =>
       Effect.sync(() => {
+        caller.flow?.close("detached")
         for (const cancel of stream.takeInFlight()) cancel("detached")
       })
     )

@@ -13,7 +13,9 @@ import { BoundedWriter } from "../../net/BoundedWriter.ts"
 import { type ClientMemory, ConnectionBuffers } from "../../net/ClientMemory.ts"
 import { closeGracefully } from "../../net/ConnectionLimiter.ts"
 import type { FramingError } from "../../net/Framing.ts"
+import type { Intake, Pace } from "../../net/Intake.ts"
 import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
+import { Flow } from "../../node/admission/Flow.ts"
 import { type Caller, callerOf, type Credential, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import type { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import type { CheckedGroup } from "./BatchSchema.ts"
@@ -35,8 +37,7 @@ export interface RpcConnectionOptions {
   readonly memory?: ClientMemory | null
   readonly serialization: RpcSerialization.RpcSerialization["Service"]
   readonly traffic: Traffic
-  /** Yields to the other clients that have pending requests. */
-  readonly turn: Effect.Effect<void>
+  readonly intake: Intake
 }
 
 /** The frame size limit. It far exceeds any valid request, but keeps many clients together from exhausting memory. */
@@ -52,14 +53,14 @@ export class RpcConnection {
   readonly #buffers: ConnectionBuffers | null
   readonly #options: RpcConnectionOptions
   readonly #identity: TlsIdentity
+  readonly #flow = new Flow({ resends: true })
+  readonly #pace: Pace
   #lazyParser: RpcSerialization.Parser | null = null
   #credential: Credential | null = null
   #isUnauthorized = false
   #requestsInFlight = 0
   /** Bytes received since the last complete `effect/rpc` message. */
   #partialBytes = 0
-  /** The number of requests or operations started since this connection last yielded to other clients. */
-  #startedInTurn = 0
   /** Whether a message has arrived since the last idle check. */
   #isActive = false
 
@@ -67,6 +68,7 @@ export class RpcConnection {
     this.#net = net
     this.#writer = new BoundedWriter(net, options.limits.unreadBytesMax)
     this.#options = options
+    this.#pace = options.intake.connect()
     this.#identity = identityOf(net)
     this.#buffers = options.memory ? new ConnectionBuffers(options.memory, net, () => this.#writer.unreadBytes) : null
   }
@@ -132,7 +134,7 @@ export class RpcConnection {
   }
 
   get caller(): Caller {
-    return callerOf(this.#identity, this.#credential)
+    return { flow: this.#flow, ...callerOf(this.#identity, this.#credential) }
   }
 
   get hasRequestsInFlight(): boolean {
@@ -173,9 +175,11 @@ export class RpcConnection {
       start(part)
       return this.#yieldAfter(operationCount(part))
     }
-    return operationCount(batch) <= this.#perTurn
-      ? startPart(batch)
-      : Effect.forEach(splitBatch(batch, this.#perTurn), startPart, { discard: true })
+    const count = operationCount(batch)
+    const mustWait = this.#pace.mustWait(this.#perTurn)
+    if (count <= this.#perTurn && !mustWait) return startPart(batch)
+    const startParts = Effect.forEach(splitBatch(batch, this.#perTurn), startPart, { discard: true })
+    return mustWait ? Effect.andThen(this.#pace.wait(count), startParts) : startParts
   }
 
   /** The number of requests or operations that this connection may start before yielding to other clients. */
@@ -184,10 +188,8 @@ export class RpcConnection {
   }
 
   #yieldAfter(started: number): Effect.Effect<void> {
-    this.#startedInTurn += Math.max(1, started)
-    if (this.#startedInTurn < this.#perTurn) return Effect.void
-    this.#startedInTurn = 0
-    return this.#options.turn
+    this.#pace.charge(Math.max(1, started))
+    return this.#pace.mustWait(this.#perTurn) ? this.#pace.wait(0) : Effect.void
   }
 
   #parse(chunk: Uint8Array): Effect.Effect<ReadonlyArray<Request>, ProtocolViolation> {

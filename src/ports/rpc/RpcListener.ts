@@ -9,8 +9,8 @@ import { WatchEvent } from "../../api/Events.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
 import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
-import * as FairScheduler from "../../net/FairScheduler.ts"
 import { FrameReader } from "../../net/Framing.ts"
+import { Intake } from "../../net/Intake.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { failWhenDenied, Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, credentialIn, noCredentials } from "../../server/access/Caller.ts"
@@ -90,7 +90,7 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
       dropsAbandoned: true,
       detectionMillisMax: handshakeMillisMax
     }),
-    turn: FairScheduler.turn(yield* FairScheduler.make),
+    intake: yield* Intake.make,
     disconnects: yield* Queue.make<number>(),
     nextId: 0
   }

@@ -8,6 +8,7 @@ import type { AccessTable } from "../../access/AccessTable.ts"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import type { Tls } from "../../config/TlsSettings.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
+import type { Flow } from "../../node/admission/Flow.ts"
 import { PresentedToken } from "../identity/PresentedToken.ts"
 
 export interface Caller {
@@ -26,6 +27,8 @@ export interface Caller {
   readonly from: string
   /** The `Holdfast-Client` or `User-Agent` header, for the list of clients. */
   readonly agent?: string | undefined
+  /** The caller's share of the admission queue. */
+  readonly flow?: Flow | undefined
   /** The error message for a missing key. The default explains how to configure Holdfast's own clients. */
   readonly needsKey?: string | undefined
   /** The error message for a missing administrator key. Defaults to `needsKey`. */

@@ -5,7 +5,7 @@
 import { Effect, FiberSet } from "effect"
 import type { Permissions } from "../../access/Permissions.ts"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
-import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/Problems.ts"
+import { Deadlock, isNotAllowed, type NotAllowed, Overloaded } from "../../api/Problems.ts"
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
 import type { LockChange, TransactStep } from "../../lock/LockCommand.ts"
@@ -75,19 +75,26 @@ const guardPerform = (
   memory: ClientMemory | null,
   dequeue: (operation: AcquireOperation, inSession: SessionContext) => void
 ): Perform =>
-(sent, inSession, settle) => {
-  const { caller = noCredentials } = inSession
+(sent, context, settle) => {
+  const { caller = noCredentials } = context
   const operation = sent._tag === "Acquire" ? dropZeroGracePeriod(sent) : sent
-  if (guard.isExempt(caller)) return locks.perform(operation, inSession, settle)
+  if (guard.isExempt(caller)) return locks.perform(operation, context, settle)
   const isForced = operation._tag === "Acquire" && operation.takeBackMs !== undefined
-  const error = guard.authorize(caller, operation._tag, "lock" in operation ? operation.lock : undefined) ??
-    (isForced ? guard.authorize(caller, "free", operation.lock) : null) ??
-    (operation._tag === "Acquire" ? checkRate(guard, locks, operation, inSession) : null) ??
+  const authorize = () =>
+    guard.authorize(caller, operation._tag, "lock" in operation ? operation.lock : undefined) ??
+      (isForced ? guard.authorize(caller, "free", operation.lock) : null)
+  const error = authorize() ??
+    (operation._tag === "Acquire" ? checkRate(guard, locks, operation, context) : null) ??
     (operation._tag === "Transact" ? checkTakes(guard, caller, operation.changes) : null)
   if (error !== null) {
     settle(error)
-    if (operation._tag === "Acquire" && isNotAllowed(error)) dequeue(operation, inSession)
+    if (operation._tag === "Acquire" && isNotAllowed(error)) dequeue(operation, context)
     return () => {}
+  }
+  const dependsOnPermissions = isForced || transactionTags.has(operation._tag)
+  const inSession = {
+    reauthorize: dependsOnPermissions ? unlessChanged(guard, caller, authorize) : authorize,
+    ...context
   }
   if (operation._tag === "TransactBatch") return guardBatch(guard, locks, operation.steps, inSession, settle)
   if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
@@ -110,11 +117,22 @@ const guardPerform = (
     facts: acquireFactsOf(operation, inSession),
     start: (settle) => locks.perform(acquire, inSession, settle),
     watchPermissions,
-    dequeue: () => dequeue(operation, inSession),
+    dequeue: () => dequeue(operation, context),
     settle: (result) =>
       settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
   })
 }
+
+const transactionTags: ReadonlySet<SessionOperation["_tag"]> = new Set(["Transact", "TransactBatch", "KeyTxn"])
+
+/** An operation that was built from the caller's permissions must be retried if they have changed. */
+const unlessChanged = (guard: Guard["Service"], caller: Caller, authorize: () => NotAllowed | null) => {
+  const before = guard.permissionsOf(caller)
+  return () => authorize() ?? (guard.permissionsOf(caller) === before ? null : permissionsChanged())
+}
+
+const permissionsChanged = () =>
+  new Overloaded({ detail: "The account changed while the request was waiting for admission. Nothing was done." })
 
 /** A resumption is exempt, or a client with many waiters would lose their places and grants at a failover. */
 const checkRate = (
@@ -179,6 +197,8 @@ const whilePermitted = (acquire: GuardedAcquire): Cancel => {
   let stopWatching = () => {}
   const cancelStarted = start((result) => {
     stopWatching()
+    // The attempt was denied as it left the admission queue, but an earlier attempt may be waiting for the lock.
+    if (isNotAllowed(result)) dequeue()
     if (!awaitsReply) return
     awaitsReply = false
     settle(result)

@@ -8,6 +8,7 @@ import { Clock, Context, Effect, Layer } from "effect"
 import type { ClientConnection, ConnectionPage, Transport } from "../../api/ClientEndpoints.ts"
 import type { LossReport } from "../../api/LossReport.ts"
 import type { NotAllowed } from "../../api/Problems.ts"
+import { Flow } from "../../node/admission/Flow.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { Guard } from "../access/AuthorizationGuard.ts"
 import { accountOf, type Caller, noCredentials } from "../access/Caller.ts"
@@ -102,22 +103,23 @@ export class ClientRegistry {
     this.#registrations.delete(registration)
   }
 
-  /** Ignores a caller without lock permissions, which could otherwise displace the real clients. */
-  recordHttpRequest(caller: Caller): void {
+  /** Returns the client's flow. Ignores a caller without lock permissions, which could displace the real clients. */
+  recordHttpRequest(caller: Caller): Flow | undefined {
     const { accountOf, guard } = this.#dependencies
     const { agent, from } = caller
     const account = accountOf(caller)
     const key = `${from} ${account} ${agent}`
     const known = this.#httpClients.get(key)
     // This runs for every request, so a known client is updated only once per second.
-    if (known !== undefined && this.now() - known.usedAt! < 1_000) return
-    if (guard.permissionsOf(caller)?.allowsSome("look") === false) return
+    if (known !== undefined && this.now() - known.usedAt! < 1_000) return known.source.caller.flow
+    if (guard.permissionsOf(caller)?.allowsSome("look") === false) return undefined
     // The record outlives the request, so it must not retain the credentials.
-    const client = known ?? this.add("http", { caller: { ...noCredentials, agent, from }, account })
+    const client = known ?? this.add("http", { caller: { ...noCredentials, agent, from, flow: new Flow() }, account })
     client.touch()
     this.#httpClients.delete(key)
     this.#httpClients.set(key, client)
     if (known === undefined) this.#evictHttpClients()
+    return client.source.caller.flow
   }
 
   /** Records the losses of those locks that the caller may acquire. Returns the denial, if any. */

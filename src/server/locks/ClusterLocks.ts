@@ -85,7 +85,7 @@ const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives
   Effect.flatMap(CurrentCaller, (caller) => {
     const command = freeCommand(name, request, accountOf(node.access(), caller) ?? request.label)
     const reply = awaitReply<"Free", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
-      propose(node, draining, command, 0, settle, parent)
+      propose(node, draining, command, 0, settle, parent, caller)
     )
     return Effect.mapBoth(reply, {
       onSuccess: ({ alsoEnds, endsInMs }): Freed => ({ freed: true, endsInMs, alsoEnds }),

@@ -18,10 +18,13 @@ export const orUnavailable = <A, E, R>(
     ({ reason }) => Effect.fail(unavailable[reason]())
   ) as never
 
+/** A node can reject many thousands of requests per second, and an error is expensive to construct. */
+let overloaded: Problems.Overloaded | undefined
+
 /** The errors for requests that got no reply from the cluster. */
 export const unavailable = {
   "no-leader": () => new Problems.NoLeader({}),
-  overloaded: () => new Problems.Overloaded({}),
+  overloaded: () => overloaded ??= new Problems.Overloaded({}),
   "outcome-unknown": () => new Problems.OutcomeUnknown({})
 } as const
 

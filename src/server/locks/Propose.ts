@@ -8,7 +8,9 @@ import type { NotAllowed, Unavailable } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { RequestId } from "../../lock/Identifiers.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
+import type { Sender } from "../../node/admission/Flow.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
+import type { StopWaiting } from "../../node/requests/Submitter.ts"
 import { type Caller, CurrentCaller } from "../access/Caller.ts"
 import { type Draining, stopped, stopping } from "./Drain.ts"
 import { problemOf, unavailable } from "./ErrorMapping.ts"
@@ -38,7 +40,7 @@ export type Settle = (result: LockReply | Problem | NotAllowed) => void
 
 /**
  * Proposes a command, and waits for its reply for up to the request timeout plus `waitMs`. This is the hot path, so no
- * fiber or promise is allocated. Returns a function that stops waiting.
+ * fiber or promise is allocated.
  */
 export const propose = (
   node: Proposer,
@@ -47,11 +49,12 @@ export const propose = (
   waitMs: number,
   settle: Settle,
   parent: Tracer.AnySpan | undefined,
+  sender: Sender,
   isPrompt = false
-): () => void => {
+): StopWaiting => {
   if (draining.isDone) {
     settle(stopping())
-    return () => {}
+    return () => false
   }
   const onDrain = () => {
     unsubscribe()
@@ -68,11 +71,12 @@ export const propose = (
       return settle(problemOf(reply) ?? reply)
     },
     parent,
-    isPrompt
+    isPrompt,
+    sender
   )
-  return () => {
+  return (isDetached) => {
     draining.unwatch(onDrain)
-    unsubscribe()
+    return unsubscribe(isDetached)
   }
 }
 

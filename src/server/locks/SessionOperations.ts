@@ -6,6 +6,7 @@
  * alive. Optional fields are assigned rather than spread, because this is the hot path.
  */
 import { Effect, FiberSet, Schedule, type Tracer } from "effect"
+import type { NotAllowed, Overloaded } from "../../api/Problems.ts"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { type AcquireInput, acquireParamsOf } from "../../lock/AcquireParams.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
@@ -19,7 +20,9 @@ import {
   type RenewSession,
   type TransactStep
 } from "../../lock/LockCommand.ts"
+import type { Flow, Sender } from "../../node/admission/Flow.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
+import type { StopWaiting } from "../../node/requests/Submitter.ts"
 import { type Caller, noCredentials } from "../access/Caller.ts"
 import { isHoldfastPackage } from "../clients/ClientIdentity.ts"
 import { type AcquireFacts, type Cancel, cancelActionFor, type CancelReason } from "./Cancellation.ts"
@@ -100,6 +103,8 @@ export interface SessionContext extends SessionHashes {
   readonly agent?: string | undefined
   /** If set, the acquire is never withdrawn. For clients that can find out whether they got the lock. */
   readonly keepsGrant?: true
+  /** Checks the permissions again, if the operation has waited for admission. */
+  readonly reauthorize?: () => NotAllowed | Overloaded | null
   /** The parent of the spans that the node records. */
   readonly parent?: Tracer.AnySpan | undefined
 }
@@ -109,7 +114,7 @@ export type Perform = (operation: SessionOperation, inSession: SessionContext, s
 
 type Node = Proposer & Pick<RaftNode["Service"], "access">
 
-type Withdraw = (attempt: Acquire, reason: CancelReason) => void
+type Withdraw = (attempt: Acquire, reason: CancelReason, flow?: Flow) => void
 
 /**
  * Returns a function that withdraws one acquire attempt in the background. Later attempts are unaffected.
@@ -121,10 +126,10 @@ type Withdraw = (attempt: Acquire, reason: CancelReason) => void
 export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
   Effect.map(
     FiberSet.makeRuntime(),
-    (run): Withdraw => ({ lock, implicitSession, owner, request: attempt, session }, reason) => {
+    (run): Withdraw => ({ lock, implicitSession, owner, request: attempt, session }, reason, flow) => {
       const abandon = Effect.flatMap(
         node.nextRequest,
-        (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt })
+        (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt }, 0, { flow })
       )
       const times = implicitSession?.ttlMs === Infinity || reason === "not-resumed" ? Infinity : 30
       run(Effect.ignore(Effect.retry(abandon, { schedule: Schedule.spaced("1 second"), times })))
@@ -154,14 +159,15 @@ export const makePerform = (node: Node, draining: Draining, withdraw: Withdraw):
 }
 
 /** Proposes an operation under its session's hash and then, if that session is unknown, under the fallback hash. */
-class StartedOperation {
+class StartedOperation implements Sender {
   readonly #dependencies: Dependencies
   readonly #operation: SessionOperation
   readonly #inSession: SessionContext
   readonly #settle: Settle
   /** The latest proposed command, unless it has failed or has been withdrawn. */
   #command: Request | undefined = undefined
-  #stopWaiting: (() => void) | undefined = undefined
+  #stopWaiting: StopWaiting | undefined = undefined
+  #isCanceled = false
 
   constructor(dependencies: Dependencies, operation: SessionOperation, inSession: SessionContext, settle: Settle) {
     this.#dependencies = dependencies
@@ -171,8 +177,23 @@ class StartedOperation {
     this.#propose(inSession.session, inSession.fallback)
   }
 
-  cancel(reason: CancelReason): void {
+  get flow(): Flow | undefined {
+    return this.#inSession.caller?.flow
+  }
+
+  mayProceed(): boolean {
+    const error = this.#inSession.reauthorize?.() ?? null
+    if (error === null) return true
+    this.#command = undefined
     this.#stopWaiting?.()
+    if (!this.#isCanceled && !this.#dependencies.draining.isDone) this.#settle(error)
+    return false
+  }
+
+  cancel(reason: CancelReason): void {
+    this.#isCanceled = true
+    const wasDropped = this.#stopWaiting?.(reason === "detached" || reason === "poll-ended")
+    if (wasDropped) this.#command = undefined
     const [operation, command] = [this.#operation, this.#command]
     if (operation._tag !== "Acquire" || command?._tag !== "Acquire") return
     const { draining, withdraw } = this.#dependencies
@@ -180,7 +201,7 @@ class StartedOperation {
     // The other actions depend on permissions, so `GuardedLocks.ts` performs them.
     if (cancelActionFor(reason, facts) !== "withdraw") return
     this.#command = undefined
-    withdraw(command, reason)
+    withdraw(command, reason, this.flow)
   }
 
   #propose(session: SessionHash, fallback: SessionHash | undefined): void {
@@ -199,6 +220,7 @@ class StartedOperation {
         this.#settle(result)
       },
       this.#inSession.parent,
+      this,
       operation._tag === "RenewSession" && !isHoldfastPackage(this.#inSession.agent ?? this.#inSession.caller?.agent)
     )
     // After a synchronous reply, the fallback command may already be pending.

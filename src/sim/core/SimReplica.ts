@@ -85,6 +85,8 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   hasSessions: () => machine().table.hasSessions,
   renewalSlack: (session) => machine().table.renewalSlack(session),
   latestKeyChanges: () => machine().table.latestKeyChanges(),
+  hasClaim: () => false,
+  isAcknowledged: () => false,
   waitersAhead: (lock, session, owner) => machine().table.waitersAhead(lock, session, owner),
   heldBackMillis: () => machine().table.heldBackMillis,
   // All nodes run the current release, although no handshake has reported that.

@@ -1,42 +1,24 @@
 /** An overloaded node rejects acquires while it still accepts renewals. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Queue } from "effect"
+import { Effect } from "effect"
 import type { Command } from "../../../src/node/Command.ts"
-import type { Environment } from "../../../src/node/Environment.ts"
 import { capacityFor, makePending, type Pending, Requests } from "../../../src/node/requests/PendingRequests.ts"
-import * as Submitter from "../../../src/node/requests/Submitter.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { defaultSettings } from "../../../src/raft/RaftState.ts"
 import { acquire, release, renew } from "../../lock/support/commands.ts"
 import { leader } from "../../raft/support/build.ts"
 import { makeReplica } from "../support/replica.ts"
 
-it.effect.each([["inbox", 16, 1_000], ["request table", 1_000, 16]] as const)(
-  "acquires leave an eighth of the capacity to renewals: %j",
-  ([, inboxLength, countMax]) =>
-    Effect.gen(function*() {
-      const inbox = yield* Queue.bounded<Submitter.Submitted>(inboxLength)
-      const requests = new Requests({ countMax, bytesMax: 1 })
-      const leases = { renewalSlack: () => 0 }
-      const { start } = yield* Submitter.make({ now: () => 0 } as Environment, requests, leases, inbox)
-      /** Submits requests until one is rejected, and returns how many were accepted. */
-      const fill = (_tag: Command["_tag"]) => {
-        const outcomes: Array<unknown> = []
-        let count = 0
-        for (; outcomes.length === 0; count++) {
-          start(
-            `${_tag}/${count}`,
-            { command: { _tag, params: {} } as Command },
-            0,
-            (outcome) => outcomes.push(outcome)
-          )
-        }
-        assert.deepStrictEqual(outcomes, [{ failure: "overloaded" }])
-        return count - 1
-      }
-      assert.deepStrictEqual([fill("Acquire"), fill("RenewSession")], [14, 2])
-    })
-)
+it("acquires leave an eighth of the request table to renewals", () => {
+  const requests = new Requests({ countMax: 16, bytesMax: 1 })
+  const defaults = { origin: null, deadlineMillis: Infinity, settle: () => {}, trace: undefined }
+  const fill = (command: Command) => {
+    let count = 0
+    while (requests.add(makePending({ ...defaults, request: command._tag + count, operation: { command } }, 0))) count++
+    return count
+  }
+  assert.deepStrictEqual([fill(acquire("a", "s")), fill(renew("s", "r"))], [14, 2])
+})
 
 it("a Redis transaction or batch may use the reserve only if it acquires no lock", () => {
   const capacities = ["Update", "Release", "Take"].map((_tag) => {

@@ -6,9 +6,11 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { RenewSession } from "../../../src/lock/LockCommand.ts"
+import { defaultWindowSize } from "../../../src/node/admission/Window.ts"
 import type { Operation, Pending } from "../../../src/node/requests/PendingRequests.ts"
 import * as RenewalBatcher from "../../../src/node/requests/RenewalBatcher.ts"
 import {
+  batchSizeMax,
   paceMillis,
   routinePaceMillis,
   routineSlackMillisMin,
@@ -57,6 +59,18 @@ describe("Renewals", () => {
       const { submitted, offerRenewals } = yield* paced
       offerRenewals(0, unpacedMax)
       assert.deepStrictEqual(submitted, names(0, unpacedMax))
+    }))
+
+  it.effect("a full batch is submitted immediately, so that it cannot fill the admission window", () =>
+    Effect.gen(function*() {
+      const { submitted, offerRenewals } = yield* paced
+      const count = unpacedMax + batchSizeMax
+      offerRenewals(0, count - 1)
+      assert.lengthOf(submitted, unpacedMax)
+      offerRenewals(count - 1, count + 1)
+      assert.deepStrictEqual(submitted, names(0, count))
+      // The leader can hold a second batch.
+      assert.isBelow(2 * batchSizeMax, defaultWindowSize.min)
     }))
 
   it.effect("renewals that arrive no faster than the pacing rate are never delayed", () =>

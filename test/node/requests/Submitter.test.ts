@@ -14,8 +14,9 @@ import { makeReplica } from "../support/replica.ts"
 
 /** Submits renewals until the pacer delays one. No main loop runs, so the small inbox stays full. */
 const delayed = Effect.gen(function*() {
-  const { replica: { env, inbox, lockStore, requests, state } } = yield* makeReplica(node())
-  const submitter = yield* Submitter.make(env, requests, lockStore, inbox)
+  const { replica } = yield* makeReplica(node())
+  const { requests, state } = replica
+  const submitter = yield* Submitter.make(replica)
   const renew = (request: string, settle: (outcome: Outcome) => void) => {
     const command = { _tag: "RenewSession", request: RequestId.make(request), session: SessionHash.make("s") } as const
     return submitter.start(request, { command }, 0, settle)

@@ -13,7 +13,7 @@ import type { LockTable } from "../../../src/lock/LockTable.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { Tracing } from "../../../src/node/tracing/Tracing.ts"
-import { LogIndex, Term } from "../../../src/raft/Entry.ts"
+import { entryBytes, LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterId, type Member, NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
@@ -66,6 +66,15 @@ const logFaultsOf = (nodeId: NodeId, log: LogStoreMemory.MemoryDisk) => ({
   /** Sets the duration of each log sync. */
   syncTakes: (millis: number) => {
     log.sync = Effect.sleep(millis)
+  },
+  /** Limits the bandwidth of the log, which gives the cluster a finite capacity in virtual time. */
+  writesPerMilli: (bytes: number) => {
+    let written = 0
+    log.kept = Effect.suspend(() => {
+      const added = log.contents!.entries.filter(({ index }) => index > written)
+      written = added.at(-1)?.index ?? written
+      return Effect.sleep(added.reduce((sum, entry) => sum + entryBytes(entry), 0) / bytes)
+    })
   },
   damageLog: () => {
     log.isCorrupt = true

@@ -5,6 +5,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
+import { WindowSize } from "../../../src/node/admission/Window.ts"
 import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
@@ -38,13 +39,14 @@ describe("A request that fails with no-leader", () => {
 
 describe("A request that fails with overloaded", () => {
   clusterTest("a request that failed with Overloaded is not executed later", function*() {
-    const { cluster, leader, locks } = yield* stalled
-    const { node } = cluster.at(leader)
-    const reads = Array.from({ length: 16_384 }, () => node.query({ _tag: "Sessions", limit: 1, cursor: null }))
-    const crowd = yield* Effect.forkChild(Effect.all(reads, { concurrency: "unbounded" }), { startImmediately: true })
-    assert.strictEqual((yield* Effect.flip(locks.acquire("late", { ...wanted, ttlMs: 60_000 })))._tag, "Overloaded")
-    yield* Fiber.interrupt(crowd)
-    cluster.disk(leader).trouble(null)
+    const cluster = yield* makeCluster(1).pipe(Effect.provideService(WindowSize, { min: 1, max: 1 }))
+    const leader = yield* cluster.elect
+    const { locks } = cluster.at(leader)
+    cluster.disk(leader).syncTakes(100)
+    for (let at = 0; at < 10; at++) yield* Effect.forkChild(locks.acquire(`early/${at}`, wanted))
+    yield* pass(1)
+    const late = locks.acquire("late", { ...wanted, ttlMs: 60_000, waitMs: 500 })
+    assert.strictEqual((yield* during(Effect.flip(late)))._tag, "Overloaded")
     yield* TestClock.adjust(3000)
     assert.deepStrictEqual(yield* holdersOf(cluster, "late"), [])
   })

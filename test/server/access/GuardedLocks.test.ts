@@ -85,7 +85,7 @@ describe("A long poll that ends", () => {
         }, parent)
         return () => {
           open.delete(one)
-          forget()
+          return forget()
         }
       }
       const counted = Layer.provideMerge(ClusterLocks.layer, Layer.succeed(RaftNode, { ...node, propose }))

@@ -54,7 +54,10 @@ describe("A started acquire", () => {
           commandOf("request" as RequestId)
           if (immediate.length > 0) settle(immediate.shift()!)
           else pending.add(settle)
-          return () => pending.delete(settle)
+          return () => {
+            pending.delete(settle)
+            return false
+          }
         }
       },
       draining,

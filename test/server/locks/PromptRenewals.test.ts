@@ -15,7 +15,7 @@ const makeNode = () => {
   const node: Pick<Parameters<typeof makePerform>[0], "propose"> = {
     propose: (_command, _wait, _settle, _parent, isPrompt) => {
       proposed.push(isPrompt)
-      return () => {}
+      return () => false
     }
   }
   return { proposed, perform: makePerform(stub(node), stub({ isDone: false, watch: () => {} }), () => {}) }

@@ -81,7 +81,7 @@ describe("A completed operation", () => {
     const propose: RaftNode["Service"]["propose"] = (_command, _wait, settle) => {
       if (settles === "at once") settle(released)
       else waiting.push(() => settle(released))
-      return () => {}
+      return () => false
     }
     return {
       node: { propose } as RaftNode["Service"],
@@ -104,7 +104,7 @@ describe("A completed operation", () => {
         const command = (request: RequestId) =>
           ({ _tag: "Release", request, lock: "door" as never, session, token: FencingToken.make(1) }) as const
         const changed = yield* Effect.forkChild(
-          awaitReply<"Release">((settle) => proposeCommand(node, draining, command, 0, settle, undefined)),
+          awaitReply<"Release">((settle) => proposeCommand(node, draining, command, 0, settle, undefined, {})),
           { startImmediately: true }
         )
         settleAll()

@@ -1,14 +1,15 @@
 /**
  * Encodes the responses and events of the streaming API as JSON, and joins them into messages.
  */
-import { Redacted, Schema } from "effect"
+import { Function, Redacted, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { LockView } from "../../../api/LockEndpoints.ts"
 import { Problem } from "../../../api/rpc/StreamProtocol.ts"
 import { compiled } from "../../../net/SchemaValidatedCodec.ts"
 import type { Encoding, StreamResult } from "../../../server/streams/ClientStream.ts"
 
-const encodeProblem = Schema.encodeSync(Problem)
+/** An overloaded node rejects many requests with the same error. */
+const encodeProblem = Function.memoize(Schema.encodeSync(Problem))
 const encodeLock = Schema.encodeSync(compiled(LockView))
 
 export const statusOf = (result: StreamResult): number => {

@@ -7,7 +7,8 @@ import { Limits } from "../../../api/Limits.ts"
 import { lossesPerRequestMax } from "../../../api/LossReport.ts"
 import { Forbidden, InvalidRequest, type NotAllowed, Overloaded, Unauthenticated } from "../../../api/Problems.ts"
 import type { Problem } from "../../../api/rpc/StreamProtocol.ts"
-import * as FairScheduler from "../../../net/FairScheduler.ts"
+import { Intake, type Pace } from "../../../net/Intake.ts"
+import { Flow } from "../../../node/admission/Flow.ts"
 import { denialDelayMillis, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, credentialIn, withCredential } from "../../../server/access/Caller.ts"
 import { LocalNode } from "../../../server/LocalNodeState.ts"
@@ -51,6 +52,9 @@ const waitMillisMin = 3_600_000
 /** The number of requests that a connection may start before it yields to the others. */
 const requestsPerTurn = 256
 
+/** A message waits for its turn before it is decoded, so its length stands for the number of its requests. */
+const typicalRequestBytes = 100
+
 export const closeCodes = { normal: 1000, goingAway: 1001, policyViolation: 1008 }
 
 /** The node closes a connection through no fault of the client. */
@@ -82,11 +86,12 @@ const makeShared = Effect.gen(function*() {
     // Built on first use, so that a node without streaming clients does not keep the Schemas.
     decoder: yield* Effect.cached(Effect.sync(() => messageDecoder(limits))),
     idle: yield* IdleMonitor.make,
-    turn: FairScheduler.turn(yield* FairScheduler.make),
+    intake: yield* Intake.make,
     fork: yield* FiberSet.makeRuntime()
   }
 })
 type Shared = Effect.Success<typeof makeShared>
+type Decode = ReturnType<typeof messageDecoder>
 
 const make = Effect.map(
   makeShared,
@@ -96,7 +101,7 @@ const make = Effect.map(
 const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...connection }: Connection) {
   const { fork, guard, idle, node, now, responded, streams, traffic } = shared
   // A copy, because `authenticate` changes it.
-  const caller = { ...connection.caller }
+  const caller = { ...connection.caller, flow: new Flow({ resends: true }) }
   const ended = yield* Deferred.make<void, GoingAway | InvalidRequest | NotAllowed>()
   const goAway = (problem: Problem) => Deferred.doneUnsafe(ended, Effect.fail(new GoingAway({ problem })))
   const undelivered = new UndeliveredAcquires(node.freshness, now)
@@ -115,6 +120,7 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
   traffic.streamConnections += 1
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
+      caller.flow.close("gone")
       idle.remove(activity)
       stopWatching?.()
       traffic.streamConnections -= 1
@@ -123,8 +129,7 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
   )
   yield* shared.subscribe(caller, (event) => stream.send(event))
   streams.flush()
-  const decode = yield* shared.decoder
-  const handler = new RequestHandler(shared, stream, caller)
+  const handler = new RequestHandler(shared, yield* shared.decoder, stream, caller)
   const close = (code: number, problem: Problem) => {
     streams.flush()
     send(`[${closingEvent(problem)}]`)
@@ -133,7 +138,7 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
   const read = Stream.runForEach(messages, (message) => {
     activity.isActive = true
     undelivered.forgetRetried()
-    return Effect.flatMapEager(decode(message), (requests) => handler.receive(requests, message.length))
+    return handler.receive(message)
   })
   yield* Effect.forkScoped(Deferred.into(read, ended), { startImmediately: true })
   return yield* Deferred.await(ended).pipe(Effect.match({
@@ -148,31 +153,37 @@ class RequestHandler {
   readonly #shared: Shared
   readonly #stream: ClientStream<string>
   readonly #caller: Caller
-  #startedInTurn = 0
+  readonly #decode: Decode
+  readonly #pace: Pace
 
-  constructor(shared: Shared, stream: ClientStream<string>, caller: Caller) {
+  constructor(shared: Shared, decode: Decode, stream: ClientStream<string>, caller: Caller) {
     this.#shared = shared
+    this.#decode = decode
     this.#stream = stream
     this.#caller = caller
+    this.#pace = shared.intake.connect()
   }
 
-  receive(requests: ReadonlyArray<Request>, length: number): Effect.Effect<void, InvalidRequest> {
+  receive(message: string | Uint8Array): Effect.Effect<void, InvalidRequest> {
+    if (!this.#pace.mustWait(requestsPerTurn)) return this.#decodeAndStart(message)
+    return Effect.flatMap(this.#pace.wait(message.length / typicalRequestBytes), () => this.#decodeAndStart(message))
+  }
+
+  #decodeAndStart(message: string | Uint8Array): Effect.Effect<void, InvalidRequest> {
     // Decoding counts too, so that neither empty nor large messages can occupy the node.
-    this.#startedInTurn += 1 + Math.floor(length / 1_024)
-    return this.#start(requests, 0)
+    this.#pace.charge(1 + Math.floor(message.length / 1_024))
+    return Effect.flatMapEager(this.#decode(message), (requests) => this.#start(requests, 0))
   }
 
   #start(requests: ReadonlyArray<Request>, from: number): Effect.Effect<void, InvalidRequest> {
-    const { streams, traffic, turn } = this.#shared
-    for (let at = from;; at++) {
-      if (this.#startedInTurn >= requestsPerTurn) {
-        this.#startedInTurn = 0
-        return Effect.flatMap(turn, () => this.#start(requests, at))
+    const { streams, traffic } = this.#shared
+    for (let at = from; at < requests.length; at++) {
+      if (at > from && this.#pace.mustWait(requestsPerTurn)) {
+        return Effect.flatMap(this.#pace.wait(requests.length - at), () => this.#start(requests, at))
       }
-      const request = requests[at]
-      if (request === undefined) break
+      const request = requests[at]!
       if (this.#stream.isInFlight(request.id)) return Effect.fail(duplicateId(request.id))
-      this.#startedInTurn += 1
+      this.#pace.charge(1)
       traffic.streamRequests += 1
       if (request._tag === "Authenticate") {
         return Effect.flatMap(this.#authenticate(request), () => this.#start(requests, at + 1))

@@ -1,0 +1,239 @@
+/**
+ * Admission control for the requests of all ports (`docs/internals/load.md`). A request starts at once while the
+ * `Window` has room, and otherwise waits in the `Backlog`, where it costs the cluster nothing.
+ *
+ * A queued request has never been sent, so rejecting or dropping it has no effect. That says nothing about other
+ * attempts of the same operation, so a wait that ends in the queue gets `overloaded`, and never a timeout.
+ */
+import { Effect, Latch } from "effect"
+import type { LeaderTracker } from "../LeaderTracker.ts"
+import type { LockStore } from "../LockStore.ts"
+import { type Failure, type Pending, type Progress, waitMillisOf } from "../requests/PendingRequests.ts"
+import { Backlog, type QueuedRequest } from "./Backlog.ts"
+import { Flow, type Sender } from "./Flow.ts"
+import { acquireIn, isDroppable, isNewWork, type Priority, priorityOf } from "./Priority.ts"
+import { Window, type WindowSize } from "./Window.ts"
+
+export interface AdmissionReadings {
+  readonly window: number
+  readonly inProgress: number
+  readonly queued: number
+  /** How long the oldest queued request has waited. */
+  readonly delayMillis: number
+  /** The total number of requests that the queue has rejected with `overloaded`. */
+  readonly rejected: number
+  /** The time since the latest such rejection; infinite if there was none. */
+  readonly sinceRejectionMillis: number
+}
+
+/** How long a request other than a wait may be queued. */
+export const queueMillisMax = 10_000
+
+/** The same for a client that resends. It would soon send a duplicate, whereas a rejection makes it back off. */
+export const resendingQueueMillisMax = 2_000
+
+/** A wait may be queued for its `waitMs`, and at least this long, so that a short wait can obtain a free lock. */
+export const waitQueueMillisMin = 500
+
+/** A full queue still accepts this many requests of each flow, so that only the senders of a backlog are rejected. */
+export const requestsPerFlowMin = 8
+
+/** A renewal that was queued this long stops the new sessions of its flow, or of all flows, for `refusalMillis`. */
+export const lateRenewalMillis = { flow: 250, node: 1_000 }
+export const refusalMillis = 2_000
+
+/** The number of requests that leave the queue before the node attends to Raft and its sockets again. */
+const batchSize = 256
+
+/** Rejections must keep up with the requests that the ports read. */
+const expiryBatchSize = 1_024
+export const sweepMillis = 50
+
+const mebibyte = 1024 * 1024
+
+/** The queue fills before the memory for clients does, whose rejections would affect every flow. */
+export const queueBytesFor = (memoryLimit: number): number =>
+  Math.min(256 * mebibyte, Math.max(64 * mebibyte, (memoryLimit || Infinity) / 2))
+
+interface Dependencies {
+  readonly leaderTracker: Pick<LeaderTracker, "leaderlessSince">
+  readonly leaderWaitMillis: number
+  readonly lockStore: Pick<LockStore["Service"], "hasClaim" | "isAcknowledged">
+  readonly now: () => number
+  readonly replicatedTime: () => number
+  readonly size: WindowSize
+  /** The limit for new work. Requests that keep or free locks may use as much again. */
+  readonly queueBytesMax: number
+}
+
+export class AdmissionControl implements Progress {
+  readonly #deps: Dependencies
+  readonly #backlog = new Backlog()
+  readonly #window: Window
+  readonly #mayAdmit = Latch.makeUnsafe()
+  readonly #hasBacklog = Latch.makeUnsafe()
+  readonly #ownFlow = new Flow()
+  #lateRenewalAtMillis = -Infinity
+  #rejected = 0
+  #rejectedAtMillis = -Infinity
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+    this.#window = new Window({ ...deps, hasBacklog: () => this.#backlog.hasNext })
+  }
+
+  get readings(): AdmissionReadings {
+    const now = this.#deps.now()
+    const [oldest] = this.#backlog.receivedBy(now)
+    return {
+      window: this.#window.limit,
+      inProgress: this.#window.inProgress,
+      queued: this.#backlog.size,
+      delayMillis: Math.floor(now - (oldest?.pending.receivedAtMillis ?? now)),
+      rejected: this.#rejected,
+      sinceRejectionMillis: now - this.#rejectedAtMillis
+    }
+  }
+
+  /** Returns true if the request may start now. Otherwise the request has been queued or rejected. */
+  offer(pending: Pending, sender?: Sender): boolean {
+    const flow = sender?.flow ?? this.#ownFlow
+    const isIdle = this.#window.hasRoom && !this.#backlog.hasNext
+    if (isIdle && !this.#refusesSessions(flow, pending.receivedAtMillis)) return true
+    const priority = this.#priorityOf(pending)
+    if (priority === null) return true
+    const request = { pending, flow, priority, sender }
+    if (this.#isFullFor(request)) this.#fail(request, "overloaded")
+    else this.#backlog.add(request, deadlineOf(request))?.pending.settle({ failure: "overloaded" })
+    this.#hasBacklog.openUnsafe()
+    this.#wake()
+    return false
+  }
+
+  /** Called when a caller stops waiting. Returns true if its request was dropped from the queue. */
+  cancel(pending: Pending, isDetached: boolean): boolean {
+    const request = this.#backlog.get(pending)
+    if (request === undefined || !isDroppable(pending.operation, request.priority, isDetached)) return false
+    this.#backlog.remove(request)
+    return true
+  }
+
+  started(pending: Pending): void {
+    this.#window.enter(pending)
+  }
+
+  finished(pending: Pending, isDecided: boolean): void {
+    this.#window.leave(pending, isDecided)
+    this.#wake()
+  }
+
+  /** Passes queued requests to `start` whenever the window has room, and rejects those that have waited too long. */
+  run(start: (pending: Pending) => void): Effect.Effect<never> {
+    // Yielding first lets the main loop finish the turn that has made room.
+    const admit = this.#mayAdmit.whenOpen(Effect.map(Effect.yieldNow, () => this.#admitBatch(start)))
+    const pause = Effect.sleep(sweepMillis)
+    const expire = this.#hasBacklog.whenOpen(Effect.suspend(() => this.#expireBatch() ? Effect.void : pause))
+    return Effect.raceFirst(Effect.forever(admit, { disableYield: true }), Effect.forever(expire))
+  }
+
+  #admitBatch(start: (pending: Pending) => void): void {
+    const now = this.#deps.now()
+    for (let count = 0; count < batchSize && this.#canAdmit; count++) {
+      const request = this.#backlog.next(now)
+      if (this.#leave(request, now)) start(request.pending)
+    }
+    if (!this.#canAdmit) this.#mayAdmit.closeUnsafe()
+  }
+
+  /** Returns whether more requests may have expired. Without a leader, load is not the cause of their delay. */
+  #expireBatch(): boolean {
+    const { leaderTracker: { leaderlessSince }, leaderWaitMillis, now } = this.#deps
+    if (this.#backlog.size === 0) this.#hasBacklog.closeUnsafe()
+    const cutoff = now() - leaderWaitMillis
+    const hasLeader = leaderlessSince === null
+    if (!hasLeader && leaderlessSince > cutoff) return false
+    let count = 0
+    for (const request of hasLeader ? this.#backlog.overdue(now()) : this.#backlog.receivedBy(cutoff)) {
+      this.#backlog.remove(request)
+      this.#fail(request, hasLeader ? "overloaded" : "no-leader")
+      if (++count === expiryBatchSize) return true
+    }
+    return false
+  }
+
+  get #canAdmit(): boolean {
+    return this.#backlog.hasNext && this.#window.hasRoom
+  }
+
+  #wake(): void {
+    if (this.#canAdmit) this.#mayAdmit.openUnsafe()
+  }
+
+  #priorityOf({ operation }: Pending): Priority | null {
+    const acquire = acquireIn(operation)
+    const isResumed = acquire !== undefined &&
+      this.#deps.lockStore.hasClaim(acquire.lock, acquire.session, acquire.owner)
+    return isResumed ? "resumption" : priorityOf(operation)
+  }
+
+  #isFullFor({ flow, priority }: QueuedRequest): boolean {
+    const used = this.#backlog.bytes / this.#deps.queueBytesMax
+    return used >= (flow.queued < requestsPerFlowMin ? 3 : isNewWork(priority) ? 1 : 2)
+  }
+
+  #refusesSessions(flow: Flow, nowMillis: number): boolean {
+    return nowMillis < Math.max(flow.lateRenewalAtMillis, this.#lateRenewalAtMillis) + refusalMillis
+  }
+
+  /** Ends the wait of a request whose turn has come. Returns whether the request may start. */
+  #leave(request: QueuedRequest, nowMillis: number): boolean {
+    const { flow, pending, priority, sender } = request
+    const delayMillis = Math.floor(nowMillis - pending.receivedAtMillis)
+    if (priority === "renewal") {
+      if (delayMillis >= lateRenewalMillis.flow) flow.lateRenewalAtMillis = nowMillis
+      if (delayMillis >= lateRenewalMillis.node) this.#lateRenewalAtMillis = nowMillis
+    } else if (priority === "open" && this.#refusesSessions(flow, nowMillis)) {
+      // After a prompt rejection, a client with a backlog would send its next open at once.
+      this.#backlog.refuse(request, pending.receivedAtMillis + refusalMillis)
+      return false
+    }
+    this.#backlog.remove(request)
+    if (flow.state !== "open" && isDroppable(pending.operation, priority, flow.state === "detached")) {
+      pending.settle({ failure: "overloaded" })
+      return false
+    }
+    if (sender?.mayProceed?.() === false) return false
+    const acquire = acquireIn(pending.operation)
+    // A client that has switched nodes leaves a duplicate of each of its acquires behind.
+    if (acquire?.seq !== undefined && this.#deps.lockStore.isAcknowledged(acquire.session, acquire.seq)) {
+      pending.settle({ reply: { _tag: "RequestStale" } })
+      return false
+    }
+    shortenWait(pending, delayMillis)
+    return true
+  }
+
+  #fail({ flow, pending }: QueuedRequest, failure: Failure): void {
+    if (failure === "overloaded") {
+      flow.rejected += 1
+      this.#rejected += 1
+      this.#rejectedAtMillis = this.#deps.now()
+    }
+    pending.settle({ failure })
+  }
+}
+
+const deadlineOf = ({ flow, pending: { operation, receivedAtMillis }, priority }: QueuedRequest): number => {
+  if (!isNewWork(priority)) return Infinity
+  const waitMillis = waitMillisOf(operation)
+  if (waitMillis > 0) return receivedAtMillis + Math.max(waitMillis, waitQueueMillisMin)
+  return receivedAtMillis + (flow.resends ? resendingQueueMillisMax : queueMillisMax)
+}
+
+/** Time in the queue counts against a wait, but not against the timeout for the leader's response. */
+const shortenWait = (pending: Pending, delayMillis: number): void => {
+  const acquire = acquireIn(pending.operation)
+  pending.deadlineMillis += Math.max(0, delayMillis - (acquire?.waitMs ?? 0))
+  if (acquire === undefined || acquire.waitMs === 0) return
+  pending.operation = { command: { ...acquire, waitMs: Math.max(1, acquire.waitMs - delayMillis) } }
+}

@@ -1,0 +1,99 @@
+/**
+ * The order in which queued requests are admitted: by the shares of the priorities, and within a priority, one request
+ * of each flow in turn. Every operation takes constant time.
+ */
+import { IntrusiveList, type Linked } from "../../data/IntrusiveList.ts"
+import type { Flow } from "./Flow.ts"
+import { type Priority, shares } from "./Priority.ts"
+
+export interface Item<T> extends Linked<T> {
+  readonly flow: Flow
+  readonly priority: Priority
+}
+
+/** The items of one flow at one priority, oldest first. */
+class Lane<T extends Item<T>> extends IntrusiveList<T> implements Linked<Lane<T>> {
+  older: Lane<T> | undefined = undefined
+  newer: Lane<T> | undefined = undefined
+  hasHadTurn = false
+}
+
+/**
+ * The lanes of one priority. As in FQ-CoDel (RFC 8290), new lanes have their own list, so that a single request does
+ * not wait for a turn of every flow that has a backlog. The two lists alternate.
+ */
+class Level<T extends Item<T>> {
+  readonly lanes = new Map<Flow, Lane<T>>()
+  readonly share: number
+  credit = 0
+  readonly #new = new IntrusiveList<Lane<T>>()
+  readonly #backlogged = new IntrusiveList<Lane<T>>()
+  #prefersNew = true
+
+  constructor(share: number) {
+    this.share = share
+  }
+
+  add(item: T): void {
+    let lane = this.lanes.get(item.flow)
+    if (lane === undefined) {
+      this.lanes.set(item.flow, lane = new Lane())
+      this.#new.add(lane)
+    }
+    lane.add(item)
+  }
+
+  remove(item: T): void {
+    const lane = this.lanes.get(item.flow)!
+    lane.remove(item)
+    if (lane.first !== undefined) return
+    this.lanes.delete(item.flow)
+    this.#listOf(lane).remove(lane)
+  }
+
+  takeTurn(): Lane<T> {
+    const lane = (this.#prefersNew ? this.#new.first : undefined) ?? this.#backlogged.first ?? this.#new.first!
+    this.#prefersNew = lane.hasHadTurn
+    this.#listOf(lane).remove(lane)
+    lane.hasHadTurn = true
+    this.#backlogged.add(lane)
+    this.credit -= 1
+    return lane
+  }
+
+  #listOf({ hasHadTurn }: Lane<T>): IntrusiveList<Lane<T>> {
+    return hasHadTurn ? this.#backlogged : this.#new
+  }
+}
+
+export class FairQueue<T extends Item<T>> {
+  readonly #byPriority = new Map(Object.entries(shares).map(([priority, share]) => [priority, new Level<T>(share)]))
+  readonly #levels = [...this.#byPriority.values()]
+  #size = 0
+
+  get size(): number {
+    return this.#size
+  }
+
+  add(item: T): void {
+    this.#byPriority.get(item.priority)!.add(item)
+    this.#size += 1
+  }
+
+  remove(item: T): void {
+    this.#byPriority.get(item.priority)!.remove(item)
+    this.#size -= 1
+  }
+
+  /** Uses up the next turn, and returns the ends of the lane that has it. The queue must not be empty. */
+  takeTurn(): { readonly first: T; readonly last: T } {
+    if (!this.#levels.some(mayTakeTurn)) { for (const level of this.#levels) level.credit = level.share }
+    return this.#levels.find(mayTakeTurn)!.takeTurn() as { readonly first: T; readonly last: T }
+  }
+
+  oldestOf(flow: Flow, priority: Priority): T | undefined {
+    return this.#byPriority.get(priority)!.lanes.get(flow)?.first
+  }
+}
+
+const mayTakeTurn = <T extends Item<T>>({ credit, lanes }: Level<T>): boolean => credit > 0 && lanes.size > 0

@@ -1,0 +1,36 @@
+/**
+ * The unit of fairness in the admission queue: one connection, or all requests of one plain HTTP client.
+ */
+
+export class Flow {
+  /** Whether the client resends a request that stays unanswered, and retries after `overloaded`. */
+  readonly resends: boolean
+  /**
+   * After its connection has closed, a flow is `gone` if the node withdraws its acquires, and `detached` if they
+   * proceed.
+   */
+  state: "open" | "detached" | "gone" = "open"
+  /** The number of requests that are in the queue. */
+  queued = 0
+  /** How many of them are new acquires or opens. */
+  queuedAcquires = 0
+  /** The total number of requests that the queue has rejected. */
+  rejected = 0
+  /** When a renewal last left the queue late, on the monotonic clock. */
+  lateRenewalAtMillis = -Infinity
+
+  constructor({ resends } = { resends: false }) {
+    this.resends = resends
+  }
+
+  close(state: "detached" | "gone"): void {
+    this.state = state
+  }
+}
+
+/** The origin of a request. The node's own requests have no flow. */
+export interface Sender {
+  readonly flow?: Flow | undefined
+  /** Called when the request leaves the queue. If the result is false, the request is dropped without an outcome. */
+  mayProceed?(): boolean
+}

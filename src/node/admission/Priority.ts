@@ -1,0 +1,87 @@
+/**
+ * Classifies requests for the admission queue, so that a node finishes work before it starts more.
+ */
+import type { KeyOperation, KeyTxn } from "../../lock/keys/EtcdTxnSchemas.ts"
+import { type Acquire, isPlainRenewal, type LockChange } from "../../lock/LockCommand.ts"
+import { type Command, isAccess } from "../Command.ts"
+import type { Operation } from "../requests/PendingRequests.ts"
+
+/**
+ * The priorities, highest first, with the number of requests that each may admit in one round. No priority starves.
+ * Each step of a lock's life has a larger share than the step before it, so a backlog waits at the first step.
+ */
+export const shares = { renewal: 32, resumption: 32, release: 24, acquire: 8, read: 4, open: 1 } as const
+
+export type Priority = keyof typeof shares
+
+/** Returns null for a request that bypasses the queue. An acquire is a resumption only in a given lock state. */
+export const priorityOf = (operation: Operation): Exclude<Priority, "resumption"> | null => {
+  if ("query" in operation) {
+    const { _tag } = operation.query
+    // Renewals may be waiting for this query.
+    if (_tag === "AccessChanges") return null
+    // The Redis port reads a lock in order to extend or release it.
+    return _tag === "Keys" || _tag === "Holders" ? "release" : "read"
+  }
+  const { command } = operation
+  if (isAccess(command)) return null
+  switch (command._tag) {
+    case "OpenSession":
+      return "open"
+    case "Acquire":
+    case "SetValue":
+      return "acquire"
+    case "RenewSession":
+      // The effect of a new TTL depends on the releases before it.
+      return isPlainRenewal(command) ? "renewal" : "release"
+    case "Transact":
+    case "TransactBatch":
+      return changesOf(command).some(isTake) ? "acquire" : "release"
+    case "KeyTxn":
+      return writeOf(command.txn)?._tag === "Delete" ? "release" : "acquire"
+    default:
+      return "release"
+  }
+}
+
+export const acquireIn = (operation: Operation): Acquire | undefined =>
+  "command" in operation && operation.command._tag === "Acquire" ? operation.command : undefined
+
+export const isNewWork = (priority: Priority | null): boolean =>
+  priority === "acquire" || priority === "read" || priority === "open"
+
+/**
+ * Whether a queued request may be dropped when its caller has stopped waiting. A command that keeps or frees a lock
+ * stays, and so does a detached acquire, whose client may still come for the grant.
+ */
+export const isDroppable = (operation: Operation, priority: Priority, isDetached: boolean): boolean => {
+  // A force-release is also canceled when its caller loses the permission.
+  if ("query" in operation || operation.command._tag === "Free") return true
+  const { command } = operation
+  return isNewWork(priority) && (command._tag === "Acquire" ? !isDetached : changesOf(command).every(isTake))
+}
+
+/**
+ * Requests with the same key keep their order, whatever their priorities and connections. A withdrawal that overtook
+ * its acquire would leak a grant, and an acquire that overtook a release would return a grant that is about to end.
+ * The key omits the owner, because a release may omit it.
+ */
+export const orderKeyOf = (operation: Operation): string | undefined => {
+  if ("query" in operation) return undefined
+  const { command } = operation
+  if ("session" in command && "lock" in command) return command.session + command.lock
+  return command._tag === "KeyTxn" ? writeOf(command.txn)?.range.start : undefined
+}
+
+const isTake = ({ _tag }: LockChange): boolean => _tag === "Take"
+
+const changesOf = (command: Command): ReadonlyArray<LockChange> => {
+  if (command._tag === "TransactBatch") return command.steps.flatMap(({ changes }) => changes)
+  return command._tag === "Transact" ? command.changes : []
+}
+
+const isPut = (operation: KeyOperation) => operation._tag === "Put"
+const isDelete = (operation: KeyOperation) => operation._tag === "Delete"
+
+const writeOf = ({ failure, success }: KeyTxn) =>
+  success.find(isPut) ?? failure.find(isPut) ?? success.find(isDelete) ?? failure.find(isDelete)

@@ -1,0 +1,112 @@
+/**
+ * Limits the requests that a node has in progress, so that an admitted request waits behind few others. A request is
+ * in progress until it has a reply or has joined a lock's queue.
+ *
+ * By Little's law, the cluster is busy with throughput × latency requests. The window has room for twice as many at the
+ * *base* latency, which the disks and the network cause, plus its minimum size. It thus grows on a fast machine and
+ * with slow commits, but not with the delay that a backlog causes. One request at a time is timed.
+ */
+import { Context } from "effect"
+import type { Pending } from "../requests/PendingRequests.ts"
+
+export interface WindowSize {
+  readonly min: number
+  readonly max: number
+}
+
+/** The minimum exceeds what the batchers hold back, so that the request that flushes them is admitted. */
+export const defaultWindowSize: WindowSize = { min: 256, max: 8_192 }
+
+/** Only tests override the size. */
+export const WindowSize = Context.Reference("node/admission/WindowSize", { defaultValue: () => defaultWindowSize })
+
+/**
+ * The base latency is the lowest of a period. The periods follow the replicated clock, so that all nodes empty their
+ * windows together: each would otherwise mistake the backlog of the others for distance.
+ */
+export const periodMillis = 10_000
+
+/**
+ * A node with a backlog starts a period by timing requests in a nearly closed window. The first of them still waits
+ * behind the requests of the other nodes.
+ */
+const probesPerPeriod = 2
+
+interface Dependencies {
+  readonly size: WindowSize
+  readonly now: () => number
+  readonly replicatedTime: () => number
+  /** Whether requests are waiting for room. */
+  readonly hasBacklog: () => boolean
+}
+
+export class Window {
+  readonly #deps: Dependencies
+  #limit: number
+  #inProgress = 0
+  #period = 0
+  #probesLeft = 0
+  /** A query needs no sync, so each kind has its own base latency. */
+  #baseMillis = { command: Infinity, query: Infinity }
+  #timed: Pending | null = null
+  #timedSince = 0
+  /** The most requests in progress since `#timedSince`. */
+  #peak = 0
+  /** In requests per millisecond. */
+  #throughput = 0
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+    this.#limit = deps.size.min
+  }
+
+  get limit(): number {
+    return this.#limit
+  }
+
+  get inProgress(): number {
+    return this.#inProgress
+  }
+
+  get hasRoom(): boolean {
+    return this.#inProgress < this.#limit
+  }
+
+  enter(pending: Pending): void {
+    if (this.#timed === null && this.hasRoom) {
+      this.#timed = pending
+      this.#timedSince = this.#deps.now()
+      this.#peak = 0
+    }
+    this.#inProgress += weightOf(pending)
+    this.#peak = Math.max(this.#peak, this.#inProgress)
+  }
+
+  /** `isDecided` is false if the request has failed, or its caller has stopped waiting. */
+  leave(pending: Pending, isDecided: boolean): void {
+    this.#inProgress -= weightOf(pending)
+    if (pending !== this.#timed) return
+    this.#timed = null
+    if (isDecided) this.#resize("query" in pending.operation ? "query" : "command")
+  }
+
+  #resize(kind: "command" | "query"): void {
+    const { hasBacklog, now, replicatedTime, size: { max, min } } = this.#deps
+    const latency = Math.max(1, now() - this.#timedSince)
+    if (this.#probesLeft > 0) this.#probesLeft -= 1
+    else this.#throughput = this.#peak / latency
+    const period = Math.floor(replicatedTime() / periodMillis)
+    if (period !== this.#period) {
+      this.#period = period
+      this.#baseMillis = { command: Infinity, query: Infinity }
+      if (hasBacklog()) this.#probesLeft = probesPerPeriod
+    }
+    const base = this.#baseMillis[kind] = Math.min(this.#baseMillis[kind], latency)
+    const limit = this.#probesLeft > 0 ? min / 16 : Math.min(max, min + 2 * this.#throughput * base)
+    this.#limit = Math.ceil(limit)
+  }
+}
+
+/** One request can carry a whole Redis pipeline. */
+const weightOf = ({ operation }: Pending): number =>
+  "command" in operation && operation.command._tag === "TransactBatch" ? operation.command.steps.length : 1

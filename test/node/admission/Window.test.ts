@@ -1,0 +1,46 @@
+/** Runs windows with an endless backlog against a model of a cluster: one FIFO server, and a fixed delay. */
+import { assert, it } from "@effect/vitest"
+import { defaultWindowSize, periodMillis, Window } from "../../../src/node/admission/Window.ts"
+import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
+
+const periods = 6
+
+/** Returns the share of the capacity that is used, and the longest latency, in the last period. */
+const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number) => number) => {
+  let [now, busyUntil, done, latencyMax] = [0, 0, 0, 0]
+  const dependencies = { size: defaultWindowSize, now: () => now, replicatedTime: () => now, hasBacklog: () => true }
+  const windows = Array.from({ length: nodes }, () => new Window(dependencies))
+  const due = new Map<number, Array<readonly [Window, Pending]>>()
+  for (; now < periods * periodMillis; now++) {
+    if (now === (periods - 1) * periodMillis) [done, latencyMax] = [0, 0]
+    for (const [window, pending] of due.get(now) ?? []) window.leave(pending, true)
+    done += due.get(now)?.length ?? 0
+    due.delete(now)
+    for (const window of windows) {
+      while (window.hasRoom) {
+        const pending = { operation: { command: { _tag: "Acquire" } } } as Pending
+        window.enter(pending)
+        busyUntil = Math.max(busyUntil, now) + 1 / perMilli
+        const at = Math.ceil(busyUntil + commitMillisAt(now))
+        latencyMax = Math.max(latencyMax, at - now)
+        due.set(at, due.get(at) ?? []).get(at)!.push([window, pending])
+      }
+    }
+  }
+  return { utilization: done / periodMillis / perMilli, latencyMax }
+}
+
+it.each(
+  [
+    ["a slow machine", 3, 5, () => 2, 300],
+    ["a fast machine", 1, 60, () => 10, 100],
+    ["commits of 200 ms", 1, 20, () => 200, 900],
+    ["commits of 200 ms, and three loaded nodes", 3, 10, () => 200, 900],
+    ["a disk that becomes slow", 1, 10, (now: number) => now < 15_000 ? 2 : 200, 900],
+    ["a disk that becomes fast", 1, 10, (now: number) => now < 15_000 ? 200 : 2, 100]
+  ] as const
+)("with %s, the window keeps the cluster busy and the latency low", (_, nodes, rate, commit, millisMax) => {
+  const { latencyMax, utilization } = simulate(nodes, rate, commit)
+  assert.isAbove(utilization, 0.9)
+  assert.isBelow(latencyMax, millisMax)
+})

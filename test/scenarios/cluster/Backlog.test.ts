@@ -1,0 +1,102 @@
+/** Tests admission control on whole nodes. */
+import { assert, describe } from "@effect/vitest"
+import { Effect, Fiber } from "effect"
+import { Flow } from "../../../src/node/admission/Flow.ts"
+import { defaultWindowSize, WindowSize } from "../../../src/node/admission/Window.ts"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { noCredentials } from "../../../src/server/access/Caller.ts"
+import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
+import { accountWith, as, change, tagOf, withKey } from "../../server/access/Accounts.ts"
+import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
+import { portsOf } from "./GuardedNode.ts"
+
+const start = Effect.fnUntraced(function*(size: WindowSize) {
+  const cluster = yield* Effect.provideService(makeCluster(3), WindowSize, size)
+  const leader = yield* cluster.elect
+  yield* pass(100)
+  return { cluster, leader, ...cluster.at(leader) }
+})
+
+const newClient = () => as({ ...noCredentials, flow: new Flow() })
+const concurrently = <A, E>(count: number, call: (at: number) => Effect.Effect<A, E>) =>
+  Effect.all(Array.from({ length: count }, (_, at) => call(at)), { concurrency: "unbounded" })
+const lasting = { ...wanted, ttlMs: 60_000 }
+
+/** Sends several seconds of work at once, and then times a renewal of a bursting client and another's acquire. */
+const burst = Effect.fnUntraced(function*(size: WindowSize) {
+  const { cluster, locks, node } = yield* start(size)
+  for (const id of cluster.ids) cluster.disk(id).writesPerMilli(150)
+  const clients = Array.from({ length: 10 }, newClient)
+  const { session } = yield* during(locks.acquire("held", wanted))
+  const { term } = yield* node.status
+  const calls = yield* Effect.forkChild(
+    concurrently(5_000, (at) => tagOf(clients[at % clients.length]!(locks.acquire(`burst/${at}`, lasting))))
+  )
+  yield* pass(100)
+  const inTime = <A, E>(call: Effect.Effect<A, E>) => Effect.isSuccess(Effect.timeout(call, "1 second"))
+  const bystanders = yield* during(Effect.all({
+    renewal: inTime(clients[0]!(SessionApi.renew(locks, session))),
+    acquire: inTime(newClient()(locks.acquire("free", wanted)))
+  }, { concurrency: 2 }))
+  return { bystanders, calls, elections: Effect.map(node.status, (status) => status.term - term) }
+})
+
+describe("A burst of several seconds of work", () => {
+  clusterTest("a renewal and another client's acquire take under a second, and the backlog drains", function*() {
+    const { bystanders, calls, elections } = yield* burst(defaultWindowSize)
+    assert.deepStrictEqual(bystanders, { renewal: true, acquire: true })
+    assert.deepStrictEqual(new Set(yield* during(Fiber.join(calls))), new Set(["done"]))
+    assert.strictEqual(yield* elections, 0)
+  })
+
+  clusterTest("control: without a limit on the window, both wait behind the burst", function*() {
+    const { bystanders } = yield* burst({ min: Infinity, max: Infinity })
+    assert.deepStrictEqual(bystanders, { renewal: false, acquire: false })
+  })
+})
+
+describe("The window", () => {
+  clusterTest("the waiters of a lock do not occupy the window of a follower", function*() {
+    const { cluster, leader } = yield* start({ min: 2, max: 2 })
+    const { locks, node } = cluster.at(cluster.others(leader)[0]!)
+    yield* Effect.forkChild(concurrently(10, () => locks.acquire("door", { ...lasting, waitMs: 60_000 })))
+    yield* pass(500)
+    assert.include((yield* node.readings).admission, { inProgress: 0, queued: 0 })
+    assert.strictEqual((yield* during(locks.get("door", "linearizable"))).queueLength, 9)
+  })
+})
+
+describe("A queued acquire", () => {
+  /** A leader whose queue holds 200 ms of work. */
+  const congested = Effect.gen(function*() {
+    const { cluster, locks, node } = yield* start({ min: 1, max: 1 })
+    const onLeader = Effect.provideService(RaftNode, node)
+    yield* during(onLeader(accountWith("worker", "admin")))
+    const guarded = yield* portsOf({ locks, node })
+    const acquire = (name: string) => as(withKey("worker"))(tagOf(guarded.locks.acquire(name, lasting)))
+    yield* during(Effect.andThen(guarded.guard.catchUpFor(withKey("worker")), acquire("first")))
+    for (const id of cluster.ids) cluster.disk(id).syncTakes(10)
+    yield* Effect.forkChild(concurrently(20, (at) => locks.acquire(`early/${at}`, lasting)))
+    yield* pass(1)
+    const queued = yield* Effect.forkChild(acquire("door"))
+    yield* pass(1)
+    const history = Effect.andThen(pass(500), during(locks.history("door", "linearizable")))
+    return { grants: Effect.map(history, (found) => found.history.length), onLeader, queued }
+  })
+
+  clusterTest("a queued acquire is granted in its turn", function*() {
+    assert.strictEqual(yield* (yield* congested).grants, 1)
+  })
+
+  clusterTest("a queued acquire is never granted if its client disconnects", function*() {
+    const { grants, queued } = yield* congested
+    yield* Fiber.interrupt(queued)
+    assert.strictEqual(yield* grants, 0)
+  })
+
+  clusterTest("a queued acquire is never granted if its permission is revoked", function*() {
+    const { grants, onLeader, queued } = yield* congested
+    yield* during(onLeader(change({ _tag: "SetRights", account: "worker", may: ["look:*"] })))
+    assert.deepStrictEqual([yield* during(Fiber.join(queued)), yield* grants], ["Forbidden", 0])
+  })
+})
