@@ -22,7 +22,8 @@ const differences = (fault: Fault, leader: keyof Both<unknown> = "earlier") =>
       const store = earlier.make()
       return { ...store, ...fault(store) }
     }
-    const comparison = { machines: { earlier, current: { ...earlier, make } }, leader, locks: histories.lockNames }
+    const machines = { earlier, current: { ...earlier, make } }
+    const comparison = { machines, leader, locks: histories.lockNames, marksKept: true }
     const logs = yield* Arbitrary.sampleEffect(randomLogs(histories, true), { count: 30, size: 20, seed: 1 })
     return new Set(logs.flatMap((log) => differenceIn(log(), comparison)?.what ?? []))
   })

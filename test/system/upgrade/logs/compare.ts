@@ -34,6 +34,8 @@ export interface Comparison {
   /** The release that writes the log. */
   readonly leader: keyof Both<unknown>
   readonly locks: ReadonlyArray<LockName>
+  /** Whether the events of the earlier release have the field `kept`. */
+  readonly marksKept: boolean
 }
 
 /** Returns the first difference between the two releases, or null if there is none. */
@@ -45,7 +47,8 @@ export const differenceIn = (log: Log, comparison: Comparison): Difference | nul
   return null
 }
 
-function* factsOf(log: Log, { leader, locks, machines }: Comparison, entries: Array<LogEntry>): Generator<Fact> {
+function* factsOf(log: Log, comparison: Comparison, entries: Array<LogEntry>): Generator<Fact> {
+  const { leader, locks, machines, marksKept } = comparison
   const stores = { earlier: machines.earlier.make(), current: machines.current.make() }
   const forwarding = forwardingOf(machines)
   for (let next = log.next(); !next.done;) {
@@ -67,7 +70,11 @@ function* factsOf(log: Log, { leader, locks, machines }: Comparison, entries: Ar
       { what: "replies", earlier: expected, current: replies } :
       { what: "replies", earlier: withoutNotices(expected), current: withoutNotices(replies) }
     yield { what: "access replies", earlier: earlier.access, current: current.access }
-    yield { what: "events", earlier: earlier.events, current: current.events.map(withoutKept) }
+    yield {
+      what: "events",
+      earlier: earlier.events,
+      current: marksKept ? current.events : current.events.map(withoutKept)
+    }
     yield* viewsOf(stores, forwarding, locks, time + 3)
     if (leader === "earlier") yield wholeStateOf(stores, machines.current)
     next = log.next(earlier.settled)

@@ -22,7 +22,7 @@ const machines = {
 }
 
 const compareLogs = (leader: keyof Both<unknown>): Effect.Effect<Difference | null> => {
-  const comparison = { machines, leader, locks: histories.lockNames }
+  const comparison = { machines, leader, locks: histories.lockNames, marksKept: !/^0\.[1-5]\./.test(version) }
   const logs = Arbitrary.map(
     Arbitrary.all({ log: randomLogs(histories, leader === "earlier"), hasPolls: Arbitrary.schema(Schema.Boolean) }),
     ({ hasPolls, log }) => hasPolls ? () => withLongPolls(log()) : log
