@@ -22,7 +22,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(inputs.parts || '["simulation", "mutants", "mutation", "chaos", "random", "node", "platforms", "compatibility", "release"]') }}
+        # test.yml covers the part `node`.
+        part: ${{ fromJSON(inputs.parts || '["simulation", "mutants", "mutation", "chaos", "random", "platforms", "compatibility", "release"]') }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -1,5 +1,5 @@
-# Runs .ci/run, and `npm test` on every supported version of Node and on macOS. It also runs every night, because the
-# packages that the tests install change without a commit.
+# Runs the parts of .ci/run in parallel, and `npm test` on every supported version of Node and on macOS. It also runs
+# every night, because the packages that the tests install change without a commit.
 name: Test
 
 on:
@@ -63,24 +63,28 @@ jobs:
       - run: npm ci --ignore-scripts
       - run: . .ci/steps.sh; step 25 npm test; summary
 
-  everything:
+  parts:
     runs-on: ubuntu-latest
     # The tests create namespaces, mounts and containers. Podman's storage in /tmp cannot be on an overlay file system.
     container:
       image: node:24-bookworm
       options: --init --privileged --shm-size 1g --volume /tmp
-    timeout-minutes: 90
+    timeout-minutes: 135
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, clients, deployment, faults, analysis, scenarios, ports]
     steps:
       - uses: actions/checkout@v5
         with:
           # The upgrade tests need the commits of the releases.
           fetch-depth: 0
       - uses: ./.github/actions/toolchains
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs-${{ matrix.part }}
           path: |
             /tmp/holdfast-logs
             /tmp/holdfast-chaos-*
