@@ -19,10 +19,12 @@ export const onAppendEntries = (state: RaftState, from: NodeId, message: AppendE
   // The term in the response makes a deposed leader step down. The response echoes no round: the sender may be leader
   // of the newer term by now, and would mistake a round of its older term for a current one.
   if (message.term < state.term) return [state, [reject(state, from, { ...message, round: 0 })]]
-  return andThen(follow(state, from, message), (s) =>
-    RaftLog.matches(s.log, message.prevLogIndex, message.prevLogTerm)
-      ? accept(s, from, message)
-      : [s, [reject(s, from, message)]])
+  const [follower, followActions] = follow(state, from, message)
+  if (!RaftLog.matches(follower.log, message.prevLogIndex, message.prevLogTerm)) {
+    return [follower, [...followActions, reject(follower, from, message)]]
+  }
+  const [accepted, acceptActions] = accept(follower, from, message)
+  return [accepted, [...followActions, ...acceptActions]]
 }
 
 /** Follows the sender as leader of this term, and restarts the election timer. */
@@ -39,6 +41,7 @@ const isFollowing = ({ role }: RaftState, leader: NodeId): boolean =>
 
 const accept = (state: RaftState, from: NodeId, message: AppendEntries): Step => {
   const fresh = message.entries.slice(RaftLog.firstNew(state.log, message.entries))
+  const [stored, storeActions] = store(state, fresh)
   const matchIndex = logIndex(message.prevLogIndex + message.entries.length)
   // An object literal, because this runs for every AppendEntries and the validation in `make` costs more than the
   // allocation.
@@ -47,10 +50,9 @@ const accept = (state: RaftState, from: NodeId, message: AppendEntries): Step =>
     to: from,
     message: { _tag: "Appended", term: state.term, matchIndex, round: message.round }
   }
-  return andThen(store(state, fresh), (s) =>
-    andThen([s, [acknowledge]], (stored) =>
-      // Commits no further than this message has verified: later entries may still conflict.
-      commitTo(stored, logIndex(Math.min(message.leaderCommit, matchIndex)))))
+  // Commits no further than this message has verified: later entries may still conflict.
+  const [committed, commitActions] = commitTo(stored, logIndex(Math.min(message.leaderCommit, matchIndex)))
+  return [committed, [...storeActions, acknowledge, ...commitActions]]
 }
 
 const store = (state: RaftState, entries: ReadonlyArray<Entry>): Step => {

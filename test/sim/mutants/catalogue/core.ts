@@ -123,8 +123,8 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   {
     name: "entries are appended after a conflicting entry",
     file: "raft/AppendEntriesHandler.ts",
-    from: "RaftLog.matches(s.log, message.prevLogIndex, message.prevLogTerm)",
-    to: "message.prevLogIndex <= s.log.lastIndex"
+    from: "RaftLog.matches(follower.log, message.prevLogIndex, message.prevLogTerm)",
+    to: "(message.prevLogIndex <= follower.log.lastIndex)"
   },
   {
     name: "a follower acknowledges its whole log",
