@@ -1,13 +1,13 @@
 /**
  * The tables of the lock state machine, and the primitive transitions from which all rules are built.
  *
- * Each transition keeps the tables consistent. The rules (`AcquireRules`, `ReleaseRules`, `LockTable`) call transitions
- * and never mutate a record themselves.
+ * Each transition keeps the tables consistent. The rules call transitions to add, move and remove records, and set
+ * some fields of a record themselves.
  *
  * Removing a holder or waiter does not grant the lock to the next waiter; only `wake` does. If several holders end
  * together, all of them are therefore removed before any lock is granted again.
  *
- * A snapshot may be in progress, so a transition must call `changing()` before it changes or removes a record.
+ * A snapshot may be in progress, so a transition or rule must call `changing()` before it changes or removes a record.
  */
 import { DeadlineHeap } from "../data/DeadlineHeap.ts"
 import { OrderedIndex } from "../data/OrderedIndex.ts"

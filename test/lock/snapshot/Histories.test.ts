@@ -1,16 +1,18 @@
 /**
  * Snapshots of random histories: read incrementally while entries are applied, and restored partway through.
  *
- * An incrementally read snapshot must be byte-identical to one read all at once. This exposes any mutation that
- * bypasses copy-on-write.
+ * An incrementally read snapshot must be byte-identical to one read all at once. The histories contain every
+ * command, so this exposes a mutation that bypasses copy-on-write.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Arbitrary, Schema } from "effect"
+import { Arbitrary, Effect, Record, Schema } from "effect"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { type LockTable, makeLockTable, type SnapshotReader } from "../../../src/lock/LockTable.ts"
+import { Rng } from "../../../src/sim/Rng.ts"
 import { open } from "../support/commands.ts"
 import { type Entry, History, Player } from "../support/History.ts"
 import { bytesOf, restored, snapshotChunksOf } from "../support/snapshots.ts"
+import { randomTransaction } from "../support/transactions.ts"
 
 /** A snapshot that is being read. */
 class IncrementalReader {
@@ -39,14 +41,6 @@ class IncrementalReader {
   }
 }
 
-const numbers = (seed: number) => {
-  let state = seed
-  return () => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
-    return state / 0x1_0000_0000
-  }
-}
-
 /** A new table, or one restored from a backup, which withholds grants for a while. */
 const startingTable = (isBackup: boolean): LockTable => {
   const table = makeLockTable()
@@ -62,15 +56,42 @@ const limitsOf = (account: string) => account === "worker" ? { locks: 5, waiters
 const revokedBy = ([first]: ReadonlyArray<LockCommand>) =>
   first?._tag === "Free" && first.withinMs > 0 ? [{ account: "worker", by: "ops", isNow: first.withinMs > 50 }] : []
 
-/** Assigns an account to some clients. */
+/** Assigns an account to some new sessions, and to the others when they are renewed. */
 const withAccount = (command: LockCommand): LockCommand => {
   if (command._tag === "OpenSession") return command.session === "ann" ? { ...command, account: "worker" } : command
+  if (command._tag === "RenewSession") return { ...command, account: "late" }
   if (command._tag !== "Acquire" || command.implicitSession === undefined) return command
   return { ...command, implicitSession: { ...command.implicitSession, account: command.session.slice(-1) } }
 }
 
+type Generator = (
+  turn: { readonly table: LockTable; readonly player: Player; readonly entry: Entry; readonly rng: Rng }
+) => ReadonlyArray<LockCommand>
+
+const moves: Generator = ({ entry, player }) => player.commands(entry)
+const transactions: Generator = ({ rng, table }) => [randomTransaction(table, `t${rng.next()}`, () => rng.next())]
+const ticks: Generator = ({ rng }) => rng.chance(0.1) ? [{ _tag: "Tick" }] : []
+
+/** A new command does not compile until it has a generator, and a test checks that the generator produces it. */
+const generators: Readonly<Record<LockCommand["_tag"], Generator>> = {
+  OpenSession: moves,
+  RenewSession: moves,
+  EndSession: moves,
+  Acquire: moves,
+  Release: moves,
+  SetValue: moves,
+  Abandon: moves,
+  Free: moves,
+  Transact: transactions,
+  TransactBatch: transactions,
+  KeyTxn: transactions,
+  Tick: ticks
+}
+
+type Step = (apply: (to: LockTable) => unknown, commands: ReadonlyArray<LockCommand>) => void
+
 /** Applies a history entry by entry to the table, and to any other table that `step` chooses. */
-const play = (table: LockTable, history: ReadonlyArray<Entry>, step: (apply: (to: LockTable) => unknown) => void) => {
+const play = (table: LockTable, history: ReadonlyArray<Entry>, rng: Rng, step: Step) => {
   const player = new Player()
   const enter = (commands: ReadonlyArray<LockCommand>) =>
     step((to) => {
@@ -81,38 +102,72 @@ const play = (table: LockTable, history: ReadonlyArray<Entry>, step: (apply: (to
       }, revokedBy(commands))
       if (to === table) player.learn(settled)
       return settled
-    })
+    }, commands)
   enter(player.opening())
-  for (const entry of history) enter(player.commands(entry))
+  // The first transaction raises the snapshot format, so only `moves` runs before this entry.
+  const upgradeAt = rng.between(0, history.length)
+  history.forEach((entry, at) => {
+    for (const generate of at < upgradeAt ? [moves] : new Set(Record.values(generators))) {
+      const commands = generate({ table, player, entry, rng })
+      if (generate === moves || commands.length > 0) enter(commands)
+    }
+  })
 }
 
-const given = { history: History, seed: Arbitrary.schema(Schema.Literals([1, 2, 3, 5, 8, 13, 21, 34])) }
+const given = {
+  history: History,
+  seed: Arbitrary.schema(Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 1e6 })))
+}
 const options = { arbitrary: { runs: 300, size: 60 }, timeout: 120_000 }
 
 describe("Snapshots of random histories", () => {
-  it.prop("a snapshot is byte-identical when entries are applied while it is read", given, ({ history, seed }) => {
-    const chance = numbers(seed)
+  it.effect("the histories contain every command", () =>
+    Effect.gen(function*() {
+      const seen = new Set<string>()
+      const rng = new Rng(1)
+      for (const history of yield* Arbitrary.sampleEffect(History, { count: 30, size: 60, seed: 1 })) {
+        const table = makeLockTable()
+        play(table, history, rng, (apply, commands) => {
+          apply(table)
+          for (const { _tag } of commands) seen.add(_tag)
+        })
+      }
+      assert.sameMembers([...seen], Record.keys(generators))
+    }))
+
+  // A snapshot copies a record only once, so in a longer read an earlier command can hide a missing copy.
+  it.prop("an entry does not change a snapshot that has just started", given, ({ history, seed }) => {
     const table = startingTable(seed % 2 === 0)
-    const begin = () => new IncrementalReader(table, 1 + Math.floor(chance() * 60))
-    let reading = begin()
-    play(table, history, (apply) => {
+    play(table, history, new Rng(seed), (apply) => {
+      const reading = new IncrementalReader(table, 4_096)
       apply(table)
-      if (reading.read(Math.floor(chance() * 4))) reading = begin()
+      assert.isTrue(reading.read(Infinity))
+    })
+  }, options)
+
+  it.prop("a snapshot is byte-identical when entries are applied while it is read", given, ({ history, seed }) => {
+    const rng = new Rng(seed)
+    const table = startingTable(seed % 2 === 0)
+    const begin = () => new IncrementalReader(table, rng.between(1, 60))
+    let reading = begin()
+    play(table, history, rng, (apply) => {
+      apply(table)
+      if (reading.read(rng.between(0, 3))) reading = begin()
     })
     assert.isTrue(reading.read(Infinity))
   }, options)
 
   it.prop("a table restored from a snapshot behaves like the original", given, ({ history, seed }) => {
-    const chance = numbers(seed)
+    const rng = new Rng(seed)
     const table = startingTable(seed % 2 === 0)
     let copy = restored([bytesOf(table)])
-    play(table, history, (apply) => {
+    play(table, history, rng, (apply) => {
       assert.deepStrictEqual(apply(copy), apply(table))
       assert.deepStrictEqual(copy.takeEvents(), table.takeEvents())
       assert.strictEqual(copy.digest(), table.digest())
       assert.strictEqual(copy.nextDeadline(), table.nextDeadline())
       assert.strictEqual(copy.hasSessions, table.hasSessions)
-      if (chance() > 0.2) return
+      if (rng.chance(0.8)) return
       const bytes = bytesOf(copy)
       assert.isTrue(bytes.equals(bytesOf(table)))
       copy = restored([bytes])

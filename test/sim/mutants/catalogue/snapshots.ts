@@ -72,5 +72,33 @@ export const snapshotMutants: ReadonlyArray<Mutant> = [
     file: "raft/Compaction.ts",
     from: "const { index: configIndex, membership } = configAt(state, index)!",
     to: "const { index: configIndex, membership } = state.configs.at(-1)!"
+  },
+  {
+    name: "an account's assignment bypasses copy-on-write",
+    file: "lock/AccountRules.ts",
+    from: "state.changing(session).use",
+    to: "session.use",
+    test: "test/lock/snapshot/Histories.test.ts"
+  },
+  {
+    name: "a queue key bypasses copy-on-write",
+    file: "lock/keys/Revisions.ts",
+    from: "this.#state.changing(claim).key",
+    to: "claim.key",
+    test: "test/lock/snapshot/Histories.test.ts"
+  },
+  {
+    name: "a transaction's new TTL bypasses copy-on-write",
+    file: "lock/MultiLockTransactions.ts",
+    from: "state.changing(session).ttlMs",
+    to: "session.ttlMs",
+    test: "test/lock/snapshot/Histories.test.ts"
+  },
+  {
+    name: "a session's new hash bypasses copy-on-write",
+    file: "lock/LockState.ts",
+    from: "this.changing(session).hash",
+    to: "session.hash",
+    test: "test/lock/snapshot/Histories.test.ts"
   }
 ]
