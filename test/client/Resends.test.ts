@@ -38,6 +38,18 @@ describe("A call with two attempts", () => {
     }
   )
 
+  it("the response to a renewal from before a force-release does not hide the notice in the next response", () => {
+    const { client, lock, newer } = withTwoRenewals()
+    client.perform(newer)
+    lock.grant.session.renewNow()
+    const { id } = client.take()[0]!.operation
+    client.deliver()
+    assert.isFalse(lock.notice.aborted)
+    const notices = [{ lock: "a", token: lock.grant.token, by: "ops", endsInMs: 5_000 }]
+    client.dispatcher.receive([{ _tag: "SessionRenewed", id, ttlMs: 15_000, notices }])
+    assert.isTrue(lock.notice.aborted)
+  })
+
   it("an older attempt's grant completes an acquire, and the resend grants nothing else", () => {
     const { client } = withTwoRenewals()
     const acquire = client.acquire("b")

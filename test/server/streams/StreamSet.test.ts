@@ -70,6 +70,16 @@ describe("The items of a stream", () => {
       }
       expect(writes()).toEqual([["notice for a"]])
     }))
+
+  // A client that has moved to a new stream may no longer read the old one.
+  it.effect("a notice is announced on every stream that has used its session", () =>
+    Effect.gen(function*() {
+      const { add, notify, stream } = yield* setUp()
+      const streams = [stream, yield* add]
+      for (const each of streams) each.start({ _tag: "RenewSession", id: 1 }, "a", 7)
+      notify("hash of a")
+      expect(streams.map((each) => each.takeItems())).toEqual([["notice for a"], ["notice for a"]])
+    }))
 })
 
 describe("An operation in a session", () => {

@@ -14,6 +14,7 @@ import { livenessMutants } from "./liveness.ts"
 import { lockMutants } from "./locks.ts"
 import { membershipMutants } from "./membership.ts"
 import { nodeMutants } from "./nodes.ts"
+import { noticeMutants } from "./notices.ts"
 import { redisMutants } from "./redis.ts"
 import { slowNodeMutants } from "./slowNode.ts"
 import { snapshotMutants } from "./snapshots.ts"
@@ -29,6 +30,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...corruptionMutants,
   ...healthMutants,
   ...accessMutants,
+  ...noticeMutants,
   ...redisMutants,
   ...etcdMutants,
   ...slowNodeMutants,
