@@ -1,7 +1,8 @@
 /** The order, the accounting and the cost of the semaphore. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import { Array, Effect, Fiber } from "effect"
 import { FifoSemaphore } from "../../src/net/FifoSemaphore.ts"
+import { WaitQueue } from "../../src/net/WaitQueue.ts"
 
 const settle = Effect.replicateEffect(Effect.yieldNow, 3)
 
@@ -46,19 +47,18 @@ describe("FifoSemaphore", () => {
       assert.deepStrictEqual(counts, [2, 4, 6])
     }))
 
-  it.effect(
-    "30,000 waiters at once cost less than ten times the CPU of the same number in groups of 100",
-    () =>
-      Effect.gen(function*() {
-        const task = new FifoSemaphore(32).withPermit(Effect.yieldNow)
-        const cpuMicros = Effect.fnUntraced(function*(concurrency: number) {
-          const before = process.cpuUsage()
-          yield* Effect.all(Array.replicate(task, 30_000), { concurrency, discard: true })
-          return process.cpuUsage(before).user
-        })
-        const inGroups = yield* cpuMicros(100)
-        assert.isBelow(yield* cpuMicros(30_000), 10 * inGroups)
-      }),
-    60_000
-  )
+  it.effect("3,000 waiters need at most two attempts each to take their permits", () =>
+    Effect.gen(function*() {
+      let attempts = 0
+      const { waitUnless } = WaitQueue.prototype
+      const spy = vi.spyOn(WaitQueue.prototype, "waitUnless")
+      yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
+      spy.mockImplementation(function(this: WaitQueue<unknown>, tryProceed, tryTake) {
+        return waitUnless.call(this, tryProceed, () => (attempts++, tryTake()))
+      })
+      const task = new FifoSemaphore(32).withPermit(Effect.yieldNow)
+      yield* Effect.all(Array.replicate(task, 3_000), { concurrency: "unbounded", discard: true })
+      assert.isAtLeast(attempts, 3_000 - 32)
+      assert.isAtMost(attempts, 2 * 3_000)
+    }))
 })

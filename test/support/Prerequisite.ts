@@ -3,6 +3,7 @@
  * skipped and the reason is printed. In CI, a skip is a failure unless `.ci/allowed-skips` lists it.
  */
 import { existsSync } from "node:fs"
+import { networkInterfaces } from "node:os"
 import { type Command, find, runSync } from "./Process.ts"
 
 /** The name of a program, or a function that returns why the test cannot run, and null if it can. */
@@ -17,6 +18,9 @@ export const succeeds = (...command: Command): Prerequisite => () =>
 export const file = (path: string): Prerequisite => () => existsSync(path) ? null : `${path} does not exist`
 
 export const root: Prerequisite = () => process.getuid?.() === 0 ? null : "the user is not root"
+
+export const ipv6Loopback: Prerequisite = () =>
+  Object.values(networkInterfaces()).flat().some((each) => each?.address === "::1") ? null : "IPv6 is disabled"
 
 const obstacleOf = (prerequisite: Prerequisite): string | null => {
   if (typeof prerequisite !== "string") return prerequisite()

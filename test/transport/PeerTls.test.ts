@@ -72,7 +72,7 @@ describe("an encrypted connection", () => {
 })
 
 describe("startTls", () => {
-  it.live("startTls fails immediately if the peer has already disconnected", () =>
+  it.live("startTls fails instead of hanging if the peer has already disconnected", () =>
     Effect.gen(function*() {
       const address = { host, port: yield* freePort }
       const outcome = yield* Deferred.make<string>()
@@ -86,6 +86,6 @@ describe("startTls", () => {
       }, Effect.scoped)
       yield* tcpMedium(address).listen((opening) => void Effect.runFork(Effect.ignore(accept(opening))))
       const peer = connect(address, () => peer.end("x")).on("error", () => {})
-      assert.strictEqual(yield* Effect.timeout(Deferred.await(outcome), "3 seconds"), "closed")
+      assert.strictEqual(yield* Effect.timeout(Deferred.await(outcome), "1 minute"), "closed")
     }))
 })

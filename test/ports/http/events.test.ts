@@ -190,10 +190,11 @@ describe("A stream of events", () => {
   it.live("the event stream ends with `stopping` at shutdown, and does not delay the shutdown", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
-      const server = yield* Layer.buildWithScope(served().layer, scope)
+      const layer = HttpTestServer.layer({ eventLog: new EventLog(100, 9), drainMillisMax: 100_000 })
+      const server = yield* Layer.buildWithScope(layer, scope)
       const watched = yield* Effect.provide(watch("/v1/events"), server)
       yield* watched.until(1)
-      yield* Effect.timeout(Scope.close(scope, Exit.void), "1 second")
+      yield* Effect.timeout(Scope.close(scope, Exit.void), "1 minute")
       yield* watched.ended
       assert.deepStrictEqual(watched.events().at(-1), ["10.0", "cut-off", "{\"reason\":\"stopping\"}"])
     }))

@@ -8,6 +8,7 @@ import { HttpServer } from "effect/http"
 import type { Server as HttpServerOfNode } from "node:http"
 import { connect, Server } from "node:net"
 import { ListenError } from "../../../src/ports/ListenError.ts"
+import { has, ipv6Loopback } from "../../support/Prerequisite.ts"
 import { untilResult, untilTrue } from "../../support/Until.ts"
 import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
@@ -112,7 +113,7 @@ describe("A node that starts", () => {
       assert.include(error.message, "this machine has no such address")
     }))
 
-  it.live("the server can listen on IPv6", () =>
+  it.live.runIf(has(ipv6Loopback))("the server can listen on IPv6", () =>
     Effect.gen(function*() {
       const { address } = yield* HttpServer.HttpServer
       assert.strictEqual(address._tag, "InetAddressV6")
