@@ -6,7 +6,6 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
-import { join } from "node:path"
 import { all, report } from "./all/Command.ts"
 import { backlog } from "./backlog/Command.ts"
 import { cost } from "./cost/Command.ts"
@@ -29,14 +28,4 @@ const benchmarks = Command.make("bench").pipe(
   Effect.provide(NodeServices.layer)
 )
 
-/** Aliases of system tests. For `budgets`, `--only` takes a regular expression, as the suite's `--inputs` does. */
-const suites = new Map([["budgets", "budgets"], ["chaos", "chaos"], ["full", "quota"]])
-
-const [name = "", ...args] = process.argv.slice(2)
-const suite = suites.get(name)
-if (suite === undefined) NodeRuntime.runMain(benchmarks)
-else {
-  const flags = suite === "budgets" ? args.map((arg) => arg.replace(/^--only\b/, "--inputs")) : args
-  const main = join(import.meta.dirname, "../test/system/main.ts")
-  process.execve!(process.execPath, [process.execPath, main, suite, ...flags], process.env)
-}
+NodeRuntime.runMain(benchmarks)

@@ -6,12 +6,11 @@ import type { NoAnswer } from "../../test/support/Http.ts"
 import * as Comparison from "./Comparison.ts"
 import * as HeldLocks from "./HeldLocks.ts"
 import * as LongLog from "./LongLog.ts"
-import * as ReconnectStorm from "./ReconnectStorm.ts"
 import * as Renewals from "./Renewals.ts"
 import * as Scrub from "./Scrub.ts"
 import * as Waiters from "./Waiters.ts"
 
-export const parts = ["held", "log", "renewals", "waiters", "crowd", "crowd-with-keys", "comparison", "scrub"] as const
+export const parts = ["held", "log", "renewals", "waiters", "comparison", "scrub"] as const
 
 export interface Options {
   readonly parts: ReadonlyArray<typeof parts[number]>
@@ -27,8 +26,6 @@ export interface Results {
   readonly log?: LongLog.Results
   readonly renewals?: ReadonlyArray<Renewals.Results>
   readonly waiters?: Waiters.Results
-  /** The results of the reconnect storm, without TLS and with TLS. */
-  readonly crowds?: ReadonlyArray<ReconnectStorm.Results>
   readonly comparison?: Comparison.Results
   readonly scrub?: Scrub.Results
 }
@@ -51,10 +48,6 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
     connections,
     (count) => part("renewals", Renewals.measure({ ...ttl, connections: of(count) }))
   )
-  const crowds = yield* Effect.forEach(
-    ["crowd", "crowd-with-keys"] as const,
-    (name) => part(name, ReconnectStorm.measure(of(10_000), name === "crowd-with-keys"))
-  )
   const waiters = yield* part("waiters", Waiters.measure({ ...length, seconds, rounds: runs }))
   const comparison = yield* part("comparison", Comparison.measure(sessions * 100, sessions))
   const scrub = yield* part("scrub", Scrub.measure(sessions * 100, sessions))
@@ -62,7 +55,6 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
     ...(held === null ? {} : { held }),
     ...(log === null ? {} : { log }),
     renewals: renewals.filter((each) => each !== null),
-    crowds: crowds.filter((each) => each !== null),
     ...(waiters === null ? {} : { waiters }),
     ...(comparison === null ? {} : { comparison }),
     ...(scrub === null ? {} : { scrub })

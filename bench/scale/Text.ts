@@ -35,13 +35,12 @@ const shareMin = 0.02
 
 /** One row per measurement. */
 export const rowsOf = (
-  { held, log, renewals = [], crowds = [], waiters, comparison, scrub }: Results
+  { held, log, renewals = [], waiters, comparison, scrub }: Results
 ): ReadonlyArray<Row> => [
   ...(held === undefined ? [] : heldRows(held)),
   ...(log === undefined ? [] : logRows(log)),
   ...renewals.flatMap(renewalRows),
   ...(waiters === undefined ? [] : waiterRows(waiters)),
-  ...crowds.flatMap(crowdRows),
   ...(comparison === undefined ? [] : Comparison.rowsOf(comparison)),
   ...(scrub === undefined ? [] : Scrub.rowsOf(scrub))
 ]
@@ -102,28 +101,6 @@ const waiterRows = (waiters: NonNullable<Results["waiters"]>): ReadonlyArray<Row
     ["  p99 acquire latency without the waiters", `${p99(waiters.before)} ms`],
     ["  resident memory of the leader", `${mebibytes(waiters.residentBytes)} MiB`],
     ["  handoffs/s when each waiter releases immediately", waiters.handOversPerSecond.toFixed(0)]
-  ]
-}
-
-const crowdRows = (of: NonNullable<Results["crowds"]>[number]): ReadonlyArray<Row> => {
-  const seconds = (millis: number) => `${(millis / 1000).toFixed(1)} s`
-  const each = (millis: number) => `${(millis / of.clients).toFixed(2)} ms`
-  const { joined, returned } = of
-  return [
-    [
-      `${count(of.clients)} clients${of.isEncrypted ? " with access keys" : ""}: time to reconnect after a leader kill`,
-      seconds(returned.allMillis)
-    ],
-    ["  time for 50% and 99% of the clients", `${seconds(returned.halfMillis)}, ${seconds(returned.mostMillis)}`],
-    ["  locks lost, and additional elections", `${returned.lost}, ${of.elections}`],
-    [
-      "  CPU per reconnect, new leader and client",
-      `${each(returned.nodesCpuMillis[0] ?? 0)}, ${each(returned.cpuMillis)}`
-    ],
-    [
-      "  CPU per initial connect, leader and client",
-      `${each(joined.nodesCpuMillis[0] ?? 0)}, ${each(joined.cpuMillis)}`
-    ]
   ]
 }
 
