@@ -2,10 +2,10 @@
  * Generates the history that clients of a correct service would record. Each client sends one request at a time to a
  * `LockSpec`, each request takes effect at some point before its reply, and some replies are lost.
  */
+import { Rng } from "../../../src/sim/Rng.ts"
 import type { Command, Reply } from "../../../src/spec/Commands.ts"
 import { LockSpec } from "../../../src/spec/LockSpec.ts"
 import type { Operation } from "../history/Operation.ts"
-import { Numbers } from "./Numbers.ts"
 
 export interface Load {
   readonly seed: number
@@ -44,7 +44,7 @@ export const recorded = (load: Load): ReadonlyArray<Operation> => new Recorder(l
 
 class Recorder {
   readonly #load: Load
-  readonly #numbers: Numbers
+  readonly #rng: Rng
   readonly #spec = new LockSpec()
   readonly #clients: Array<Client> = []
   readonly #waiting = new Map<string, Client>()
@@ -53,7 +53,7 @@ class Recorder {
 
   constructor(load: Load) {
     this.#load = load
-    this.#numbers = new Numbers(load.seed)
+    this.#rng = new Rng(load.seed)
     for (let at = 0; at < load.clients; at++) this.#arrive(at)
   }
 
@@ -76,7 +76,7 @@ class Recorder {
       isNew: true,
       held: undefined,
       asked: undefined,
-      at: now + this.#numbers.next()
+      at: now + this.#rng.next()
     }
   }
 
@@ -96,18 +96,18 @@ class Recorder {
     const request = `r${this.#requests++}`
     client.asked = { ...this.#draw(client, request), isSent: false }
     this.#waiting.set(request, client)
-    client.at += this.#numbers.next() * 2
+    client.at += this.#rng.next() * 2
   }
 
   #draw({ at, held, name: client, session }: Client, request: string): Omit<Asked, "isSent"> {
     const start = Math.round(at * 1e6)
-    const name = held?.name ?? `lock ${this.#numbers.below(this.#load.locks)}`
+    const name = held?.name ?? `lock ${this.#rng.between(0, this.#load.locks - 1)}`
     const operation = { client, name, start, owner: held?.owner ?? request, token: held?.token ?? null }
-    if (held === undefined && this.#numbers.isWithin(0.2)) {
+    if (held === undefined && this.#rng.chance(0.2)) {
       return { operation: { ...operation, op: "get", owner: "" }, command: { _tag: "Tick" } }
     }
     if (held === undefined) {
-      const waitMs = this.#numbers.oneOf([0, 0, 20, 100])
+      const waitMs = this.#rng.pick([0, 0, 20, 100])
       const params = { mode: "exclusive", permits: 1, lockDelayMs: 0 } as const
       const asked = { lock: name, session, owner: request, params }
       return {
@@ -115,8 +115,8 @@ class Recorder {
         command: { _tag: "Acquire", request, ...asked, waitMs }
       }
     }
-    const changes = this.#numbers.isWithin(0.2) ? { ttlMs: this.#numbers.oneOf([ttlMs / 4, ttlMs, 2 * ttlMs]) } : {}
-    return this.#numbers.isWithin(0.4)
+    const changes = this.#rng.chance(0.2) ? { ttlMs: this.#rng.pick([ttlMs / 4, ttlMs, 2 * ttlMs]) } : {}
+    return this.#rng.chance(0.4)
       ? {
         operation: { ...operation, op: "renew", ...changes },
         command: { _tag: "RenewSession", request, session, ...changes }
@@ -166,8 +166,8 @@ class Recorder {
     time: number,
     isGone = false
   ): void {
-    const end = Math.round((time + this.#numbers.next()) * 1e6)
-    const isLost = this.#numbers.isWithin(this.#load.lost)
+    const end = Math.round((time + this.#rng.next()) * 1e6)
+    const isLost = this.#rng.chance(this.#load.lost)
     const { leaseMs: _, ...withoutLease } = operation
     this.#history.push(
       isLost
@@ -175,9 +175,9 @@ class Recorder {
         : { ...operation, result, end }
     )
     client.asked = undefined
-    client.at = end / 1e6 + this.#numbers.next() * 5
+    client.at = end / 1e6 + this.#rng.next() * 5
     // Some clients pause for longer than their lease. A client that lost a reply is replaced by a new one.
-    if (client.held !== undefined && this.#numbers.isWithin(0.02)) client.at += 2 * ttlMs
+    if (client.held !== undefined && this.#rng.chance(0.02)) client.at += 2 * ttlMs
     if (isLost || isGone) this.#arrive(this.#clients.indexOf(client), client.at)
   }
 }
