@@ -1,9 +1,8 @@
 /**
  * The `Transport` layer for TCP, with mutual TLS if the nodes have a cluster key.
  *
- * A node sends its messages and then syncs its disk, which blocks the whole process. So that the sync does not delay
- * the messages, a send hands its bytes to the kernel before returning (unless the peer is slow), and Nagle's algorithm
- * is off.
+ * Every commit waits for these messages, so a send hands its bytes to the kernel before returning (unless the peer is
+ * slow), and Nagle's algorithm is off.
  */
 import { DateTime, Effect, Exit, FiberSet, Latch, Layer, Scope } from "effect"
 import type { X509Certificate } from "node:crypto"
