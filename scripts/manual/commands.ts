@@ -2,6 +2,7 @@
  * Generates `docs/reference/commands.md` from the command definitions.
  */
 import { Option } from "effect"
+import { jsonFlag, nodesFlag } from "../../src/cli/flags/NodesFlag.ts"
 import { flagName } from "../../src/config/SettingDefinition.ts"
 import { settings } from "../../src/config/Settings.ts"
 import { type AnyParam, type Definition, singleOf, spellings, subcommandsOf, topCommands } from "../surface/commands.ts"
@@ -9,7 +10,7 @@ import { type AnyParam, type Definition, singleOf, spellings, subcommandsOf, top
 const head = `# Commands and flags
 
 This page lists every command with its arguments and flags. [Command line](cli.md) explains how to use them, and lists
-the exit codes. \`holdfast start\` also has a flag for each [setting](settings.md).
+the exit codes. \`holdfast start\` also has a flag for each [setting](settings.md). Most commands accept:
 `
 
 const tail = "<!-- Made from src/cli/commands/ by `npm run docs:reference`. -->\n"
@@ -26,21 +27,30 @@ const rowOf = (param: AnyParam): string => {
   return `| \`${kind === "flag" ? flag : name.toUpperCase()}\` | ${escaped(Option.getOrElse(description, () => ""))} |`
 }
 
+const tableOf = (rows: ReadonlyArray<string>): string =>
+  `| argument or flag | description |\n| --- | --- |\n${rows.join("\n")}\n`
+
+/** The flags that most commands have are described only once. */
+const commonRows = [nodesFlag, jsonFlag].map(rowOf)
+
 const sectionsOf = (parent: string, command: Definition): ReadonlyArray<string> => {
+  const { config, description = "" } = command
+  if (description.startsWith("Older spelling")) return []
   const path = `${parent} ${command.name}`
-  const rows = [...command.config.arguments, ...command.config.flags].filter((param) => {
+  const params = [...config.arguments, ...config.flags].filter((param) => {
     const { hidden, name } = singleOf(param)
     return !hidden && !(command.name === "start" && settingFlags.has(name))
-  }).map(rowOf)
+  })
+  const common = params.filter((param) => commonRows.includes(rowOf(param))).map((flag) => `\`${spellings(flag)[0]}\``)
+  const rows = params.map(rowOf).filter((row) => !commonRows.includes(row))
   return [
-    `## ${path}\n\n${escaped(command.description ?? "")}\n`,
-    ...rows.length === 0 ? [] : [`| argument or flag | description |\n| --- | --- |\n${rows.join("\n")}\n`],
+    `## ${path}\n\n${escaped(description)}.${common.length === 0 ? "" : ` Accepts ${common.join(", ")}.`}\n`,
+    ...rows.length === 0 ? [] : [tableOf(rows)],
     ...subcommandsOf(command).flatMap((subcommand) => sectionsOf(path, subcommand))
   ]
 }
 
 export const commandsPage = async (root: string): Promise<string> => {
-  const commands = (await topCommands(root)).filter(({ description }) => !description?.startsWith("Older spelling"))
-    .toSorted((a, b) => a.name < b.name ? -1 : 1)
-  return [head, ...commands.flatMap((command) => sectionsOf("holdfast", command)), tail].join("\n")
+  const commands = (await topCommands(root)).toSorted((a, b) => a.name < b.name ? -1 : 1)
+  return [head, tableOf(commonRows), ...commands.flatMap((command) => sectionsOf("holdfast", command)), tail].join("\n")
 }
