@@ -40,7 +40,7 @@ const compareSystems = (options: Options) =>
 const comparePackages = (options: Options) =>
   Effect.map(Packages.measure(options), (rows) => ({
     rows,
-    text: `${Table.table([Packages.head, ...rows.map(Packages.cellsOf)])}\n\n${Packages.legend}`,
+    text: `${Table.table([Packages.head, ...rows.map(Packages.cellsOf)])}\n\n${Packages.legend} ${Packages.targets}`,
     isMissed: rows.some(Packages.missesTarget)
   }))
 

@@ -157,7 +157,9 @@ export const missesTarget = ({ results }: Row): boolean => results.some(isMiss)
 export const head = ["fault", "node", ...Object.keys(programs)]
 
 export const legend = "Each cell has the lost locks, and the longest pause of a contended lock in seconds: with all " +
-  `addresses / behind HAProxy / behind nginx. Targets: no lost lock, and at most ${pauseMillisMax / 1_000} s.`
+  "addresses / behind HAProxy / behind nginx."
+
+export const targets = `Targets: no lost lock, and at most ${pauseMillisMax / 1_000} s.`
 
 export const cellsOf = ({ fault, results, role }: Row): ReadonlyArray<string> => [
   fault,

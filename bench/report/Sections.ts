@@ -48,13 +48,16 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
   ...section("failover", figures.failover, failover),
   ...section("scale", figures.scale, scale),
-  ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf))),
+  ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf).map(withoutVerdicts))),
   ...section(
     "routes",
     figures.routes,
-    (rows) => `${Packages.legend}\n\n${table(Packages.head, rows.map(Packages.cellsOf))}`
+    (rows) => `${Packages.legend}\n\n${table(Packages.head, rows.map(Packages.cellsOf).map(withoutVerdicts))}`
   )
 ]
+
+/** The marks refer to the project's own targets, which the manual does not show. */
+const withoutVerdicts = (cells: ReadonlyArray<string>) => cells.map((cell) => cell.replace(/ [✓✗]$/, ""))
 
 const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>
   taken === undefined ? [] : [[name, `${of(taken.results)}\n\n${source(taken)}`] as const]

@@ -59,7 +59,7 @@ export const misses = (rows: ReadonlyArray<Row>): ReadonlyArray<string> =>
     ]
   })
 
-export const head = ["process", "ms", "relative", "target", "peak MB", "with a key: ms", "relative", "peak MB"]
+export const head = ["process", "ms", "relative", "peak MB", "with a key: ms", "relative", "peak MB"]
 
 /** One line of medians for each program. */
 export const cellsOf = (rows: ReadonlyArray<Row>): ReadonlyArray<ReadonlyArray<string>> => {
@@ -70,8 +70,7 @@ export const cellsOf = (rows: ReadonlyArray<Row>): ReadonlyArray<ReadonlyArray<s
       spread(row.megabytes).median.toFixed(0)
     ] as const
   return rows.filter(({ hasKey }) => !hasKey).map((row) => {
-    const [millis, relative, megabytes] = figuresOf(row)
     const withKey = rows.find(({ hasKey, program }) => hasKey && program === row.program)
-    return [row.program, millis, relative, `${targets[row.program]?.relative ?? ""}`, megabytes, ...figuresOf(withKey)]
+    return [row.program, ...figuresOf(row), ...figuresOf(withKey)]
   })
 }

@@ -17,6 +17,6 @@ describe("the targets of the start benchmark", () => {
   it("a program with a key is compared with the runtime of its own series", () => {
     const withKey = [{ ...node, millis: [50, 50, 50] }, { ...rpc, millis: [300, 300, 300] }]
     const [, line] = cellsOf([node, rpc, ...withKey.map((row) => Object.assign(row, { hasKey: true }))])
-    assert.deepStrictEqual(line, [names.rpc, "200", "5.0", "5", "75", "300", "6.0", "75"])
+    assert.deepStrictEqual(line, [names.rpc, "200", "5.0", "75", "300", "6.0", "75"])
   })
 })
