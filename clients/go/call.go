@@ -222,7 +222,7 @@ func (c *call) receive(a *attempt, resp *response, err error) {
 	case isStillWaiting:
 		c.recordResponse(a)
 		c.send(false)
-	case resp.isRejection() && resp.status == http.StatusUnauthorized && a.conn.leaveAfterRejection():
+	case resp.isRejection() && resp.status == http.StatusUnauthorized && a.conn.leaveAfterRejection(resp):
 		c.recordFailure(a, resp, nil)
 		c.retry(a, resp)
 	case resp.isRejection():

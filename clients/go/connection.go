@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"holdfast/internal/manager"
@@ -81,7 +82,7 @@ func (c *connection) fail(err error) {
 		if failure == manager.Refused {
 			c.recordMessage()
 		}
-		if failure == manager.Unauthenticated && !c.recordRejection() {
+		if failure == manager.Unauthenticated && !c.recordRejection(errors.Is(err, errKnownKey)) {
 			failure = manager.Unreachable // The manager then dials another address, instead of selecting HTTP here.
 		}
 		d.step(manager.Event{Type: manager.Closed, ID: c.id, Failure: failure})

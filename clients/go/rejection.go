@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"fmt"
 	"time"
 
 	"holdfast/internal/manager"
@@ -9,15 +10,20 @@ import (
 // timeoutMillis equals the manager's private constant. A dial that takes longer is hanging.
 const timeoutMillis = 500
 
+var errKnownKey = fmt.Errorf("%w: the access key is revoked or expired", errStaleCredentials)
+
 // recordRejection records that a new connection has rejected the credentials, and reports whether that is conclusive. A
-// wiped node knows no access key, so the client first tries its other addresses.
-func (c *connection) recordRejection() bool {
+// wiped node knows no access key, so the client first tries an unknown key at its other addresses.
+func (c *connection) recordRejection(isKeyKnown bool) bool {
+	if isKeyKnown {
+		return true // Not recorded, because it is no evidence against the next key.
+	}
 	d := c.driver
 	isRepeated := d.rejecting[c.node]
 	if d.rejecting == nil {
 		d.rejecting = map[*node]bool{}
 	}
-	if d.rejecting[c.node] = true; len(d.rejecting) > 1 || len(d.nodes.all()) == 1 {
+	if d.rejecting[c.node] = true; d.rejectingAddresses() > 1 || len(d.nodes.all()) == 1 {
 		return true
 	}
 	// An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.
@@ -27,6 +33,16 @@ func (c *connection) recordRejection() bool {
 		}
 	}
 	return isRepeated
+}
+
+// rejectingAddresses omits a host name that was dialed before its IP addresses replaced it.
+func (d *driver) rejectingAddresses() (count int) {
+	for _, n := range d.nodes.all() {
+		if d.rejecting[n] {
+			count++
+		}
+	}
+	return count
 }
 
 func (d *driver) hasHangingDial(n *node) bool {
@@ -40,11 +56,11 @@ func (d *driver) hasHangingDial(n *node) bool {
 
 // leaveAfterRejection is called when a request gets a 401. Unless that is conclusive, it ends the connection and
 // reports true.
-func (c *connection) leaveAfterRejection() bool {
+func (c *connection) leaveAfterRejection(resp *response) bool {
 	if c.stream != nil || c.hasServed {
 		return false
 	}
-	if c.isManaged() && !c.recordRejection() {
+	if c.isManaged() && !c.recordRejection(resp.KeyKnown) {
 		c.fail(dialError{errStaleCredentials, manager.Unreachable})
 	}
 	return !c.isManaged()

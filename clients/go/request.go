@@ -63,6 +63,7 @@ type response struct {
 	}
 	ForceRelease *forceRelease
 	Type, Detail string
+	KeyKnown     bool
 
 	status     int
 	retryAfter time.Duration

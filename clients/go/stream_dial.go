@@ -41,6 +41,8 @@ func handshakeError(raw *http.Response) error {
 	switch resp, err := decode(raw); {
 	case err != nil:
 		return err
+	case resp.status == http.StatusUnauthorized && resp.KeyKnown:
+		return dialError{errKnownKey, manager.Unauthenticated}
 	case resp.status == http.StatusUnauthorized && (resp.isProblem() || apiVersion(raw) > 0):
 		return dialError{errStaleCredentials, manager.Unauthenticated}
 	case isTransient(resp.status):

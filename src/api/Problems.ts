@@ -268,7 +268,11 @@ export class NodeTooOld extends HttpApiError.Problem<NodeTooOld>()("NodeTooOld",
  * ```
  */
 export class Unauthenticated
-  extends HttpApiError.Problem<Unauthenticated>()("Unauthenticated", kind("unauthenticated"), { detail: Schema.String })
+  extends HttpApiError.Problem<Unauthenticated>()("Unauthenticated", kind("unauthenticated"), {
+    detail: Schema.String,
+    /** True if the node knows the access key as revoked or expired. Trying another node then does not help. */
+    keyKnown: Schema.optionalKey(Schema.Boolean)
+  })
 {}
 
 /**

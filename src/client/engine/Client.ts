@@ -190,7 +190,7 @@ const start = Effect.fnUntraced(
       outbox: yield* Effect.withFiber((fiber) => Effect.succeed(new Outbox(fiber.currentDispatcher))),
       onBusy: () => driver.wake(),
       onRenewNow: (session) => sessions.renewNow(session),
-      onKeyRejected: () => driver.keyRejected(),
+      onKeyRejected: (isKeyKnown) => driver.keyRejected(isKeyKnown),
       onSurplusSession: (session) => sessions.endSurplus(session),
       onRepeatedRejection: (problem) => {
         if (dispatcher.now < warnAt) return

@@ -34,7 +34,7 @@ export interface DispatcherOptions {
    * Called when the node rejects the connection's access key. The handler must either reconnect with a newer key or
    * call `failUnauthenticated`.
    */
-  readonly onKeyRejected: () => void
+  readonly onKeyRejected: (isKeyKnown: boolean) => void
   /** Called with a session that was opened by a superseded attempt. */
   readonly onSurplusSession: (session: SessionId) => void
   /** Called when a background call keeps being rejected. No caller receives that error. */
@@ -476,7 +476,7 @@ export class Dispatcher {
     if (channel !== this.#active) return this.#repeat(call)
     call.authFailure = problem
     call.retryAt = now + rejectedRetryMillisMax
-    return this.options.onKeyRejected()
+    return this.options.onKeyRejected(problem.keyKnown === true)
   }
 
   #settleOlder(outcome: Response, now: number): void {

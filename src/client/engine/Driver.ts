@@ -9,7 +9,7 @@ import type { NoAnswer } from "../ClientErrors.ts"
 import { ConnectionManager } from "../manager/ConnectionManager.ts"
 import { constants, never } from "../manager/Constants.ts"
 import type { Action, Event, Failure } from "../manager/Events.ts"
-import { failureOf, type NetworkTransport } from "../transport/NetworkTransport.ts"
+import { failureOf, type NetworkTransport, NoStream } from "../transport/NetworkTransport.ts"
 import { fallbackMessage, twoClustersMessage, unreachableMessage } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
 import { type Dispatcher, drainMillis } from "./Dispatcher.ts"
@@ -79,7 +79,7 @@ export class Driver {
   }
 
   /** Replaces the connections if the application has a newer key. Otherwise fails the calls whose key was rejected. */
-  keyRejected(): void {
+  keyRejected(isKeyKnown: boolean): void {
     const active = this.#active
     if (active?.credentials !== "current") return
     active.credentials = "checking"
@@ -87,7 +87,7 @@ export class Driver {
       if (active.credentials !== "checking") return
       active.credentials = "current"
       if (active !== this.#active) return
-      if (!hasOtherKey) return this.#onRejectedRequest(active)
+      if (!hasOtherKey) return this.#onRejectedRequest(active, isKeyKnown)
       for (const connection of [...this.#others, active]) if (connection.link !== null) connection.outdate()
       this.#tickWithin(0)
     }
@@ -200,15 +200,19 @@ export class Driver {
     this.#fork(Effect.logWarning(twoClustersMessage(clusterIds)))
   }
 
-  /** Looks up the addresses in the background. They are shuffled, because plain HTTP uses them in order. */
+  /** Looks up the addresses in the background. */
   #resolve(): void {
     if (this.#isResolving) return
     this.#isResolving = true
-    const { nodes, nodesNow = Effect.succeed(nodes) } = this.#transport
-    this.#fork(Effect.map(Effect.flatMap(nodesNow, Random.shuffle), (found) => {
-      this.#setNodes(found)
+    this.#fork(Effect.map(this.#refreshNodes(), () => {
       this.#isResolving = false
     }))
+  }
+
+  /** The addresses are shuffled by default, because plain HTTP uses them in order. */
+  #refreshNodes(): Effect.Effect<void> {
+    const { nodes, nodesNow = Effect.succeed(nodes) } = this.#transport
+    return Effect.map(Effect.flatMap(nodesNow, Random.shuffle), (found) => this.#setNodes(found))
   }
 
   #setNodes(found: ReadonlyArray<string>): void {
@@ -243,24 +247,32 @@ export class Driver {
 
   #onFailure(connection: NodeConnection, error: NoAnswer): void {
     const failure = failureOf(error)
-    const isInconclusive = failure === "unauthenticated" && !this.#recordRejection(connection)
-    this.#abandon(connection, error.why, isInconclusive ? "unreachable" : failure)
+    if (failure !== "unauthenticated") return this.#abandon(connection, error.why, failure)
+    // This dial may have revealed that a host name has several addresses.
+    this.#fork(connection.whileOpen(Effect.map(this.#refreshNodes(), () => {
+      const isFinal = this.#recordRejection(connection, error instanceof NoStream && error.isKeyKnown)
+      this.#abandon(connection, error.why, isFinal ? failure : "unreachable")
+    })))
   }
 
-  #onRejectedRequest(active: NodeConnection): void {
-    if (active === this.#lastServing || this.#recordRejection(active)) this.#dispatcher.failUnauthenticated()
+  #onRejectedRequest(active: NodeConnection, isKeyKnown: boolean): void {
+    if (active === this.#lastServing || this.#recordRejection(active, isKeyKnown)) this.#dispatcher.failUnauthenticated()
     else this.#abandon(active, "rejected the credentials", "unreachable")
   }
 
   /**
    * Records that a new connection has rejected the key, and returns whether that is conclusive. A wiped node knows no
-   * key, so the client first tries its other addresses.
+   * key, so the client first tries an unknown key at its other addresses.
    */
-  #recordRejection(connection: NodeConnection): boolean {
+  #recordRejection(connection: NodeConnection, isKeyKnown: boolean): boolean {
+    // A known key is not recorded, because its rejection is no evidence against the next key.
+    if (isKeyKnown) return true
     const { address } = connection.dial
     const isRepeated = this.#rejecting.has(address)
-    if (this.#rejecting.add(address).size > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
-    const others = [...this.#connections.values()].filter((other) => other !== connection)
+    this.#rejecting.add(address)
+    const rejecting = this.#nodes.filter((node) => this.#rejecting.has(node) && !this.#transport.isAlias?.(node))
+    if (rejecting.length > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
+    const others = [...this.#connections.values()].filter((other) => other !== connection && other.drainsUntil === Infinity)
     const hangsIfDialedBy = this.#dispatcher.now - constants.timeoutMillis
     const hanging = others.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
     // An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.

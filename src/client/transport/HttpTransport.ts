@@ -44,6 +44,7 @@ export const layer = (nodes: ReadonlyArray<HttpNode>, { streaming = false } = {}
           found = new Map(targets.flat().map((target) => [addressOf(target), target]))
           return [...found.keys()]
         }),
+        isAlias: (address) => [...found.values()].some(({ ip, url }) => url === address && ip !== undefined),
         capabilities: { canStream: false, canFallBack: false, keepsSpare: false },
         followsLeader: false,
         isRemote: true,

@@ -9,6 +9,8 @@ import type { ClientTransport, Link, OnOutcomes, Preference } from "./ClientTran
 
 export interface NetworkTransport extends Omit<ClientTransport["Service"], "connect"> {
   readonly capabilities?: Omit<Options, "seed">
+  /** Whether an address is a host name whose IP addresses are listed too. */
+  readonly isAlias?: (address: string) => boolean
   readonly connect: (
     address: string,
     onOutcomes: OnOutcomes,
@@ -26,9 +28,10 @@ export interface DialOptions extends Preference {
 /** A failed dial of a stream, with its evidence for or against plain HTTP. */
 export class NoStream extends NoAnswer {
   declare readonly failure: Failure
+  declare readonly isKeyKnown: boolean
 
-  static of(address: string, why: string, failure: Failure): NoStream {
-    return Object.assign(new NoStream({ address, why }), { failure })
+  static of(address: string, why: string, failure: Failure, isKeyKnown = false): NoStream {
+    return Object.assign(new NoStream({ address, why }), { failure, isKeyKnown })
   }
 }
 

@@ -197,7 +197,7 @@ const denialFor = (
     case "Operator":
       return null
     case "InvalidKey":
-      return new Unauthenticated({ detail: principal.detail })
+      return new Unauthenticated({ detail: principal.detail, ...principal.isKnown && { keyKnown: true } })
     case "Account": {
       const { account } = principal
       const missing = missingPermission(table.permissionsOf(account), permission, name)

@@ -21,7 +21,7 @@ export type Principal =
   | { readonly _tag: "Guest" }
   | { readonly _tag: "Account"; readonly account: Account }
   | { readonly _tag: "Anonymous"; readonly account: Account | undefined }
-  | { readonly _tag: "InvalidKey"; readonly detail: string }
+  | { readonly _tag: "InvalidKey"; readonly detail: string; readonly isKnown?: true }
 
 interface AccessContext {
   readonly table: AccessTable
@@ -50,17 +50,18 @@ export const principalOf = (
   const holder = table.holderOf(key)
   if (holder === undefined) {
     const revocation = table.revocationOf(key)
-    return invalidKey(revocation === undefined ? DenialMessages.unknownKey : DenialMessages.revoked(revocation))
+    return revocation === undefined ? invalidKey(DenialMessages.unknownKey) : formerKey(DenialMessages.revoked(revocation))
   }
   const { account, key: { endsAt } } = holder
   return endsAt !== null && endsAt <= now()
-    ? invalidKey(DenialMessages.expired(account.name, endsAt))
+    ? formerKey(DenialMessages.expired(account.name, endsAt))
     : { _tag: "Account", account }
 }
 
 const operator: Principal = { _tag: "Operator" }
 const guest: Principal = { _tag: "Guest" }
 const invalidKey = (detail: string): Principal => ({ _tag: "InvalidKey", detail })
+const formerKey = (detail: string): Principal => ({ _tag: "InvalidKey", detail, isKnown: true })
 
 /** Returns the principal's lock permissions, or null if the principal is unrestricted. */
 export const permissionsOf = (principal: Principal, table: AccessTable): Permissions | null => {

@@ -5,6 +5,7 @@ import itertools
 import math
 from collections.abc import Callable
 
+from ._manager.constants import TIMEOUT_MILLIS
 from ._runtime import Tasks, now
 from ._transport import Node, NoResponse, Transport
 
@@ -32,10 +33,18 @@ class Directory:
         """Why each URL without an address has none."""
         self._lookups: dict[str, asyncio.Task[None]] = {}
         self._started_at = -math.inf
+        self._first_started_at = math.inf
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether the first lookups may soon add addresses. Like a dial, a lookup that hangs does not count."""
+        is_recent = now() - self._first_started_at < TIMEOUT_MILLIS / 1000
+        return is_recent and not all(lookup.done() for lookup in self._lookups.values())
 
     def refresh(self, max_age: float) -> None:
         if now() - self._started_at >= max_age:
             self._started_at = now()
+            self._first_started_at = min(self._first_started_at, now())
             self._tasks.spawn(self._look_up_all())
 
     async def _look_up_all(self) -> None:

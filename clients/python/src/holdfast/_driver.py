@@ -83,11 +83,15 @@ class Driver:
         self.failures[node] = error
         self._directory.refresh(MAX_AGE_AFTER_FAILURE)
 
-    def confirm_rejection(self, id: int, node: Node) -> bool:
+    def confirm_rejection(self, id: int, node: Node, response: Response) -> bool:
         """Records a 401, and returns False if other addresses must be tried first. A wiped node knows no key."""
+        if response.body.get("keyKnown") is True:  # Not recorded, because it is no evidence against the next key.
+            return True
         is_repeated = node in self._rejecting and not self._has_alternative_to(id)
         self._rejecting.add(node)
-        return is_repeated or len(self._rejecting) > 1 or len(self._nodes) == 1
+        if len(self._rejecting.intersection(self._nodes.values())) > 1:
+            return True
+        return (is_repeated or len(self._nodes) == 1) and not self._directory.is_starting
 
     def compare_clusters(self) -> None:
         """Compares only open streams, because a restore changes the ID of a cluster."""
@@ -246,7 +250,7 @@ class Driver:
         elif request is _PROBE:
             self.report(ConnectionEvent("opened", id))
         elif response.status == 401 and response.is_problem:
-            failure: Failure = "unauthenticated" if self.confirm_rejection(id, node) else "unreachable"
+            failure: Failure = "unauthenticated" if self.confirm_rejection(id, node, response) else "unreachable"
             self.report_closed(id, node, failure, response)
         else:
             self.report_closed(id, node, "refused", NoResponse(f"the upgrade got status {response.status}"))

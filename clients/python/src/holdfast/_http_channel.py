@@ -71,7 +71,7 @@ class HttpChannel(BaseChannel):
     def _respond(self, attempt: Attempt, response: Response) -> None:
         is_rejection = response.status == 401 and response.is_problem
         if self._trusts_rejections is None and response.api:
-            self._trusts_rejections = not is_rejection or self._driver.confirm_rejection(self.id, self.node)
+            self._trusts_rejections = not is_rejection or self._driver.confirm_rejection(self.id, self.node, response)
         if is_rejection and self._trusts_rejections is False:
             self._withdraw([attempt])
             self._abandon(response)

@@ -21,4 +21,6 @@ export class DialFailed extends Data.TaggedError("DialFailed")<{
   readonly kind: Failure
   /** A short phrase, which is printed after the address. */
   readonly why: string
+  /** Whether the node has rejected an access key that it knows. */
+  readonly isKeyKnown?: boolean
 }> {}

@@ -24,8 +24,8 @@ export const withStreaming = (http: NetworkTransport, dial: DialSocket): Network
       } satisfies Link
     }).pipe(
       // A wrapper around `fetch` may reach an address that a direct connection cannot, which a probe then shows.
-      Effect.mapError(({ kind, why }) =>
-        NoStream.of(address, why, kind === "unreachable" && !hasStreamed ? "failed" : kind)
+      Effect.mapError(({ isKeyKnown, kind, why }) =>
+        NoStream.of(address, why, kind === "unreachable" && !hasStreamed ? "failed" : kind, isKeyKnown)
       )
     )
   return {

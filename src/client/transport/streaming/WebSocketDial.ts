@@ -5,7 +5,8 @@
  * rejected handshake, and cannot abort a connection to a frozen node.
  */
 import { type ClientOptions, WebSocket } from "@effect/platform-node/NodeWS"
-import { type Cause, Deferred, Effect, Queue, type Scope, Stream } from "effect"
+import { type Cause, Deferred, Effect, Option, Queue, Schema, type Scope, Stream } from "effect"
+import type { IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
 import { connectOptions } from "../../../net/HostNames.ts"
 import { describeSocketError, describeStatus, isReset } from "../ConnectionErrorHints.ts"
@@ -54,7 +55,7 @@ const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions,
     const ws = new WebSocket(`${url}/v1/stream`, { ...options, perMessageDeflate: false, maxPayload: messageBytesMax })
     return ws
       .on("upgrade", ({ socket }) => ws.once("open", () => Deferred.doneUnsafe(opened, Effect.succeed(socket))))
-      .on("unexpected-response", (_, { statusCode = 500 }) => fail(rejection(statusCode)))
+      .on("unexpected-response", (_, response) => readRejection(response, fail))
       .on("error", (cause) => fail(connectionFailure(cause)))
       .on("message", (data) => Queue.offerUnsafe(messages, data.toString()))
       .on("close", () => Queue.endUnsafe(messages))
@@ -77,9 +78,28 @@ const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions,
   } satisfies MessageSocket
 })
 
-const rejection = (status: number): DialFailed => {
+/** A node's 401 has a much shorter body. */
+const problemLengthMax = 16 * 1024
+
+const decodeKnownKey = Schema.decodeOption(Schema.fromJsonString(Schema.Struct({ keyKnown: Schema.Literal(true) })))
+
+/** Waits for the body only if the response is a node's 401. */
+const readRejection = (response: IncomingMessage, done: (error: DialFailed) => void): void => {
+  const { headers, statusCode = 500 } = response
+  const isProblem = headers["content-type"]?.startsWith("application/problem+json") === true
+  if (statusCode !== 401 || !isProblem) return done(rejection(statusCode))
+  let body = ""
+  response
+    .on("data", (chunk) => {
+      body += String(chunk)
+      if (body.length > problemLengthMax) done(rejection(statusCode))
+    })
+    .on("close", () => done(rejection(statusCode, Option.isSome(decodeKnownKey(body)))))
+}
+
+const rejection = (status: number, isKeyKnown = false): DialFailed => {
   const why = `the WebSocket handshake returned ${status}`
-  if (status === 401) return new DialFailed({ kind: "unauthenticated", why })
+  if (status === 401) return new DialFailed({ kind: "unauthenticated", why, isKeyKnown })
   return new DialFailed(
     isRetryableStatus(status) ? { kind: "failed", why: describeStatus(status) } : { kind: "refused", why }
   )

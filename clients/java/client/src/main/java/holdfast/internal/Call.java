@@ -169,7 +169,7 @@ final class Call {
     }
 
     private static boolean isConclusive(Attempt attempt, Response response) {
-        return response.isFinalRejection() && !(response.status() == 401 && attempt.connection.leaveAfterRejection());
+        return response.isFinalRejection() && !(response.status() == 401 && attempt.connection.leaveAfterRejection(response));
     }
 
     void onError(Attempt attempt, Throwable error) {

@@ -62,7 +62,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     void onApiVersion(int api) {}
 
     /** Called when a request gets a 401. Unless that is conclusive, it ends the connection and returns true. */
-    boolean leaveAfterRejection() {
+    boolean leaveAfterRejection(Response response) {
         return false;
     }
 

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Opens connections to the streaming API. No method blocks, and callbacks run on the event loop. */
 interface Dialer {
@@ -27,11 +28,14 @@ interface Dialer {
         private static final long serialVersionUID = 1;
 
         final Failure failure;
+        final boolean isKeyKnown;
 
-        HandshakeException(int status, boolean isFromNode) {
+        /** The problem is null unless the response is a node's. */
+        HandshakeException(int status, @Nullable Json problem) {
             super("status " + status);
-            Failure rejection = status == 401 && isFromNode ? Failure.UNAUTHENTICATED : Failure.REFUSED;
+            Failure rejection = status == 401 && problem != null ? Failure.UNAUTHENTICATED : Failure.REFUSED;
             failure = Response.isTransient(status) ? Failure.FAILED : rejection;
+            isKeyKnown = problem != null && problem.isTrue("keyKnown");
         }
     }
 }

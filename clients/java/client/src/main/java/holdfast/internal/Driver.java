@@ -216,19 +216,23 @@ final class Driver {
         if (failure == Event.Failure.REFUSED) {
             onMessage(connection);
         }
+        boolean isKeyKnown = cause instanceof Dialer.HandshakeException rejected && rejected.isKeyKnown;
         // The manager must then dial another address, instead of selecting HTTP at this one.
-        boolean isInconclusive = failure == Failure.UNAUTHENTICATED && !recordRejection(connection);
+        boolean isInconclusive = failure == Failure.UNAUTHENTICATED && !recordRejection(connection, isKeyKnown);
         abandon(connection, isInconclusive ? Failure.UNREACHABLE : failure);
     }
 
     /**
      * Records that a new connection has rejected the credentials, and returns whether that is conclusive. A wiped node
-     * knows no access key, so the client first tries its other addresses.
+     * knows no access key, so the client first tries an unknown key at its other addresses.
      */
-    boolean recordRejection(Connection connection) {
+    boolean recordRejection(Connection connection, boolean isKeyKnown) {
+        if (isKeyKnown) {
+            return true; // Not recorded, because it is no evidence against the next key.
+        }
         boolean isRepeated = !rejecting.add(connection.node);
         boolean isLast = connections.values().stream().noneMatch(other -> other != connection && isAlternative(other));
-        long addresses = rejecting.stream().filter(node -> !nodes.isAlias(node)).count();
+        long addresses = nodes.all().stream().filter(node -> rejecting.contains(node) && !nodes.isAlias(node)).count();
         return addresses > 1 || nodes.all().size() == 1 || (isRepeated && isLast);
     }
 

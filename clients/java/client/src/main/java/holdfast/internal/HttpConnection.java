@@ -124,8 +124,9 @@ final class HttpConnection extends Connection {
     }
 
     @Override
-    boolean leaveAfterRejection() {
-        if (!hasServed && isManaged() && !cluster.driver.recordRejection(this)) {
+    boolean leaveAfterRejection(Response response) {
+        boolean isKeyKnown = response.body().isTrue("keyKnown");
+        if (!hasServed && isManaged() && !cluster.driver.recordRejection(this, isKeyKnown)) {
             hasFailed = true;
             drain();
             cluster.driver.abandon(this, Failure.UNREACHABLE);

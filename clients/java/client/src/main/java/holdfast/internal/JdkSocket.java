@@ -96,9 +96,11 @@ final class JdkSocket implements Dialer.Socket, WebSocket.Listener {
         } else if (!untried.isEmpty() && HttpTransport.isTlsFailure(error)) {
             connect(untried, mayReload);
         } else if (error instanceof WebSocketHandshakeException rejected) {
-            String type =
-                    rejected.getResponse().headers().firstValue("Content-Type").orElse("");
-            closed.complete(new Dialer.HandshakeException(status, type.startsWith("application/problem+json")));
+            var response = rejected.getResponse();
+            String type = response.headers().firstValue("Content-Type").orElse("");
+            String body = Objects.toString(response.body(), "");
+            Json problem = type.startsWith("application/problem+json") ? Json.parse(body) : null;
+            closed.complete(new Dialer.HandshakeException(status, problem));
         } else {
             closed.complete(http.onConnectionFailure(node, error));
         }
