@@ -20,6 +20,7 @@ export interface Slot {
 export class Application {
   readonly adapter: Adapter
   readonly relays: Array<Relay> = []
+  scheme: "http" | "https" = "http"
   /** The name under which the relays are listed. */
   host = "127.0.0.1"
   readonly #prefix: string
@@ -42,7 +43,9 @@ export class Application {
 
   /** Creates a client, which closes with the scope. */
   get open(): Effect.Effect<Client, never, Scope.Scope> {
-    return Effect.suspend(() => this.adapter.open(this.relays.map(({ port }) => `http://${this.host}:${port}`)))
+    return Effect.suspend(() =>
+      this.adapter.open(this.relays.map(({ port }) => `${this.scheme}://${this.host}:${port}`))
+    )
   }
 
   /** Acquires and releases a lock, by default a free one. Returns the error, and records nothing. */

@@ -9,6 +9,7 @@ import * as HAProxy from "../../test/support/servers/HAProxy.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { launcherOf } from "../standing/Systems.ts"
 import { Application, type Slot } from "./Application.ts"
+import { makeAuthentication } from "./Authentication.ts"
 import { renewInTurn } from "./HttpClient.ts"
 import { type Situation, situations, type Stage } from "./Situations.ts"
 import type { Age, Row } from "./Verdict.ts"
@@ -42,8 +43,8 @@ export const build = Effect.fnUntraced(function*(
   return { launchers, packages: packages.flat() } satisfies Builds
 })
 
-const startCluster = Effect.fnUntraced(function*(launcher: string, size = 3) {
-  const nodes = yield* Cluster.make(Array.replicate({ ...Cluster.loopback, launcher }, size))
+const startCluster = Effect.fnUntraced(function*(launcher: string, size = 3, flags?: ReadonlyArray<string>) {
+  const nodes = yield* Cluster.make(Array.replicate({ ...Cluster.loopback, launcher }, size), flags)
   yield* Effect.forEach(nodes, ({ ready }) => ready)
   return nodes
 })
@@ -60,12 +61,15 @@ const startApplication = Effect.fnUntraced(function*(
   { age, language, program }: Package,
   slot: Slot,
   situation: Situation,
-  nodes: ReadonlyArray<TestNode>
+  nodes: ReadonlyArray<TestNode>,
+  key: string | undefined
 ) {
   const [command, ...args] = [...yield* situation.launcher ?? Effect.succeed([]), program.command, ...program.args]
-  const adapter = yield* Adapter.start({ command: command!, args, env: { ...program.env, ...situation.variables } })
+  const env = { ...program.env, ...situation.variables, ...key !== undefined && { HOLDFAST_KEY: key } }
+  const adapter = yield* Adapter.start({ command: command!, args, env })
   const application = new Application(adapter, `${language}/${age}`, slot)
-  const client = adapter.open(nodes.map(({ httpPort }) => `http://127.0.0.1:${httpPort}`))
+  if (key !== undefined) application.scheme = "https"
+  const client = adapter.open(nodes.map(({ httpPort }) => `${application.scheme}://127.0.0.1:${httpPort}`))
   yield* Effect.scoped(Effect.flatMap(client, (opened) => application.cycle(opened, 30_000)))
   yield* application.routeTo(yield* portsFor(situation, nodes))
   return application
@@ -73,15 +77,17 @@ const startApplication = Effect.fnUntraced(function*(
 
 const runPackages = Effect.fnUntraced(function*(builds: Builds, name: keyof typeof situations, nodes: Age) {
   const situation: Situation = situations[name]
-  const cluster = yield* startCluster(builds.launchers[nodes], situation.nodeCount)
+  const authentication = situation.requiresKey && (yield* makeAuthentication)
+  const cluster = yield* startCluster(builds.launchers[nodes], situation.nodeCount, authentication?.flags)
+  const key = authentication && (yield* authentication.createKey(cluster[0]!))
   const concurrently = { concurrency: "unbounded" } as const
   const applications = yield* Effect.forEach(
     builds.packages,
-    (one, index) => startApplication(one, { index, count: builds.packages.length }, situation, cluster),
+    (one, index) => startApplication(one, { index, count: builds.packages.length }, situation, cluster, key),
     concurrently
   )
   const each: Stage["each"] = (step) => Effect.forEach(applications, step, concurrently)
-  yield* situation.run({ ...yield* Cluster.settled(cluster), nodes: cluster, each })
+  yield* situation.run({ ...yield* Cluster.settled(cluster), nodes: cluster, authentication, each })
   return Array.zipWith(
     builds.packages,
     applications,

@@ -1,25 +1,30 @@
 /**
  * The situations of the client packages. Each runs on a new cluster, with the old and new packages at the same time.
  */
-import { Effect, Fiber, type Scope } from "effect"
+import { Array, Effect, Fiber, type Scope } from "effect"
+import type { Run } from "../../test/support/adapters/Adapter.ts"
 import type { Roles } from "../../test/support/Cluster.ts"
 import type { Command } from "../../test/support/Process.ts"
 import type * as HAProxy from "../../test/support/servers/HAProxy.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import type { Application } from "./Application.ts"
+import type { Authentication } from "./Authentication.ts"
 import { dropIPv6, dualStackName, withDualStackName } from "./DroppedIPv6.ts"
 
-type Step = Effect.Effect<unknown, never, Scope.Scope>
+type Step<A = unknown> = Effect.Effect<A, never, Scope.Scope>
 
 export interface Stage extends Roles {
   readonly nodes: ReadonlyArray<TestNode>
+  /** Set if the situation requires a key. */
+  readonly authentication: Authentication | undefined
   /** Runs a step in all applications concurrently. */
-  readonly each: (step: (application: Application) => Step) => Step
+  readonly each: <A>(step: (application: Application) => Step<A>) => Step<ReadonlyArray<A>>
 }
 
 export interface Situation {
   /** The default is three. */
   readonly nodeCount?: number
+  readonly requiresKey?: true
   /** Gives each application its own HAProxy instead of the nodes' addresses. */
   readonly balancer?: Omit<HAProxy.Options, "upstreams">
   /** The clients' environment variables. */
@@ -82,6 +87,39 @@ const missDeadline = Effect.fnUntraced(function*(application: Application) {
   yield* application.record(Effect.map(canceled, (error) => error === "cancelled" ? null : error ?? "granted"))
 })
 
+/** At a round trip of 160 ms, the caller cancels its acquire of a free lock after 30 ms, and then tries that lock. */
+const retryCanceled = Effect.fnUntraced(function*(application: Application) {
+  for (const relay of application.relays) relay.delayMillis = 80
+  const client = yield* usedClient(application)
+  for (const lock of Array.makeBy(8, (at) => `canceled/${at}`)) {
+    yield* Effect.sleep(500)
+    const canceled = Effect.flatMap(application.start(client, 10_000, lock), ({ abort }) => Effect.delay(abort, 30))
+    yield* application.record(Effect.map(canceled, (error) => error === "cancelled" ? null : error))
+    yield* application.record(application.cycle(client, 0, lock))
+  }
+})
+
+/** Starts a client that holds a lock and also waits for it. Returns the step that awaits the rejection of its key. */
+const startWaiter = Effect.fnUntraced(function*(application: Application, lock: string) {
+  const client = yield* application.open
+  const outcomeOf = ({ events }: Run) =>
+    Effect.map(events.next("granted", "done"), (outcome) => outcome.event === "done" ? outcome.error : null)
+  yield* application.record(Effect.flatMap(application.start(client, 10_000, lock), outcomeOf))
+  const waited = outcomeOf(yield* application.start(client, 20_000, lock))
+  return application.record(Effect.map(waited, (error) => error === "unauthenticated" ? null : error ?? "granted"))
+})
+
+/** The key is revoked while clients wait. Their only other address is silent. */
+const revokeKey: Situation["run"] = Effect.fnUntraced(function*({ authentication, each, leader }) {
+  const rejections = yield* each(Effect.fnUntraced(function*(application) {
+    yield* application.routeTo([leader.httpPort])
+    application.relays.at(-1)!.hold("onward")
+    return yield* Effect.all(Array.makeBy(5, (at) => startWaiter(application, `held/${at}`)))
+  }))
+  yield* Effect.delay(authentication!.revokeKey(leader), "2 seconds")
+  yield* Effect.all(rejections.flat(), { concurrency: "unbounded" })
+})
+
 /** A client opens its spare connection after a random delay of up to 11 s. */
 const settle = Effect.sleep("12 seconds")
 
@@ -120,6 +158,8 @@ export const situations = {
   "dropped-ipv6": { launcher: withDualStackName, run: ({ each }) => each(jobsWithoutIPv6) },
   "thawed-function": { run: ({ each }) => each(thaw) },
   "missed-deadline": { run: ({ each }) => each(missDeadline) },
+  "canceled-at-distance": { nodeCount: 1, run: ({ each }) => each(retryCanceled) },
+  "revoked-key": { nodeCount: 1, requiresKey: true, run: revokeKey },
   "full-proxy": {
     balancer: { mode: "tcp", more: "maxconn 16" },
     variables: { HOLDFAST_SPARE: "false" },

@@ -12,6 +12,8 @@ export interface Relay {
   target: number | null
   /** The maximum size of a forwarded chunk. */
   chunkBytes: number
+  /** The latency that new connections add to data in each direction. */
+  delayMillis: number
   /** For each of the first connections, the number of response bytes after which the relay closes it. */
   responseLimits: ReadonlyArray<number>
   /** Receives the forwarded data of both directions. */
@@ -50,6 +52,7 @@ export const relayTo = Effect.fnUntraced(function*(target: number | null, addres
     port,
     target,
     chunkBytes: Infinity,
+    delayMillis: 0,
     responseLimits: [],
     observe: () => {},
     cut: () => {
@@ -94,8 +97,10 @@ const accept = (state: State, relay: Relay, dialer: Net.Socket): void => {
   settle(state, pair)
 }
 
-const forward = (state: State, { chunkBytes, observe }: Relay, pair: Pair, from: Net.Socket, to: Net.Socket): void => {
-  from.on("data", (bytes: Buffer) => {
+const forward = (state: State, relay: Relay, pair: Pair, from: Net.Socket, to: Net.Socket): void => {
+  const { chunkBytes, delayMillis, observe } = relay
+  const delayed = (step: () => void) => delayMillis === 0 ? step() : void setTimeout(step, delayMillis)
+  const pass = (bytes: Buffer) => {
     const isRequest = from === pair.dialer
     if (pair.fault === "close on use" && isRequest) return void from.destroy()
     if (pair.fault === "drop all" || (pair.fault === "drop responses" && !isRequest)) return
@@ -107,10 +112,11 @@ const forward = (state: State, { chunkBytes, observe }: Relay, pair: Pair, from:
     for (let at = 0; at < bytes.length; at += chunkBytes) to.write(bytes.subarray(at, at + chunkBytes))
     observe(bytes)
     if (to.writableNeedDrain) from.pause()
-  })
+  }
+  from.on("data", (bytes: Buffer) => delayed(() => pass(bytes)))
   to.on("drain", () => settle(state, pair))
   from.on("error", () => {})
-  from.on("close", () => settle(state, pair))
+  from.on("close", () => delayed(() => settle(state, pair)))
 }
 
 const settle = (state: State, pair: Pair): void => {
