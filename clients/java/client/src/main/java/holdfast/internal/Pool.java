@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
@@ -33,17 +34,21 @@ final class Pool {
 
     Pool(Node node, Trust trust, Scheduler scheduler) throws GeneralSecurityException, IOException {
         this.scheduler = scheduler;
-        SSLContext tls = SSLContext.getInstance("TLS");
-        tls.init(null, new TrustManager[] {trust.manager(node)}, null);
         client = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
                 .proxy(HttpClient.Builder.NO_PROXY)
                 .connectTimeout(Duration.ofMillis(Constants.DIAL_MAX))
                 .executor(this::execute)
-                .sslContext(tls)
-                .sslParameters(trust.parameters(node))
+                .sslContext(node.isEncrypted() ? tlsContext(node, trust) : NoTls.CONTEXT)
+                .sslParameters(node.isEncrypted() ? trust.parameters(node) : new SSLParameters())
                 .build();
         selector = findSelector(client);
+    }
+
+    private static SSLContext tlsContext(Node node, Trust trust) throws GeneralSecurityException, IOException {
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(null, new TrustManager[] {trust.manager(node)}, null);
+        return context;
     }
 
     CompletableFuture<HttpResponse<Void>> send(HttpRequest request, HttpResponse.BodyHandler<Void> handler) {
