@@ -68,7 +68,7 @@ func New(config Config) (*Client, error) {
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
 	cluster.idle = &sessionPool{cluster: cluster, byTTL: map[time.Duration][]idleSession{}}
 	cluster.observer = &observer{tickDueAt: forever, streams: map[*connection]*nodeState{}}
-	cluster.driver = newDriver(cluster, renewer, !config.disablesStreaming(), !config.disablesSpare())
+	cluster.driver = newDriver(cluster, renewer, config)
 	return &Client{config: config, cluster: cluster, renewer: renewer, closed: lifetime.closed}, nil
 }
 

@@ -18,6 +18,10 @@ type Config struct {
 	// Each address of a host name counts as a node. The default is HOLDFAST_HTTP, separated by commas.
 	Nodes []string
 
+	// NodesOrdered makes the client try the nodes in the given order, instead of a random one. List the nearest first.
+	// HOLDFAST_NODES_ORDERED=true has the same effect.
+	NodesOrdered bool
+
 	// TTL is how long a lock stays held after its holder crashes. The default is 15 seconds.
 	TTL time.Duration
 
@@ -91,19 +95,25 @@ func (c Config) normalize() (Config, error) {
 	return c, nil
 }
 
-func (c Config) disablesStreaming() bool { return c.isOff("HOLDFAST_STREAMING") || c.DisableStreaming }
-func (c Config) disablesSpare() bool     { return c.isOff("HOLDFAST_SPARE") || c.DisableSpare }
+func (c Config) disablesStreaming() bool {
+	return !c.isOn("HOLDFAST_STREAMING", true) || c.DisableStreaming
+}
 
-// isOff reports whether an environment variable is set to false.
-func (c Config) isOff(variable string) bool {
+func (c Config) disablesSpare() bool { return !c.isOn("HOLDFAST_SPARE", true) || c.DisableSpare }
+func (c Config) ordersNodes() bool   { return c.isOn("HOLDFAST_NODES_ORDERED", false) || c.NodesOrdered }
+
+// isOn returns the value of a boolean environment variable.
+func (c Config) isOn(variable string, byDefault bool) bool {
 	switch value := os.Getenv(variable); strings.ToLower(value) {
-	case "false", "0":
+	case "true", "1":
 		return true
-	case "true", "1", "":
+	case "false", "0":
+		return false
+	case "":
 	default:
 		c.Logf("holdfast: ignoring %s=%q: the value must be true or false", variable, value)
 	}
-	return false
+	return byDefault
 }
 
 func (c Config) usesTLS() bool {

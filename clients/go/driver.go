@@ -21,6 +21,7 @@ type driver struct {
 	upgrade       func(context.Context, *node) (*socket, error)
 	epoch         time.Time
 	wantsSpare    bool
+	isOrdered     bool
 	running       workGroup              // The goroutines that use the network.
 	activeStream  atomic.Pointer[stream] // Nil unless the active connection is a stream.
 	received      atomic.Int64           // The number of messages that have arrived on an active connection.
@@ -45,11 +46,12 @@ type driver struct {
 	hasProgress, hasNewWait, hasWarned, hasWarnedOfClusters bool
 }
 
-func newDriver(c *cluster, r *renewer, wantsStream, wantsSpare bool) *driver {
+func newDriver(c *cluster, r *renewer, config Config) *driver {
+	wantsStream := !config.disablesStreaming()
 	d := &driver{
 		cluster: c, renewer: r, upgrade: c.transport.upgrade, epoch: time.Now(), switched: make(chan struct{}),
 		connections: map[int]*connection{}, requests: map[*call]struct{}{}, waits: map[*call]struct{}{},
-		wantsSpare: wantsSpare,
+		wantsSpare: !config.disablesSpare(), isOrdered: config.ordersNodes(),
 	}
 	c.nodes.onChange = func() { d.locked(d.reportAddresses) }
 	d.mustLogCustom.Store(wantsStream && c.transport.custom != nil)
@@ -67,7 +69,7 @@ func (d *driver) reset(canStream bool, seed int64) {
 	stopTimer(d.timer)
 	d.tickAt = forever
 	d.manager = manager.New(manager.Options{
-		CanStream: canStream, CanFallBack: true, KeepsSpare: canStream && d.wantsSpare, Seed: seed,
+		CanStream: canStream, CanFallBack: true, KeepsSpare: canStream && d.wantsSpare, IsOrdered: d.isOrdered, Seed: seed,
 	})
 	d.reportAddresses()
 }

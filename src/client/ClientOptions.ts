@@ -59,6 +59,11 @@ export interface ClientOptions {
    */
   readonly spare?: boolean | undefined
   /**
+   * Whether the client tries `nodes` in the given order, instead of a random one. List the nearest node first.
+   * Default: `HOLDFAST_NODES_ORDERED`, or false.
+   */
+  readonly nodesOrdered?: boolean | undefined
+  /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
    * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.

@@ -8,7 +8,7 @@ import { forLock } from "../../access/PermissionHints.ts"
 import type { HostAndPort } from "../../api/Address.ts"
 import { Forbidden, type InvalidRequest, Overloaded } from "../../api/Problems.ts"
 import { statusOf } from "../../client/AdminClient.ts"
-import { booleanOption } from "../../client/BooleanOption.ts"
+import { connectionOptions } from "../../client/BooleanOption.ts"
 import type { AcquireError } from "../../client/ClientErrors.ts"
 import { processLabel } from "../../client/DefaultLabel.ts"
 import { Client } from "../../client/engine/Client.ts"
@@ -56,8 +56,8 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
     mayExpire ? withCredentials(rpc, lookup) : rpc,
     requireReachable(addresses)
   )
-  const spare = yield* Effect.provide(booleanOption("spare", undefined), warningsIf(() => true))
-  const client = Layer.provide(Client.layer({ label: holder, spare }), [transport, LeaseClock.layer])
+  const options = yield* Effect.provide(connectionOptions(), warningsIf(() => true))
+  const client = Layer.provide(Client.layer({ label: holder, ...options }), [transport, LeaseClock.layer])
   let isReached = false
   const useIfReached = Effect.andThen(reached, () => {
     isReached = true

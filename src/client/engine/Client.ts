@@ -10,7 +10,7 @@ import type { WatchEvent } from "../../api/Events.ts"
 import type { LockView } from "../../api/LockEndpoints.ts"
 import type { InvalidRequest, NotAllowed } from "../../api/Problems.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import { booleanOption } from "../BooleanOption.ts"
+import { type ConnectionOptions, connectionOptions } from "../BooleanOption.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "../ClientErrors.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
 import { LeaseClock } from "../LeaseClock.ts"
@@ -44,6 +44,7 @@ type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, 
 interface Options {
   readonly label?: string | undefined
   readonly spare?: boolean | undefined
+  readonly nodesOrdered?: boolean | undefined
   readonly ttl?: DurationInput | undefined
 }
 
@@ -110,11 +111,11 @@ export const EnclosingWork = Context.Reference<ReadonlyArray<HeldLock>>("client/
 const cancelMillisMax = 500
 const silentCancelMillisMax = 100
 
-const make = Effect.fnUntraced(function*({ label = "", spare, ttl }: Options) {
+const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Options) {
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
   if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
   const transport = yield* ClientTransport
-  const { dispatcher, driver, fork, sessions } = yield* start(transport, label, yield* booleanOption("spare", spare))
+  const { dispatcher, driver, fork, sessions } = yield* start(transport, label, yield* connectionOptions(options))
   const shutdown = makeShutdown(dispatcher, sessions, yield* Clock.Clock)
   yield* Effect.addFinalizer(() => {
     driver.reportLosses()
@@ -179,7 +180,7 @@ const start = Effect.fnUntraced(
   function*(
     transport: ClientTransport["Service"],
     label: string,
-    spare: boolean
+    options: ConnectionOptions
   ): Effect.fn.Return<Engine, never, LeaseClock | Scope.Scope> {
     const context = yield* Effect.context<LeaseClock>()
     let warnAt = -Infinity
@@ -207,7 +208,7 @@ const start = Effect.fnUntraced(
     const sendAfterClose = (request: CleanupRequest, done: () => void) =>
       void Effect.runForkWith(context)(sendAlone(transport, request)).addObserver(done)
     const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, sendAfterClose })
-    const driver: Driver = new Driver(dispatcher, sessions, transport, fork, spare)
+    const driver: Driver = new Driver(dispatcher, sessions, transport, fork, options)
     driver.wake()
     return { dispatcher, driver, sessions, fork }
   }

@@ -5,6 +5,7 @@
  * Effect's timers keep a process alive, so an idle client closes all connections but the active one and stops ticking.
  */
 import { Effect, Random } from "effect"
+import type { ConnectionOptions } from "../BooleanOption.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
 import { ConnectionManager } from "../manager/ConnectionManager.ts"
 import { constants, never } from "../manager/Constants.ts"
@@ -32,6 +33,7 @@ export class Driver {
   readonly #sessions: SessionPool
   readonly #transport: NetworkTransport
   readonly #fork: Fork
+  readonly #isOrdered: boolean
   readonly #manager: ConnectionManager
   readonly #connections = new Map<number, NodeConnection>()
   /** The event in progress, and those that its actions have caused. */
@@ -58,14 +60,22 @@ export class Driver {
   #lastServing: NodeConnection | null = null
   readonly #rejecting = new Set<string>()
 
-  constructor(dispatcher: Dispatcher, sessions: SessionPool, transport: NetworkTransport, fork: Fork, spare: boolean) {
+  constructor(
+    dispatcher: Dispatcher,
+    sessions: SessionPool,
+    transport: NetworkTransport,
+    fork: Fork,
+    { nodesOrdered, spare }: ConnectionOptions
+  ) {
     this.#dispatcher = dispatcher
     this.#sessions = sessions
     this.#transport = transport
     this.#fork = fork
+    this.#isOrdered = nodesOrdered
     const seed = 1 + Math.floor(dispatcher.options.random() * (2 ** 31 - 3))
     const capabilities = transport.capabilities ?? customCapabilities
-    this.#manager = new ConnectionManager({ ...capabilities, keepsSpare: spare && capabilities.keepsSpare, seed })
+    const keepsSpare = spare && capabilities.keepsSpare
+    this.#manager = new ConnectionManager({ ...capabilities, keepsSpare, isOrdered: nodesOrdered, seed })
     dispatcher.reports.onAdded = () => this.reportLosses()
   }
 
@@ -212,7 +222,8 @@ export class Driver {
   /** The addresses are shuffled by default, because plain HTTP uses them in order. */
   #refreshNodes(): Effect.Effect<void> {
     const { nodes, nodesNow = Effect.succeed(nodes) } = this.#transport
-    return Effect.map(Effect.flatMap(nodesNow, Random.shuffle), (found) => this.#setNodes(found))
+    const lookup = this.#isOrdered ? nodesNow : Effect.flatMap(nodesNow, Random.shuffle)
+    return Effect.map(lookup, (found) => this.#setNodes(found))
   }
 
   #setNodes(found: ReadonlyArray<string>): void {
@@ -256,8 +267,9 @@ export class Driver {
   }
 
   #onRejectedRequest(active: NodeConnection, isKeyKnown: boolean): void {
-    if (active === this.#lastServing || this.#recordRejection(active, isKeyKnown)) this.#dispatcher.failUnauthenticated()
-    else this.#abandon(active, "rejected the credentials", "unreachable")
+    if (active === this.#lastServing || this.#recordRejection(active, isKeyKnown)) {
+      this.#dispatcher.failUnauthenticated()
+    } else this.#abandon(active, "rejected the credentials", "unreachable")
   }
 
   /**
@@ -272,7 +284,9 @@ export class Driver {
     this.#rejecting.add(address)
     const rejecting = this.#nodes.filter((node) => this.#rejecting.has(node) && !this.#transport.isAlias?.(node))
     if (rejecting.length > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
-    const others = [...this.#connections.values()].filter((other) => other !== connection && other.drainsUntil === Infinity)
+    const others = [...this.#connections.values()].filter((other) =>
+      other !== connection && other.drainsUntil === Infinity
+    )
     const hangsIfDialedBy = this.#dispatcher.now - constants.timeoutMillis
     const hanging = others.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
     // An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.

@@ -161,6 +161,8 @@ export class ConnectionManager {
     this.#forget(connection)
     const confirmMillis = Math.min(constants.fallbackMillis, divide(this.#load.leaseMillis, 2))
     this.#dialer.closed(this.#now, connection, failure, confirmMillis)
+    // A node closes a stream that stays idle.
+    if (failure === "failed" && !this.#hasWork) this.#dialer.restoreOrder()
   }
 
   // Derived state
@@ -396,7 +398,10 @@ export class ConnectionManager {
       const isTemporary = spare.kind === "http" || !this.#options.keepsSpare
       if (isIdle || spare.isOutdated || this.#isRedundant(spare) || (isTemporary && isHealthy)) this.#discard(spare)
     }
-    if (active !== null && idleMillis >= constants.idleMillis) this.#discard(active)
+    if (active !== null && idleMillis >= constants.idleMillis) {
+      this.#discard(active)
+      this.#dialer.restoreOrder()
+    }
     if (!isHealthy) return
     const isComplete = active.kind === "stream" && !this.#needsLeader &&
       (this.#hasGoodSpare || !this.#options.keepsSpare)

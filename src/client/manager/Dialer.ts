@@ -44,6 +44,12 @@ export class Dialer {
     address.usedAt = ++this.#uses
   }
 
+  /** Called when an idle client disconnects. Otherwise, a periodic job would use its ordered addresses in turn. */
+  restoreOrder(): void {
+    if (this.#options.isOrdered !== true) return
+    for (const address of this.addresses) address.usedAt = 0
+  }
+
   /** While a quorum works, one of this many addresses responds. Fewer unfinished dials are no evidence of overload. */
   get majority(): number {
     return Math.max(2, divide(this.addresses.length, 2) + 1)
@@ -70,7 +76,8 @@ export class Dialer {
 
   /** Selects the least recently used candidate, and prefers those without one of the avoided connections. */
   select(now: number, candidates: ReadonlyArray<Address>, avoided: ReadonlyArray<Connection>): Address | null {
-    const isOrdered = !this.#options.canStream || this.addresses.some(({ httpUntil }) => now < httpUntil)
+    const isOrdered = this.#options.isOrdered === true || !this.#options.canStream ||
+      this.addresses.some(({ httpUntil }) => now < httpUntil)
     const inUse = (address: Address) => Number(avoided.some((each) => each.address === address))
     const compare = (a: Address, b: Address) =>
       inUse(a) - inUse(b) || a.usedAt - b.usedAt || (isOrdered ? 0 : a.rank - b.rank)

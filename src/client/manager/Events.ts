@@ -8,6 +8,8 @@ export interface Options {
   /** False if the transport has no plain HTTP. */
   readonly canFallBack: boolean
   readonly keepsSpare: boolean
+  /** Whether ties between addresses follow the given order, instead of a random one. */
+  readonly isOrdered?: boolean
   /** From 1 to 2³¹ − 2. */
   readonly seed: number
 }

@@ -18,6 +18,7 @@ export const clientOptionNames: Known<ClientOptions> = {
   headers: true,
   streaming: true,
   spare: true,
+  nodesOrdered: true,
   key: true,
   ca: true,
   ttl: true,

@@ -50,7 +50,9 @@ export const principalOf = (
   const holder = table.holderOf(key)
   if (holder === undefined) {
     const revocation = table.revocationOf(key)
-    return revocation === undefined ? invalidKey(DenialMessages.unknownKey) : formerKey(DenialMessages.revoked(revocation))
+    return revocation === undefined
+      ? invalidKey(DenialMessages.unknownKey)
+      : formerKey(DenialMessages.revoked(revocation))
   }
   const { account, key: { endsAt } } = holder
   return endsAt !== null && endsAt <= now()

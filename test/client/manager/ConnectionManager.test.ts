@@ -39,6 +39,27 @@ describe("a healthy cluster", () => {
     for (const id of ["a", "b", "c"]) expect(nodes.filter((node) => node === id).length).toBeGreaterThan(18)
   })
 
+  it("a holder with ordered addresses uses the first, keeps its spare at the second, and does not fail back", () =>
+    scenario("ordered", { isOrdered: true }, (world) => {
+      const first = establish(world)
+      expect(world.connected.map(({ id }) => id)).toEqual(["a", "b"])
+      world.change([first], frozen)
+      world.run(12_000)
+      world.change([first], healthy)
+      world.run(12_000)
+      expect(world.active?.node.id).toBe("b")
+    }))
+
+  it("an idle client with ordered addresses reconnects to the first, whichever side has closed the stream", () =>
+    scenario("ordered-idle", { isOrdered: true }, (world) => {
+      for (const disconnect of [() => world.run(61_000), () => world.cut(), () => {}]) {
+        world.request()
+        world.run(2_000)
+        expect([world.active?.node.id, world.count("dial")]).toEqual(["a", 1])
+        disconnect()
+      }
+    }))
+
   for (const keepsSpare of [true, false]) {
     const file = keepsSpare ? "busy" : "busy-without-spare"
     it(`a busy client moves to each new leader (spare: ${keepsSpare})`, () =>

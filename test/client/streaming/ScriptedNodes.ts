@@ -35,8 +35,11 @@ export const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(
 
 export class ScriptedNodes {
   readonly peers = new Set<Peer>()
-  /** A slow node responds only to pings, and a frozen node to nothing. A wiped node rejects the key of each request. */
-  readonly faults = new Map<string, "slow" | "frozen" | "unready" | "wiped">()
+  /**
+   * A slow node responds only to pings, and a frozen node to nothing. `wiped` rejects the key of each request as
+   * unknown, and `revoked` as known.
+   */
+  readonly faults = new Map<string, "slow" | "frozen" | "unready" | "wiped" | "revoked">()
   readonly clusterIds = new Map<string, string>()
   readonly httpRequests: Array<Request> = []
   readonly logs: Array<string> = []
@@ -119,7 +122,10 @@ export class ScriptedNodes {
     this.requests += count
     if (count > 0) this.active = nodeId
     const fault = this.faults.get(nodeId)
-    if (fault === "wiped") return requests.forEach(({ id }) => push({ id, ...kind("unauthenticated"), detail: "" }))
+    if (fault === "wiped" || fault === "revoked") {
+      const problem = { ...kind("unauthenticated"), detail: "", ...fault === "revoked" && { keyKnown: true } }
+      return requests.forEach(({ id }) => push({ id, ...problem }))
+    }
     const served = requests.filter(({ op }) => fault !== "frozen" && (fault !== "slow" || op === "ping"))
     for (const request of served) this.#respond(request).forEach(push)
   }

@@ -84,6 +84,23 @@ describe("A WebSocket to a node", () => {
       })
   )
 
+  it.effect.each(
+    [
+      { title: "has `keyKnown`", body: `{"keyKnown":true}`, ending: "end", isKeyKnown: true },
+      { title: "lacks `keyKnown`", body: "{}", ending: "end", isKeyKnown: false },
+      { title: "is truncated", body: `{"keyKnown":true`, ending: "destroy", isKeyKnown: false },
+      { title: "is too long", body: " ".repeat(20_000), ending: null, isKeyKnown: false }
+    ] as const
+  )("a 401 whose body $title yields isKeyKnown: $isKeyKnown", ({ body, ending, isKeyKnown }) =>
+    Effect.gen(function*() {
+      const { port } = yield* listen(createServer((_, response) => {
+        response.writeHead(401, { "content-type": "application/problem+json" })
+        response.write(body, () => ending && response[ending]())
+      }))
+      const error = yield* Effect.flip(dial(`http://127.0.0.1:${port}`))
+      assert.deepStrictEqual([error.kind, error.isKeyKnown], ["unauthenticated", isKeyKnown])
+    }))
+
   it.effect("an interrupted handshake closes its connection", () =>
     Effect.gen(function*() {
       const { at, requests } = yield* startServer(null)

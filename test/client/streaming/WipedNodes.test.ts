@@ -39,3 +39,14 @@ it.effect.each([["node1", "node2"], ["node2", "node1"]])(
       assert.containSubset(call.pollUnsafe(), { cause: { reasons: [{ error: { _tag: "Unauthenticated" } }] } })
     })
 )
+
+it.effect("if a node rejects a key that it knows, an acquire fails without dialing another address", () =>
+  Effect.gen(function*() {
+    const nodes = new ScriptedNodes()
+    nodes.faults.set("node1", "revoked").set("node2", "frozen")
+    const client = yield* nodes.client(["node1", "node2"], { nodesOrdered: true })
+    const call = yield* Effect.forkChild(Effect.scoped(client.acquire("a")))
+    yield* pass(100)
+    assert.containSubset(call.pollUnsafe(), { cause: { reasons: [{ error: { _tag: "Unauthenticated" } }] } })
+    assert.strictEqual(nodes.dials, 1)
+  }))

@@ -3,8 +3,11 @@
  */
 import { Duration, Effect } from "effect"
 import assert from "node:assert/strict"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
 import * as Gateway from "./Gateway.ts"
-import { failure, finish, hold, type Scenario, startingAt, unknownOutcomes } from "./Scenario.ts"
+import * as Proxy from "./Proxy.ts"
+import { cycle, enqueue, failure, finish, hold, type Scenario, startingAt, unknownOutcomes } from "./Scenario.ts"
 
 /** Allows for requests at the start and the end, and for retries while the machine is stalled. */
 const assertAtMostOnePerSecond = (requests: number, elapsed: Duration.Duration): void => {
@@ -25,6 +28,25 @@ export const accountLimit: Scenario = {
     assert.equal(error, "overloaded")
     assertAtMostOnePerSecond(gateway.requests(/acquire/).length - before, elapsed)
     yield* finish(holder)
+  })
+}
+
+export const revokedWithSilentNode: Scenario = {
+  title: "errors: a revoked key is not an outage if another address is silent, and its replacement works",
+  needsCurrentNodes: true,
+  run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
+    const owner = `${account.name}-revoked`
+    const keyFile = join(cluster.directory, `${owner}.key`)
+    const issueKey = Effect.tap(cluster.createKey(owner), ({ key }) => Effect.sync(() => writeFileSync(keyFile, key)))
+    yield* issueKey
+    const adapter = yield* spawn({ HOLDFAST_KEY_FILE: keyFile })
+    const client = yield* adapter.open([cluster.urls()[0]!, (yield* Proxy.silent).url])
+    yield* hold(client, { name })
+    const waiter = yield* enqueue(cluster, client, { name })
+    yield* cluster.send("DELETE", `/access/accounts/${owner}`)
+    assert.equal((yield* waiter.events.next("done")).error, "unauthenticated")
+    yield* issueKey
+    yield* cycle(client, { name: `${name}/other` })
   })
 }
 

@@ -8,11 +8,15 @@ import { join } from "node:path"
 import type { Client } from "../../support/adapters/Adapter.ts"
 import { withHosts } from "../../support/Namespaces.ts"
 import { succeeds } from "../../support/Prerequisite.ts"
+import { relayTo } from "../../support/Relay.ts"
+import { until } from "../../support/Until.ts"
+import { urlOf } from "./Cluster.ts"
 import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"
 import {
   avoidsNode,
   type Context,
+  cycle,
   enqueue,
   finish,
   granted,
@@ -48,22 +52,63 @@ export const slowNode: Scenario = {
 
 const addresses = ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
 
+const canReplaceHosts = succeeds(...withHosts("/etc/hosts"), "true")
+
+/** Starts a process in which one host name has an address for each of three ports. */
+const behindOneName = Effect.fnUntraced(function*({ account, cluster, spawn }: Context, ports: ReadonlyArray<number>) {
+  const hosts = join(cluster.directory, `${account.name}.hosts`)
+  writeFileSync(hosts, addresses.map((address) => `${address} locks.test\n`).join(""))
+  const proxies: Array<Effect.Success<ReturnType<typeof Proxy.faulty>>> = []
+  for (const [index, host] of addresses.entries()) {
+    proxies.push(yield* Proxy.faulty(ports[index]!, { host, port: proxies[0]?.port ?? 0 }))
+  }
+  const adapter = yield* spawn({ HOLDFAST_KEY_FILE: account.keyFile }, withHosts(hosts))
+  return { proxies, open: adapter.open([`https://locks.test:${proxies[0]!.port}`]) }
+})
+
 export const oneName: Scenario = {
   title: "DNS: if one address of a name freezes, the holder keeps its lock",
-  needs: [succeeds(...withHosts("/etc/hosts"), "true")],
-  run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
-    const hosts = join(cluster.directory, `${account.name}.hosts`)
-    writeFileSync(hosts, addresses.map((address) => `${address} locks.test\n`).join(""))
-    const proxies: Array<Effect.Success<ReturnType<typeof Proxy.faulty>>> = []
-    for (const [index, host] of addresses.entries()) {
-      proxies.push(yield* Proxy.faulty(cluster.nodes()[index]!.httpPort, { host, port: proxies[0]?.port ?? 0 }))
-    }
-    const adapter = yield* spawn({ HOLDFAST_KEY_FILE: account.keyFile }, withHosts(hosts))
-    const client = yield* adapter.open([`https://locks.test:${proxies[0]!.port}`])
-    const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
+  needs: [canReplaceHosts],
+  run: Effect.fnUntraced(function*(context) {
+    const { cluster, name } = context
+    const { open, proxies } = yield* behindOneName(context, cluster.nodes().map(({ httpPort }) => httpPort))
+    const holder = yield* hold(yield* open, { name, ttlMs: renewedTtlMs })
     yield* proxies.toSorted((one, other) => other.activeAt() - one.activeAt())[0]!.partition
     yield* isRenewed(cluster, name, holder)
     yield* finish(holder)
+  })
+}
+
+export const wipedBehindName: Scenario = {
+  title: "DNS: if the first address of a name is a wiped node, every new client gets its lock",
+  needs: [canReplaceHosts],
+  isSerial: true,
+  run: Effect.fnUntraced(function*(context) {
+    const { cluster, name } = context
+    const ports = [yield* cluster.wipedNode, ...cluster.nodes()].map(({ httpPort }) => httpPort)
+    const { open, proxies } = yield* behindOneName(context, ports)
+    const lockWithNewClient = Effect.scoped(Effect.flatMap(open, (client) => cycle(client, { name })))
+    const hasDialedWiped = Effect.map(
+      Effect.replicateEffect(lockWithNewClient, 10),
+      () => proxies[0]!.activeAt() || null
+    )
+    yield* Effect.orDie(until("a client dials the wiped node", hasDialedWiped))
+  })
+}
+
+export const orderedNodes: Scenario = {
+  title: "ordered nodes: every new client dials the first address, and uses the next if that does not respond",
+  isSerial: true,
+  run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
+    const adapter = yield* spawn({ HOLDFAST_KEY_FILE: account.keyFile, HOLDFAST_NODES_ORDERED: "true" })
+    const lockWithNewClient = Effect.fnUntraced(function*(isSilent: boolean) {
+      const first = yield* relayTo(cluster.nodes()[1]!.httpPort)
+      if (isSilent) first.hold("onward")
+      yield* cycle(yield* adapter.open([urlOf(first.port), ...cluster.urls()]), { name })
+      assert.ok(first.connections().accepted > 0, "the client skipped its first address")
+    }, Effect.scoped)
+    yield* lockWithNewClient(true)
+    yield* Effect.replicateEffect(lockWithNewClient(false), 5)
   })
 }
 

@@ -42,6 +42,8 @@ export type Scenario =
     readonly transport?: Transport
     /** Runs for one client library at a time, because the scenario is heavy or measures the whole cluster. */
     readonly isSerial?: true
+    /** Set if the nodes of an earlier release cannot pass the scenario. */
+    readonly needsCurrentNodes?: true
     /** A client library to which the scenario does not apply. */
     readonly except?: string
   }

@@ -132,6 +132,17 @@ describe("A denial", () => {
       assert.match(detailOf(guard, { ...noCredentials, key: "old" }, "status") ?? "", /must be replaced/)
     }).pipe(Effect.provide(live)))
 
+  it.effect("a denial has `keyKnown` only for a revoked or expired key", () =>
+    Effect.gen(function*() {
+      const guard = yield* Guard
+      yield* change({ _tag: "MakeKey", account: "expired", may: ["see"], hash: "expired", endsAt: -1 })
+      yield* accountWith("revoked", "see")
+      yield* change({ _tag: "Revoke", account: "revoked", key: null })
+      const denialOf = (key: string) => guard.authorize(withKey(key), "status")
+      for (const key of ["expired", "revoked"]) assert.propertyVal(denialOf(key), "keyKnown", true)
+      assert.notProperty(denialOf("unknown"), "keyKnown")
+    }).pipe(Effect.provide(live)))
+
   it.effect("a denial reports expiry by the node's clock, which never affects keys without an expiry", () =>
     Effect.gen(function*() {
       const guard = yield* Guard

@@ -17,6 +17,7 @@ const mode: Mode = { configured, expected: hasStreamingApi(release) ? configured
 
 const stages = stagesWith(Options.integer("waiters", 200))
   .map((stage) => stage.filter(({ transport }) => transport !== "stream" || mode.expected === "stream"))
+  .map((stage) => stage.filter(({ needsCurrentNodes }) => !needsCurrentNodes || release === "current"))
   .filter((stage) => stage.length > 0)
 
 const selected = subjects

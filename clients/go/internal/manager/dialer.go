@@ -39,6 +39,16 @@ func (d *dialer) demote(a *address) {
 	a.usedAt = d.uses
 }
 
+// restoreOrder is called when an idle client disconnects. Otherwise, a periodic job would use its ordered addresses in
+// turn.
+func (d *dialer) restoreOrder() {
+	if d.IsOrdered {
+		for _, a := range d.addresses {
+			a.usedAt = 0
+		}
+	}
+}
+
 // majority returns the number of addresses of which one responds while a quorum works. Fewer unfinished dials are no
 // evidence of overload.
 func (d *dialer) majority() int64 { return max(2, int64(len(d.addresses))/2+1) }
@@ -66,7 +76,7 @@ func (d *dialer) mayDialEarly(now int64) bool {
 
 // selectAddress returns the least recently used candidate, and prefers those without one of the avoided connections.
 func (d *dialer) selectAddress(now int64, candidates []*address, avoided []*connection) (best *address) {
-	isOrdered := !d.CanStream || some(d.addresses, func(a *address) bool { return now < a.httpUntil })
+	isOrdered := d.IsOrdered || !d.CanStream || some(d.addresses, func(a *address) bool { return now < a.httpUntil })
 	if unused := filter(candidates, func(a *address) bool { return !a.isUsedBy(avoided) }); unused != nil {
 		candidates = unused
 	}

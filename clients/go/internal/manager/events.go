@@ -2,7 +2,7 @@ package manager
 
 // Options describe what a client's transport can do.
 type Options struct {
-	CanStream, CanFallBack, KeepsSpare bool
+	CanStream, CanFallBack, KeepsSpare, IsOrdered bool
 
 	Seed int64 // From 1 to 2³¹ − 2.
 }

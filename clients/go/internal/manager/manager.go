@@ -159,6 +159,9 @@ func (m *Manager) opened(c *connection, state NodeState) {
 func (m *Manager) closed(c *connection, failure Failure) {
 	m.forget(c)
 	m.dialer.closed(m.now, c, failure, min(fallbackMillis, m.load.LeaseMillis/2))
+	if failure == Failed && !m.hasWork() {
+		m.dialer.restoreOrder() // A node closes a stream that stays idle.
+	}
 }
 
 // Derived state
@@ -415,6 +418,7 @@ func (m *Manager) closeSurplus() {
 	}
 	if active != nil && unusedMillis >= idleMillis {
 		m.discard(active)
+		m.dialer.restoreOrder()
 	}
 	if !isHealthy {
 		return

@@ -32,6 +32,7 @@ L = TypeVar("L", bound=BaseLock)
 
 class BaseClient:
     _has_ignored_wait = False
+    _nodes_ordered = False  # A client that release 0.6.0 has pickled lacks the attribute.
 
     def __init__(
         self,
@@ -43,6 +44,7 @@ class BaseClient:
         ca_file: StrPath | None = None,
         streaming: bool | None = None,
         spare: bool | None = None,
+        nodes_ordered: bool | None = None,
         _transport: Transport | None = None,
     ) -> None:
         """Creates a client. It connects when it is first used.
@@ -60,6 +62,8 @@ class BaseClient:
                 Default: `HOLDFAST_STREAMING`, or True.
             spare: Whether to keep a second connection, for a faster failover, while the client holds or awaits a lock.
                 Default: `HOLDFAST_SPARE`, or True.
+            nodes_ordered: Whether to try the nodes in the given order, instead of a random one. List the nearest first.
+                Default: `HOLDFAST_NODES_ORDERED`, or False.
         """
         self._urls = _parse_nodes(nodes)
         self._ttl = seconds("ttl", ttl)
@@ -67,6 +71,7 @@ class BaseClient:
         self._transport = _transport
         self._streaming = _is_enabled("HOLDFAST_STREAMING") if streaming is None else streaming
         self._spare = _is_enabled("HOLDFAST_SPARE") if spare is None else spare
+        self._nodes_ordered = _is_enabled("HOLDFAST_NODES_ORDERED", False) if nodes_ordered is None else nodes_ordered
         self._engines: dict[int, Engine] = {}
         encrypted = [url.startswith("https:") for url in self._urls]
         if key is not None and not all(encrypted):
@@ -89,7 +94,8 @@ class BaseClient:
             label = _default_label() if self._label is None else self._label
             kind = StreamTransport if self._streaming else HttpTransport
             transport = self._transport or kind(CredentialCache(self._credentials, self._reload, lease_clock), label)
-            self._engines.setdefault(pid, Engine(Driver(self._urls, transport, spare=self._spare), label))
+            driver = Driver(self._urls, transport, spare=self._spare, is_ordered=self._nodes_ordered)
+            self._engines.setdefault(pid, Engine(driver, label))
         return self._engines[pid]
 
     def _acquisition(
@@ -182,11 +188,13 @@ def _is_node_url(url: str) -> bool:
         return False
 
 
-def _is_enabled(variable: str) -> bool:
+def _is_enabled(variable: str, default: bool = True) -> bool:
     value = os.environ.get(variable, "").strip().lower()
-    if value not in ("", "true", "1", "false", "0"):
+    if value in ("true", "1", "false", "0"):
+        return value in ("true", "1")
+    if value:
         log.warning("ignoring %s=%r: expected true or false", variable, value)
-    return value not in ("false", "0")
+    return default
 
 
 def _default_label() -> str:

@@ -24,10 +24,12 @@ class Directory:
         transport: Transport,
         tasks: Tasks,
         publish: Callable[[list[Node], dict[Node, str]], None],
+        is_ordered: bool = False,
     ) -> None:
         self._transport = transport
         self._tasks = tasks
         self._publish = publish
+        self._is_ordered = is_ordered
         self._by_url: dict[str, list[Node]] = {url: [] for url in urls}
         self._errors = {Node(url): "no response" for url in urls}
         """Why each URL without an address has none."""
@@ -53,8 +55,8 @@ class Directory:
         pending = {self._lookups[url] for url in urls}
         while pending:
             _, pending = await asyncio.wait(pending, timeout=_MAX_DELAY)
-            # The URLs take turns, because consecutive addresses of one name may belong to one machine.
-            turns = itertools.zip_longest(*self._by_url.values())
+            # By default the URLs take turns, because consecutive addresses of one name may belong to one machine.
+            turns = self._by_url.values() if self._is_ordered else itertools.zip_longest(*self._by_url.values())
             self._publish([node for turn in turns for node in turn if node], self._errors)
 
     async def _look_up(self, url: str) -> None:

@@ -34,7 +34,15 @@ class _Dial(NamedTuple):
 class Driver:
     sessions: Sessions
 
-    def __init__(self, urls: list[str], transport: Transport, seed: int | None = None, *, spare: bool = True) -> None:
+    def __init__(
+        self,
+        urls: list[str],
+        transport: Transport,
+        seed: int | None = None,
+        *,
+        spare: bool = True,
+        is_ordered: bool = False,
+    ) -> None:
         self.transport = transport
         self.streams = transport if isinstance(transport, StreamTransport) else None
         self.dispatcher = Dispatcher(self)
@@ -46,8 +54,9 @@ class Driver:
         self._observations = self.dispatcher.observations
         self._seed = seed or random.SystemRandom().randint(1, 2**31 - 2)  # The application may have seeded `random`.
         self._spare = spare
+        self._is_ordered = is_ordered
         self._manager = self._new_manager(can_stream=self.streams is not None)
-        self._directory = Directory(urls, transport, self.tasks, self._set_addresses)
+        self._directory = Directory(urls, transport, self.tasks, self._set_addresses, is_ordered)
         self._nodes: dict[str, Node] = {}
         """By the manager's name for the address."""
         self._dials: dict[int, _Dial] = {}
@@ -129,7 +138,10 @@ class Driver:
         self.report(Addresses(list(self._nodes)))
 
     def _new_manager(self, can_stream: bool) -> ConnectionManager:
-        options = Options(can_stream, can_fall_back=True, keeps_spare=can_stream and self._spare, seed=self._seed)
+        keeps_spare = can_stream and self._spare
+        options = Options(
+            can_stream, can_fall_back=True, keeps_spare=keeps_spare, seed=self._seed, is_ordered=self._is_ordered
+        )
         return ConnectionManager(options)
 
     def _has_alternative_to(self, id: int) -> bool:

@@ -34,6 +34,12 @@ class Dialer:
         """Puts an address last in the order of selection."""
         address.used_at = self._uses = self._uses + 1
 
+    def restore_order(self) -> None:
+        """Called when an idle client disconnects. Otherwise, a periodic job would use its ordered addresses in turn."""
+        if self._options.is_ordered:
+            for address in self.addresses:
+                address.used_at = 0
+
     @property
     def majority(self) -> int:
         """While a quorum works, one of this many addresses responds. Fewer unfinished dials indicate no overload."""
@@ -55,7 +61,8 @@ class Dialer:
 
     def select(self, now: int, candidates: list[Address], avoided: list[Connection]) -> Address | None:
         """Selects the least recently used candidate, and prefers those without one of the avoided connections."""
-        is_ordered = not self._options.can_stream or any(now < address.http_until for address in self.addresses)
+        uses_http = not self._options.can_stream or any(now < address.http_until for address in self.addresses)
+        is_ordered = self._options.is_ordered or uses_http
         in_use = {connection.address for connection in avoided}
         return min(candidates, key=lambda a: (a in in_use, a.used_at, 0 if is_ordered else a.rank), default=None)
 

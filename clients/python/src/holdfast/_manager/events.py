@@ -14,6 +14,7 @@ class Options(NamedTuple):
     can_fall_back: bool
     keeps_spare: bool
     seed: int
+    is_ordered: bool = False
 
 
 class NodeState(NamedTuple):

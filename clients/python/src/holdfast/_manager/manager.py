@@ -134,6 +134,8 @@ class ConnectionManager:
     def _closed(self, connection: Connection, failure: Failure) -> None:
         self._forget(connection)
         self._dialer.closed(self._now, connection, failure, min(c.FALLBACK_MILLIS, self._load.lease_millis // 2))
+        if failure == "failed" and not self._has_work:  # A node closes a stream that stays idle.
+            self._dialer.restore_order()
 
     # Derived state
 
@@ -359,6 +361,7 @@ class ConnectionManager:
                 self._discard(spare)
         if active is not None and idle_millis >= c.IDLE_MILLIS:
             self._discard(active)
+            self._dialer.restore_order()
         if active is None or not is_healthy:
             return
         for dial in self._dialer.pending:

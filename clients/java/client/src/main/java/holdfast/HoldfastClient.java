@@ -330,6 +330,7 @@ public interface HoldfastClient extends AutoCloseable {
         private @Nullable String caFile;
         private @Nullable Boolean streaming;
         private @Nullable Boolean spare;
+        private @Nullable Boolean nodesOrdered;
 
         private Builder() {}
 
@@ -415,13 +416,22 @@ public interface HoldfastClient extends AutoCloseable {
         }
 
         /**
+         * Sets whether the client tries the nodes in the given order, instead of a random one. List the nearest first.
+         * The default is false, unless {@code HOLDFAST_NODES_ORDERED} is {@code true}.
+         */
+        public Builder nodesOrdered(boolean nodesOrdered) {
+            this.nodesOrdered = nodesOrdered;
+            return this;
+        }
+
+        /**
          * Creates the client. It connects when it is first used.
          *
          * @throws IllegalArgumentException if a URL is invalid, or the key or CA file is unreadable or invalid
          */
         public HoldfastClient build() {
-            return DefaultClient.create(
-                    new Settings(nodes, ttl, label, key, keyFile, caFile, streaming, spare, System::getenv));
+            return DefaultClient.create(new Settings(
+                    nodes, ttl, label, key, keyFile, caFile, streaming, spare, nodesOrdered, System::getenv));
         }
     }
 }

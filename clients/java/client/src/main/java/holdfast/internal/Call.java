@@ -169,7 +169,8 @@ final class Call {
     }
 
     private static boolean isConclusive(Attempt attempt, Response response) {
-        return response.isFinalRejection() && !(response.status() == 401 && attempt.connection.leaveAfterRejection(response));
+        return response.isFinalRejection()
+                && !(response.status() == 401 && attempt.connection.leaveAfterRejection(response));
     }
 
     void onError(Attempt attempt, Throwable error) {

@@ -98,7 +98,11 @@ final class Driver {
     void wake(boolean isFirst) {
         if (manager == null) {
             manager = new ConnectionManager(new ConnectionManager.Options(
-                    dialer != null, true, cluster.transport.keepsSpare(), scheduler.seed()));
+                    dialer != null,
+                    true,
+                    cluster.transport.keepsSpare(),
+                    cluster.transport.isOrdered(),
+                    scheduler.seed()));
             warmAt = scheduler.now() + cluster.transport.warmUpTime();
             reportAddresses();
             tick();
@@ -232,7 +236,9 @@ final class Driver {
         }
         boolean isRepeated = !rejecting.add(connection.node);
         boolean isLast = connections.values().stream().noneMatch(other -> other != connection && isAlternative(other));
-        long addresses = nodes.all().stream().filter(node -> rejecting.contains(node) && !nodes.isAlias(node)).count();
+        long addresses = nodes.all().stream()
+                .filter(node -> rejecting.contains(node) && !nodes.isAlias(node))
+                .count();
         return addresses > 1 || nodes.all().size() == 1 || (isRepeated && isLast);
     }
 

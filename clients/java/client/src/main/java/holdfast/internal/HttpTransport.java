@@ -52,6 +52,7 @@ final class HttpTransport implements Transport {
     private final Scheduler scheduler;
     private final boolean allowsStreaming;
     private final boolean keepsSpare;
+    private final boolean isOrdered;
     private final boolean expectsTls;
     private final AtomicBoolean hasWarned = new AtomicBoolean();
     private final Map<Node, Pools> connections = new ConcurrentHashMap<>();
@@ -64,6 +65,7 @@ final class HttpTransport implements Transport {
         identity = identityOf(label);
         allowsStreaming = settings.streamingOrDefault(scheduler);
         keepsSpare = settings.spareOrDefault(scheduler);
+        isOrdered = settings.nodesOrderedOrDefault(scheduler);
         expectsTls = !settings.caFileOrDefault().isEmpty();
         if (settings.urls().stream().anyMatch(url -> new Node(url, null).isEncrypted())) {
             try {
@@ -115,6 +117,11 @@ final class HttpTransport implements Transport {
     @Override
     public boolean keepsSpare() {
         return keepsSpare;
+    }
+
+    @Override
+    public boolean isOrdered() {
+        return isOrdered;
     }
 
     @Override

@@ -24,6 +24,7 @@ public record Settings(
         @Nullable String caFile,
         @Nullable Boolean streaming,
         @Nullable Boolean spare,
+        @Nullable Boolean nodesOrdered,
         Function<String, @Nullable String> environment) {
     /** The value of {@link #caFile} that selects the JVM's trust store. */
     public static final String DEFAULT_CAS = "default";
@@ -39,20 +40,26 @@ public record Settings(
     }
 
     boolean streamingOrDefault(Scheduler log) {
-        return streaming != null ? streaming : isOn("HOLDFAST_STREAMING", log);
+        return streaming != null ? streaming : isOn("HOLDFAST_STREAMING", true, log);
     }
 
     boolean spareOrDefault(Scheduler log) {
-        return spare != null ? spare : isOn("HOLDFAST_SPARE", log);
+        return spare != null ? spare : isOn("HOLDFAST_SPARE", true, log);
     }
 
-    /** Returns true unless the variable is set to false. */
-    private boolean isOn(String name, Scheduler log) {
+    boolean nodesOrderedOrDefault(Scheduler log) {
+        return nodesOrdered != null ? nodesOrdered : isOn("HOLDFAST_NODES_ORDERED", false, log);
+    }
+
+    private boolean isOn(String name, boolean byDefault, Scheduler log) {
         String value = variable(name).strip().toLowerCase(Locale.ROOT);
-        if (!List.of("", "true", "1", "false", "0").contains(value)) {
+        if (List.of("true", "1", "false", "0").contains(value)) {
+            return value.equals("true") || value.equals("1");
+        }
+        if (!value.isEmpty()) {
             log.warn("ignoring " + name + "=" + value + ": the value must be true or false");
         }
-        return !value.equals("false") && !value.equals("0");
+        return byDefault;
     }
 
     List<URI> urls() {

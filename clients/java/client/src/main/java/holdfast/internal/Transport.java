@@ -21,6 +21,11 @@ interface Transport {
         return true;
     }
 
+    /** Returns whether the client tries its addresses in the given order. */
+    default boolean isOrdered() {
+        return false;
+    }
+
     /** Returns how long the next dial may take for reasons within this process. */
     default long warmUpTime() {
         return 0;

@@ -162,7 +162,7 @@ class HttpTransportTest {
     }
 
     private Settings settings(String url, @Nullable Callable<String> key) {
-        return new Settings(List.of(url), ofSeconds(15), null, key, null, null, null, null, environment::get);
+        return new Settings(List.of(url), ofSeconds(15), null, key, null, null, null, null, null, environment::get);
     }
 
     private HttpTransport transport(Node node) {
@@ -457,16 +457,28 @@ class HttpTransportTest {
     void optionOrElseEnvironmentCanDisableTheSpare(String value, Boolean option, boolean isEnabled, int warnings) {
         environment.put("HOLDFAST_SPARE", value);
         var sim = new Simulation();
-        var settings =
-                new Settings(List.of("http://a"), ofSeconds(1), null, null, null, null, null, option, environment::get);
+        var settings = new Settings(
+                List.of("http://a"), ofSeconds(1), null, null, null, null, null, option, null, environment::get);
         assertThat(new HttpTransport(settings, sim).keepsSpare()).isEqualTo(isEnabled);
+        assertThat(sim.warnings).hasSize(warnings);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'', , false, 0", "True, , true, 0", "yes, , false, 1", "0, true, true, 0", "1, false, false, 0"})
+    void optionOrElseEnvironmentCanOrderTheNodes(String value, Boolean option, boolean isEnabled, int warnings) {
+        environment.put("HOLDFAST_NODES_ORDERED", value);
+        var sim = new Simulation();
+        var settings = new Settings(
+                List.of("http://a"), ofSeconds(1), null, null, null, null, null, null, option, environment::get);
+        assertThat(new HttpTransport(settings, sim).isOrdered()).isEqualTo(isEnabled);
         assertThat(sim.warnings).hasSize(warnings);
     }
 
     @Test
     void nodesDefaultToTheEnvironment() {
         environment.put("HOLDFAST_HTTP", "http://a:1/, https://[::1]:2/locks");
-        assertThat(new Settings(List.of(), ofSeconds(1), null, null, null, null, null, null, environment::get).urls())
+        assertThat(new Settings(List.of(), ofSeconds(1), null, null, null, null, null, null, null, environment::get)
+                        .urls())
                 .containsExactly(URI.create("http://a:1"), URI.create("https://[::1]:2/locks"));
     }
 

@@ -132,7 +132,7 @@ class IdleSessionsTest {
     void releaseThatWasResentAsAnEndPreventsReuse() {
         var lock = sim.hold(client, "x");
         nodes.withheld.addAll(List.of("release", "end"));
-        nodes.dialError = new Dialer.HandshakeException(404, true);
+        nodes.dialError = new Dialer.HandshakeException(404, null);
         nodes.isHttpDown = true;
         lock.releaseAsync();
         sim.advance(1_500);
@@ -272,7 +272,7 @@ class IdleSessionsTest {
     @Test
     void releaseThatFallsBackToHttpIsConfirmedByOneEnd() {
         var lock = sim.hold(client, "x");
-        nodes.dialError = new Dialer.HandshakeException(404, true);
+        nodes.dialError = new Dialer.HandshakeException(404, null);
         nodes.withheld.add("release");
         nodes.isHttpDown = true;
         var release = lock.releaseAsync();

@@ -23,10 +23,13 @@ class RejectedKeyTest {
     }
 
     private void rejectKeyAt(String... hosts) {
-        String problem = ScriptedStreams.problem(401, "unauthenticated").toString();
+        reject(ScriptedStreams.problem(401, "unauthenticated"), hosts);
+    }
+
+    private void reject(Json problem, String... hosts) {
         for (String host : hosts) {
-            nodes.rejecting.add(host);
-            sim.faults.put(host, sim.responding(null, 401, Response.STREAM_API, 0, problem));
+            nodes.rejecting.put(host, problem);
+            sim.faults.put(host, sim.responding(null, 401, Response.STREAM_API, 0, problem.toString()));
         }
     }
 
@@ -67,6 +70,15 @@ class RejectedKeyTest {
         sim.advance(1_000);
         assertThat(sim.result(lock).isHeld()).isTrue();
         assertThat(sim.sent).extracting(Simulation.Sent::host).startsWith("b", "192.0.2.2");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void rejectionOfAKnownKeyIsFinalAtTheFirstAddress(boolean isStreamed) {
+        reject(ScriptedStreams.problem(401, "unauthenticated").with("keyKnown", true), "b");
+        var lock = client(isStreamed).acquireAsync("x");
+        sim.advance(100);
+        assertUnauthenticated(lock);
     }
 
     @ParameterizedTest

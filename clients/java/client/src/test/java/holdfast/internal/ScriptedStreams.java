@@ -28,8 +28,8 @@ final class ScriptedStreams implements Transport, Dialer {
     final Set<String> frozen = new HashSet<>();
     /** The IDs of the nodes that respond only to pings. */
     final Set<String> slow = new HashSet<>();
-    /** The IDs of the nodes that reject handshakes with 401. */
-    final Set<String> rejecting = new HashSet<>();
+    /** The problems with which nodes reject handshakes with 401, by node ID. */
+    final Map<String, Json> rejecting = new HashMap<>();
     /** The operations that get no response on a stream. */
     final Set<String> withheld = new HashSet<>();
     /** Replaces the next response on a stream to an operation. */
@@ -125,8 +125,8 @@ final class ScriptedStreams implements Transport, Dialer {
         var connection = new Connection(route.apply(node.url().getHost()), onMessage, onClose);
         if (dialError != null) {
             connection.fail(dialError);
-        } else if (rejecting.contains(connection.nodeId)) {
-            connection.fail(new HandshakeException(401, true));
+        } else if (rejecting.containsKey(connection.nodeId)) {
+            connection.fail(new HandshakeException(401, rejecting.get(connection.nodeId)));
         } else {
             connection.pushState(true);
         }

@@ -172,7 +172,7 @@ class StreamConnectionTest {
 
     @Test
     void addressThatRejectsTheUpgradeUsesHttpAndKeepsLookingForAStream() {
-        nodes.dialError = new Dialer.HandshakeException(404, true);
+        nodes.dialError = new Dialer.HandshakeException(404, null);
         var lock = sim.hold(oneAddress, "x");
         sim.advance(120_000);
         assertThat(nodes.dials).hasSizeBetween(6, 9);

@@ -30,7 +30,8 @@ final class ClientConfiguration {
                 .nodes(properties.urls())
                 .ttl(properties.ttl())
                 .streaming(properties.streaming())
-                .spare(properties.spare());
+                .spare(properties.spare())
+                .nodesOrdered(properties.nodesOrdered());
         Optional.ofNullable(properties.label()).ifPresent(builder::label);
         Optional<String> keyFile = ownValue(properties.keyFile(), "HOLDFAST_KEY_FILE");
         Optional<String> key = ownValue(properties.key(), "HOLDFAST_KEY");

@@ -20,6 +20,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param caFile PEM file with the CAs to trust or the cluster's certificate, or "default" for the JVM's trust store.
  * @param streaming Whether requests share one WebSocket where possible. If false, the client uses only HTTP requests.
  * @param spare Whether the client keeps a second WebSocket for failover. Disable it if a proxy limits connections.
+ * @param nodesOrdered Whether the client tries the URLs in the given order, instead of a random one.
  * @param shedlock Settings of the ShedLock provider.
  * @param integration Settings of the Spring Integration lock registry.
  */
@@ -33,6 +34,7 @@ public record HoldfastProperties(
         @Nullable String caFile,
         @DefaultValue("true") boolean streaming,
         @DefaultValue("true") boolean spare,
+        @DefaultValue("false") boolean nodesOrdered,
         @DefaultValue Shedlock shedlock,
         @DefaultValue Integration integration) {
 
@@ -43,6 +45,21 @@ public record HoldfastProperties(
             throw new IllegalArgumentException(
                     "holdfast.ttl must be at least 1 second; write it with a unit, as in 15s");
         }
+    }
+
+    /** The constructor of release 0.6.0, which does not order the nodes. */
+    public HoldfastProperties(
+            List<String> urls,
+            Duration ttl,
+            @Nullable String label,
+            @Nullable String key,
+            @Nullable String keyFile,
+            @Nullable String caFile,
+            boolean streaming,
+            boolean spare,
+            Shedlock shedlock,
+            Integration integration) {
+        this(urls, ttl, label, key, keyFile, caFile, streaming, spare, false, shedlock, integration);
     }
 
     /** The constructor of release 0.5.0, which always keeps a spare connection. */

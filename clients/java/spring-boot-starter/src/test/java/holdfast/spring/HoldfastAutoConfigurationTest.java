@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -28,6 +29,7 @@ import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.support.GenericApplicationContext;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.core.io.ClassPathResource;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
@@ -66,6 +68,18 @@ class HoldfastAutoConfigurationTest {
     void connectionPropertyReachesTheBuilder(String name) {
         HoldfastClientCustomizer check = builder -> assertThat(builder).hasFieldOrPropertyWithValue(name, false);
         runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081", "holdfast." + name + "=false")
+                .withBean(HoldfastClientCustomizer.class, () -> check)
+                .run(context -> assertThat(context).hasSingleBean(HoldfastClient.class));
+    }
+
+    @Test
+    void variableThatOrdersTheNodesReachesTheBuilder() {
+        var variables = new SystemEnvironmentPropertySource("systemEnvironment", Map.of("HOLDFAST_NODES_ORDERED", "1"));
+        HoldfastClientCustomizer check =
+                builder -> assertThat(builder).hasFieldOrPropertyWithValue("nodesOrdered", true);
+        runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081")
+                .withInitializer(
+                        context -> context.getEnvironment().getPropertySources().addLast(variables))
                 .withBean(HoldfastClientCustomizer.class, () -> check)
                 .run(context -> assertThat(context).hasSingleBean(HoldfastClient.class));
     }

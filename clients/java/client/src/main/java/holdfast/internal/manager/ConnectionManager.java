@@ -24,7 +24,7 @@ public final class ConnectionManager {
     private static final int SILENT = 4;
 
     /** The seed is positive, and less than {@link Integer#MAX_VALUE}. */
-    public record Options(boolean canStream, boolean canFallBack, boolean keepsSpare, long seed) {}
+    public record Options(boolean canStream, boolean canFallBack, boolean keepsSpare, boolean isOrdered, long seed) {}
 
     private final Options options;
     private final List<Action> actions = new ArrayList<>();
@@ -191,6 +191,9 @@ public final class ConnectionManager {
     private void closed(Connection connection, Failure failure) {
         forget(connection);
         dialer.closed(now, connection, failure, Math.min(Constants.FALLBACK, load.leaseMillis() / 2));
+        if (failure == Failure.FAILED && !hasWork()) {
+            dialer.restoreOrder(); // A node closes a stream that stays idle.
+        }
     }
 
     // Derived state
@@ -446,6 +449,7 @@ public final class ConnectionManager {
         }
         if (active != null && now - usedAt >= Constants.IDLE) {
             discard(active);
+            dialer.restoreOrder();
         }
         boolean isComplete = isStreaming && !needsLeader() && (hasGoodSpare() || !options.keepsSpare());
         for (Connection dial : dialer.pending) {

@@ -61,6 +61,13 @@ final class Dialer {
         address.usedAt = ++uses;
     }
 
+    /** Called when an idle client disconnects. Otherwise, a periodic job would use its ordered addresses in turn. */
+    void restoreOrder() {
+        if (options.isOrdered()) {
+            addresses.forEach(address -> address.usedAt = 0);
+        }
+    }
+
     /** While a quorum works, one of this many addresses responds. Fewer unfinished dials indicate no overload. */
     int majority() {
         return Math.max(2, addresses.size() / 2 + 1);
@@ -90,7 +97,9 @@ final class Dialer {
 
     /** Selects the least recently used candidate, and prefers those without one of the avoided connections. */
     Optional<Address> select(long now, List<Address> candidates, Stream<Connection> avoided) {
-        boolean isOrdered = !options.canStream() || addresses.stream().anyMatch(address -> now < address.httpUntil);
+        boolean isOrdered = options.isOrdered()
+                || !options.canStream()
+                || addresses.stream().anyMatch(address -> now < address.httpUntil);
         List<Address> inUse = avoided.map(connection -> connection.address).toList();
         return candidates.stream()
                 .min(Comparator.<Address, Boolean>comparing(inUse::contains)
