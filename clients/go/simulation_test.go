@@ -247,6 +247,8 @@ func (s *simulation) openStreams() {
 		pipe := &simulatedSocket{simulation: s, node: path.Base(n.url), closed: ctx.Done(), messages: make(chan []byte)}
 		go pipe.serveRequest(&operation{Op: "dial"})
 		switch items, err := readItems(pipe); {
+		case err == nil && items[0].KeyKnown:
+			return nil, dialError{errKnownKey, manager.Unauthenticated}
 		case err == nil && items[0].Status == http.StatusUnauthorized:
 			return nil, dialError{errStaleCredentials, manager.Unauthenticated}
 		case err != nil || items[0].Status != http.StatusNoContent:

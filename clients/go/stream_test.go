@@ -190,6 +190,15 @@ func TestEnvironmentDisablesStreamingAndAnInvalidValueIsLogged(t *testing.T) {
 	}
 }
 
+func TestConfigOrEnvironmentOrdersTheNodes(t *testing.T) {
+	for value, isOn := range map[string]bool{"": false, "True": true, "1": true, "false": false, "yes": false} {
+		t.Setenv("HOLDFAST_NODES_ORDERED", value)
+		for _, isSet := range []bool{false, true} {
+			wantEqual(t, value, Config{NodesOrdered: isSet, Logf: t.Logf}.ordersNodes(), isOn || isSet)
+		}
+	}
+}
+
 func TestConfigOrEnvironmentDisablesTheSpareAndAnInvalidValueIsLogged(t *testing.T) {
 	for value, isOff := range map[string]bool{"": false, "true": false, "0": true, "False": true, "no": false} {
 		t.Setenv("HOLDFAST_SPARE", value)
