@@ -216,10 +216,13 @@ const start = Effect.fnUntraced(
 
 /** Starts an engine for a single request, and stops it after the response or after `releaseMillisMax`. */
 const sendAlone = (transport: ClientTransport["Service"], request: CleanupRequest) =>
-  Effect.flatMap(start(transport, "", { spare: false, nodesOrdered: false }), ({ dispatcher }) =>
-    Effect.callback<void>((resume) => {
-      dispatcher.submit({ ...request, deadline: Infinity, settle: () => resume(Effect.void) })
-    })).pipe(Effect.timeoutOption(releaseMillisMax), Effect.scoped)
+  Effect.flatMap(
+    start(transport, "", { spare: false, nodesOrdered: false }),
+    ({ dispatcher }) =>
+      Effect.callback<void>((resume) => {
+        dispatcher.submit({ ...request, deadline: Infinity, settle: () => resume(Effect.void) })
+      })
+  ).pipe(Effect.timeoutOption(releaseMillisMax), Effect.scoped)
 
 const acquire = (
   dispatcher: Dispatcher,
