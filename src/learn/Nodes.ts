@@ -69,7 +69,7 @@ export const armElection = (draft: Draft, id: string, arming: number, after: "ti
   const { now } = draft
   const millis = after === "timeout"
     ? randomBetween(draft, timings.electionMin, timings.electionMax)
-    : randomBetween(draft, timings.retryMin, timings.retryMax)
+    : randomBetween(draft, timings.lostLeaderMin, timings.lostLeaderMax)
   draft.scheduled = draft.scheduled.filter(({ task }) => !isElectionTimer(task, id))
   schedule(draft, now + timings.electionMin, { _tag: "Timer", to: id, event: Event.LeaderSilent({ arming }) })
   schedule(draft, now + millis, { _tag: "Timer", to: id, event: Event.ElectionTimedOut({ arming }) })

@@ -135,7 +135,7 @@ const clusterActions: Readonly<Record<string, (draft: Draft, argument: string) =
     join(draft, id)
   },
   /**
-   * Expires two election timers at once to cause a split vote. In-flight messages from a dead leader are dropped,
+   * Expires two election timers at once to cause a tie. In-flight messages from a dead leader are dropped,
    * because they would reset the timers.
    */
   tie: (draft) => {

@@ -159,9 +159,9 @@ export const timings = {
   heartbeat: 70,
   electionMin: 150,
   electionMax: 300,
-  /** The backoff after a split vote in which all voters have responded. */
-  retryMin: 20,
-  retryMax: 120,
+  /** The election delay after the connection to the leader is lost. */
+  lostLeaderMin: 20,
+  lostLeaderMax: 120,
   /**
    * The interval of the leader's quorum check. It exceeds the longest election timeout and the votes that follow, so
    * that a partitioned leader has not stepped down yet when its successor is elected.

@@ -4,6 +4,7 @@
  * the previous leader explicitly rejected it.
  */
 import { Effect, Queue } from "effect"
+import type { Action } from "../raft/Action.ts"
 import type { LogIndex, Term } from "../raft/Entry.ts"
 import { Event } from "../raft/Event.ts"
 import * as LeadershipTransfer from "../raft/LeadershipTransfer.ts"
@@ -17,6 +18,7 @@ import type { AdminOutcome, AdminRefusal, AdminRequest } from "../transport/Admi
 import type { PeerMessageOf } from "../transport/PeerMessage.ts"
 import type { Environment } from "./Environment.ts"
 import type { HealthExchange } from "./health/HealthExchange.ts"
+import { severeLimits } from "./health/Survey.ts"
 import { RequestFailed } from "./NodeErrors.ts"
 import type { Outbox } from "./peers/Outbox.ts"
 import type { Peers } from "./peers/Peers.ts"
@@ -40,6 +42,8 @@ type Stage =
   | { readonly _tag: "Appended"; readonly index: LogIndex; readonly term: Term }
   /** This node is leader and is transferring leadership. */
   | { readonly _tag: "Transferring"; readonly term: Term }
+  /** The target was asked to campaign, so it may take over even after this node has aborted the transfer. */
+  | { readonly _tag: "HandedOver"; readonly term: Term; readonly atMillis: number }
 
 interface PendingAdmin {
   readonly request: string
@@ -57,7 +61,7 @@ interface PendingAdmin {
 
 interface Dependencies {
   readonly env: Environment
-  readonly healthExchange: Pick<HealthExchange, "roundTripMillis" | "transferStarted">
+  readonly healthExchange: Pick<HealthExchange, "roundTripMillis" | "syncMillis" | "transferStarted">
   readonly inbox: Queue.Enqueue<AdminSubmitted>
   readonly outbox: Pick<Outbox, "post">
   readonly peers: Pick<Peers, "get">
@@ -125,6 +129,9 @@ export class Administration {
     for (const pending of this.#pending.values()) {
       const { stage } = pending
       if (stage._tag === "Waiting" && stage.rejectedIn !== step[0].term) step = this.#route(step, pending)
+      if (pending.stage._tag === "Transferring" && step[1].some(isTimeoutNow)) {
+        pending.stage = { _tag: "HandedOver", term: pending.stage.term, atMillis: this.#deps.env.now() }
+      }
       const outcome = outcomeOf(step[0], pending, this.#deps.env.now())
       if (outcome) this.#settle(pending.request, outcome)
     }
@@ -214,10 +221,18 @@ export class Administration {
     return next
   }
 
-  /** The additional quorum checks that a transfer needs, because it takes two round trips to the target. */
+  /**
+   * The additional quorum checks that a transfer needs. It takes two round trips, and the target writes the last entry
+   * and its vote, each possibly behind another write. A stalled disk is not worth waiting for.
+   */
   #extraChecks(targets: ReadonlyArray<NodeId>): number {
     const { env, healthExchange } = this.#deps
-    const millis = 2 * Math.max(0, ...targets.map((id) => healthExchange.roundTripMillis(id) ?? 0))
+    const millisFor = (id: NodeId): number => {
+      const syncMillis = healthExchange.syncMillis(id) ?? 0
+      const isStalled = syncMillis >= severeLimits(env.config.timings).syncMillis
+      return 2 * (healthExchange.roundTripMillis(id) ?? 0) + (isStalled ? 0 : 4 * syncMillis)
+    }
+    const millis = Math.max(0, ...targets.map(millisFor))
     return Math.min(Math.round(millis / env.config.timings.electionMillisMin), extraChecksMax)
   }
 }
@@ -257,7 +272,9 @@ const outcomeOf = (state: RaftState, pending: PendingAdmin, now: number): AdminO
     case "Appended":
       return changeOutcome(state, stage.index, stage.term) ?? timedOut
     case "Transferring":
-      return transferOutcome(state, stage.term) ?? timedOut
+      return transferOutcome(state, stage.term, { _tag: "Refused", reason: "unreachable" }) ?? timedOut
+    case "HandedOver":
+      return transferOutcome(state, stage.term, now < stage.atMillis + campaignMillisMax ? null : unknown) ?? timedOut
   }
 }
 
@@ -268,10 +285,12 @@ const changeOutcome = (state: RaftState, index: LogIndex, term: Term): AdminOutc
   return isLeading(state) && state.term === term ? null : unknown
 }
 
-const transferOutcome = (state: RaftState, term: Term): AdminOutcome | null => {
+const isTimeoutNow = (action: Action): boolean => action._tag === "Send" && action.message._tag === "TimeoutNow"
+
+const transferOutcome = (state: RaftState, term: Term, ifAborted: AdminOutcome | null): AdminOutcome | null => {
   const leader = leaderOf(state)
   if (state.term > term) return leader === null ? null : done(leader, state.term)
-  return LeadershipTransfer.isRunning(state) ? null : { _tag: "Refused", reason: "unreachable" }
+  return LeadershipTransfer.isRunning(state) ? null : ifAborted
 }
 
 const done = (leaderId: NodeId, term: Term): AdminOutcome => ({ _tag: "Done", leaderId, term })
@@ -279,6 +298,8 @@ const unknown: AdminOutcome = { _tag: "Unknown" }
 
 const timeoutMillis = 10_000
 /** The leader accepts no commands during a transfer, so even a transfer over a slow link must end soon. */
-const extraChecksMax = 3
+export const extraChecksMax = 4
+/** How long the outcome of an aborted transfer waits for the target's campaign. */
+const campaignMillisMax = 2_000
 const pendingMax = 64
 const joinRetryMillis = 1_000

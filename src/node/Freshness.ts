@@ -5,6 +5,7 @@
  * announcement that this node has applied. The age grows with any fault: a disk, a partition, a pause, a snapshot
  * transfer or a divergence. It does not grow if all nodes are slow, because the commit index then slows down too.
  * Announcements may arrive late, so the age is at least that of the latest complete probe (`LeaderProbes.ts`).
+ * A new leader counts only once it has committed an entry, because until then it remains leader without a quorum.
  *
  * - The state is *current* while the node has a leader, has applied an announcement of the last half second, and has no
  *   probe that is incomplete after half a second. Otherwise, a decision needs the leader's confirmation.
@@ -13,7 +14,7 @@
  */
 import { Deferred, Effect } from "effect"
 import type { LogIndex, Term } from "../raft/Entry.ts"
-import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
+import { hasCommittedInTerm, isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import type { Environment } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
@@ -81,7 +82,8 @@ export class Freshness {
   get followingSince(): number | null {
     const { env, state } = this.#deps
     const isRecent = this.#hasCaughtUp && env.now() - this.#asOfMillis < currentAgeMillisMax
-    return isRecent && !this.#isDiverged && leaderOf(state()) !== null ? this.#followingSince : null
+    const hasLeader = leaderOf(state()) !== null && hasCommittedInTerm(state())
+    return isRecent && !this.#isDiverged && hasLeader ? this.#followingSince : null
   }
 
   /** Equals `followingSince` while the state is current; otherwise null. */
@@ -140,7 +142,8 @@ export class Freshness {
     while (!this.#isDiverged && this.#unapplied.length > 0 && this.#unapplied[0]!.index <= index) {
       const now = this.#deps.env.now()
       if (!this.#hasCaughtUp || now - this.#asOfMillis >= currentAgeMillisMax) this.#followingSince = now
-      this.#asOfMillis = this.#unapplied.shift()!.atMillis
+      const { atMillis } = this.#unapplied.shift()!
+      if (hasCommittedInTerm(state)) this.#asOfMillis = atMillis
       this.#hasCaughtUp = true
     }
     this.#deps.probes.applied(index, this.#asOfMillis)

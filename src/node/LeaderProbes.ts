@@ -4,7 +4,7 @@
  * The leader responds to a probe with its commit index. The probe is *complete* once the follower has applied that
  * index. The state then includes every entry that the leader had committed when the probe was sent.
  */
-import type { LogIndex } from "../raft/Entry.ts"
+import { type LogIndex, logIndex } from "../raft/Entry.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { PeerMessageOf } from "../transport/PeerMessage.ts"
@@ -56,11 +56,15 @@ export class LeaderProbes {
 
   receive(from: NodeId, message: PeerMessageOf<"Probe" | "ProbeResponse">): void {
     const [state, { sentAt }] = [this.#deps.state(), message]
-    const { commitIndex, term } = state
+    const { term } = state
     if (message._tag === "ProbeResponse") {
       const probe = this.#incomplete.find((sent) => sent.sentAt === sentAt)
       if (probe !== undefined && message.term >= term) probe.commitIndex = message.commitIndex
-    } else if (isLeading(state)) this.#deps.outbox.post(from, { _tag: "ProbeResponse", sentAt, term, commitIndex })
+    } else if (isLeading(state)) {
+      // As with ReadIndex, a new leader's commit index is valid only from its first entry on (§8).
+      const commitIndex = logIndex(Math.max(state.commitIndex, state.role.opening))
+      this.#deps.outbox.post(from, { _tag: "ProbeResponse", sentAt, term, commitIndex })
+    }
   }
 
   /**

@@ -88,13 +88,11 @@ export class WriteQueue {
     const last = this.#next ?? this.#writing
     if (last === null) return events
     const condition = this.#diskCondition(last)
-    const mayElect = (condition === null || condition === "slow") && this.#isHardStateDurable()
-    if (condition === null && mayElect) return events
+    if (condition === null && this.#isHardStateDurable()) return events
     return events.flatMap((event): ReadonlyArray<Event> => {
       if (event._tag === "QuorumCheckDue" && condition !== null) {
         return [{ _tag: "DiskStalled", term: event.term, condition }, event]
       }
-      if (mayElect) return [event]
       if (event._tag === "ElectionTimedOut") return [{ ...event, waitsForDisk: true }]
       return event._tag === "Received" && event.message._tag === "RequestVote" && event.message.preVote ? [] : [event]
     })
@@ -102,9 +100,7 @@ export class WriteQueue {
 
   #diskCondition({ bytes }: Pending): DiskCondition | null {
     if (this.stallReason !== null || bytes >= backlogBytesMax) return "full"
-    const millis = this.writingMillis
-    if (millis < Math.max(slowMillis, this.#env.config.timings.electionMillisMax)) return null
-    return millis < hungMillis ? "slow" : "hung"
+    return this.writingMillis < Math.max(hungMillis, this.#env.config.timings.electionMillisMax) ? null : "hung"
   }
 
   /** Adds the actions that led to `state`. Returns the messages that need not wait. */
@@ -221,8 +217,7 @@ const mergeHardState = (batch: Pending, hardState: HardState): void => {
 
 const noMarks: Pending["peers"] = new Map()
 
-/** A write that takes this long, and longer than the election timeout, means that the disk is slow or hung. */
-const slowMillis = 1_000
+/** A write that takes this long, and longer than the election timeout, means that the disk is hung. */
 const hungMillis = 5_000
 
 /** A batch of this size counts as a full disk. The followers could otherwise commit without limit. */

@@ -32,8 +32,7 @@ export type Action = Data.TaggedEnum<{
   /** Delete the entries up to `to`, which a local snapshot covers. */
   CompactLog: { readonly to: LogIndex }
   /**
-   * Restart the election timer. The timeout is normally a full random timeout, but is short after a leader disconnect
-   * or a split vote.
+   * Restart the election timer. The timeout is normally a full random timeout, but is short after a leader disconnect.
    */
   ArmElectionTimer: { readonly arming: number; readonly after: "timeout" | "lost-leader" }
   /** Entries up to `index` are committed: apply those that are not applied yet. */

@@ -46,7 +46,8 @@ export const timedOut = (state: RaftState, waitsForDisk = false): Step => {
 
 const preCampaign = (state: RaftState): Step => {
   const campaign = campaignOf(state)
-  const role: PreCandidate = { _tag: "PreCandidate", votes: ownVote(state), ...campaign && { campaign } }
+  const yielded = state.role._tag === "PreCandidate" && state.role.yielded && { yielded: "earlier" as const }
+  const role: PreCandidate = { _tag: "PreCandidate", votes: ownVote(state), ...campaign && { campaign }, ...yielded }
   return andThen([{ ...state, role }, requestVotes(state, "pre-vote")], decide)
 }
 
@@ -72,7 +73,7 @@ const campaign = (state: RaftState, kind: CampaignKind): Step => {
     ...state,
     term: Term.make(state.term + 1),
     votedFor: state.self,
-    role: { _tag: "Candidate", votes: ownVote(state), refusals: new Set() }
+    role: { _tag: "Candidate", votes: ownVote(state) }
   }
   const persist = Action.PersistHardState({ hardState: hardStateOf(next) })
   return andThen(andThen([next, [persist, ...requestVotes(next, kind)]], (s) => arm(s, "timeout")), decide)
@@ -92,6 +93,7 @@ const ownVote = (state: RaftState): Votes =>
 const decide = (state: RaftState): Step => {
   const { role } = state
   if (role._tag !== "PreCandidate" && role._tag !== "Candidate") return nothing(state)
+  if (role._tag === "PreCandidate" && role.yielded === "now") return nothing(state)
   if (role.votes.size < quorumOf(state) || Bootstrap.awaited(state, role.votes).length > 0) return nothing(state)
   return role._tag === "PreCandidate" ? campaign(state, "timeout") : Leadership.begin(state, role.votes)
 }
@@ -137,7 +139,7 @@ const countsVote = (state: RaftState, voter: NodeId, storeId: StoreId): boolean 
   state.log.lastIndex === 0 ? memberOf(state, voter)?.voter === true : counts(state, voter, storeId)
 
 export const onRequestVote = (state: RaftState, from: NodeId, message: RequestVote): Step => {
-  if (message.preVote) return [state, [answerPreVote(state, from, message)]]
+  if (message.preVote) return answerPreVote(state, from, message)
   // A follower that is in contact with its leader ignores the request and its term, unless the leader itself asked for
   // the election (dissertation §4.2.3).
   if (message.term > state.term && !message.transfer && hasLeaderContact(state)) return nothing(state)
@@ -148,11 +150,26 @@ export const onRequestVote = (state: RaftState, from: NodeId, message: RequestVo
 // the leader.
 const hasLeaderContact = ({ role }: RaftState): boolean => role._tag === "Follower" && role.isLeaderActive
 
-const answerPreVote = (state: RaftState, to: NodeId, message: RequestVote): Action => {
+const answerPreVote = (state: RaftState, to: NodeId, message: RequestVote): Step => {
   const granted = message.term > state.term && state.role._tag !== "Leader" && !hasLeaderContact(state) &&
     mayWin(state, to, message)
   const term = granted ? message.term : state.term
-  return Action.Send({ to, message: RaftMessage.cases.Vote.make({ term, preVote: true, granted }) })
+  const vote = Action.Send({ to, message: RaftMessage.cases.Vote.make({ term, preVote: true, granted }) })
+  return andThen([state, [vote]], (s) => granted ? breakTie(s, to, message) : nothing(s))
+}
+
+/**
+ * Prevents a split vote between simultaneous pre-candidates, which random timeouts cannot do if messages take as long
+ * as the timeouts differ. The node with the older log, or else the later position in the membership, yields until its
+ * next timeout. It yields only once, because the rival may be unable to win.
+ */
+const breakTie = (state: RaftState, rival: NodeId, { lastLogIndex, lastLogTerm }: RequestVote): Step => {
+  const { log, role, self } = state
+  if (role._tag !== "PreCandidate" || role.yielded !== undefined) return nothing(state)
+  const positionOf = (id: NodeId) => membersOf(state).findIndex(({ nodeId }) => nodeId === id)
+  const isSameLog = lastLogIndex === log.lastIndex && lastLogTerm === RaftLog.lastTerm(log)
+  if (isSameLog && positionOf(self) < positionOf(rival)) return nothing(state)
+  return arm({ ...state, role: { ...role, yielded: "now" } }, "timeout")
 }
 
 const answerVote = (state: RaftState, from: NodeId, message: RequestVote): Step => {
@@ -184,32 +201,11 @@ const mayWin = (state: RaftState, from: NodeId, { lastLogIndex, lastLogTerm }: R
 export const onVote = (state: RaftState, from: NodeId, message: Vote): Step => {
   // Only a rejection carries the voter's own term. A granted pre-vote echoes the requested term, which no node has
   // entered yet.
-  if (!message.granted) return andThen(adoptTerm(state, message.term), (s) => recordRejection(s, from, message))
+  if (!message.granted) return adoptTerm(state, message.term)
   const role = !message.preVote ? campaignOf(state) : state.role._tag === "PreCandidate" ? state.role : undefined
   if (role === undefined || message.term !== (message.preVote ? state.term + 1 : state.term)) return nothing(state)
   // Without a link the vote's store is unknown. It could come from a disk that has since been replaced.
   const storeId = state.links.get(from)?.storeId
   if (storeId === undefined || !countsVote(state, from, storeId)) return nothing(state)
-  return andThen(
-    decide({ ...state, role: { ...role, votes: new Map([...role.votes, [from, storeId]]) } }),
-    detectSplitVote
-  )
-}
-
-const recordRejection = (state: RaftState, from: NodeId, { preVote, term }: Vote): Step => {
-  const { role } = state
-  if (role._tag !== "Candidate" || preVote || term !== state.term) return nothing(state)
-  return detectSplitVote({ ...state, role: { ...role, refusals: new Set([...role.refusals, from]) } })
-}
-
-/**
- * Detects a split vote: all reachable voters have responded without giving this node a majority. No more votes will
- * arrive, so the candidate shortens its timeout. The retry begins with a pre-vote, which disrupts no other node (§9.6).
- */
-const detectSplitVote = (state: RaftState): Step => {
-  const { links, role, self } = state
-  if (role._tag !== "Candidate" || role.refusals.size === 0) return nothing(state)
-  const reachable = membersOf(state).filter(({ nodeId, voter }) => voter && nodeId !== self && links.has(nodeId))
-  const haveAllResponded = reachable.every(({ nodeId }) => role.votes.has(nodeId) || role.refusals.has(nodeId))
-  return haveAllResponded ? arm(state, "lost-leader") : nothing(state)
+  return decide({ ...state, role: { ...role, votes: new Map([...role.votes, [from, storeId]]) } })
 }

@@ -31,7 +31,7 @@ export type Event = Data.TaggedEnum<{
   ClockMoved: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
   /**
    * A request to transfer leadership to the given voter. If `to` is null, the leader chooses its successor.
-   * `extraChecks` gives a transfer over a slow link that many more quorum checks to complete.
+   * `extraChecks` gives a transfer with a slow link or disk that many more quorum checks to complete.
    */
   TransferRequested: { readonly to: NodeId | null; readonly extraChecks?: number }
   /** An operator requests a membership change. */
@@ -79,4 +79,4 @@ export type Event = Data.TaggedEnum<{
 export const Event = Data.taggedEnum<Event>()
 
 /** Why a write has not completed, in order of severity. */
-export type DiskCondition = "slow" | "hung" | "full"
+export type DiskCondition = "hung" | "full"

@@ -40,7 +40,7 @@ export const begin = (state: RaftState, votes: Votes): Step => {
       round: 0,
       reads: [],
       transfer: null,
-      lastChecked: null,
+      checkedIndexes: [],
       uncommittedBytes: 0
     }
   }
@@ -202,29 +202,23 @@ export const resign = (state: Leading): Step =>
   andThen(andThen(Replication.heartbeat(state), LeadershipTransfer.pickSuccessor), stepDown)
 
 /**
- * A leader with a stalled disk resigns if the other voters may form a faster quorum: each of them either keeps up with
+ * A leader with a hung disk resigns if the other voters may form a faster quorum: each of them either keeps up with
  * the log or is unreachable from here. If their disks are stalled too, another leader would not help. A full disk needs
  * an operator, so the leader resigns in any case, and requests fail instead of waiting.
- *
- * A disk that is only slow does no harm while the responsive followers form a quorum. Otherwise an election helps only
- * if the healthy followers form one, because it would wait for the same disk. A silent follower may be frozen, so it
- * counts only if another follower has reported its campaign since its last response.
  */
 export const diskStalled = (state: RaftState, condition: DiskCondition): Step => {
   if (!isLeading(state)) return nothing(state)
   if (condition === "full") return resign(state)
-  const { lastChecked, persisted, progress } = state.role
-  const formQuorum = (counts: (follower: Progress.Progress, id: NodeId) => boolean): boolean =>
-    majorityOf(state, (id) => progress.has(id) && counts(progress.get(id)!, id) ? 1 : 0) === 1
+  const { checkedIndexes, persisted } = state.role
   const mayBeFaster = ({ active, matchIndex }: Progress.Progress): boolean =>
-    !active || matchIndex >= Math.max(persisted + 1, lastChecked ?? 0)
-  const isHealthy = ({ active, campaignChecks }: Progress.Progress, id: NodeId): boolean =>
-    (active || campaignChecks > 0) && !state.impairments.has(id)
-  const shouldResign = condition === "hung"
-    ? formQuorum(mayBeFaster)
-    : !formQuorum(({ active }) => active) &&
-      formQuorum((follower, id) => mayBeFaster(follower) && isHealthy(follower, id))
-  return shouldResign ? resign(state) : nothing(state)
+    !active || matchIndex >= Math.max(persisted + 1, checkedIndexes[0] ?? 0)
+  return formQuorum(state, mayBeFaster) ? resign(state) : nothing(state)
+}
+
+/** Whether the followers that satisfy `counts` form a quorum without the leader. */
+const formQuorum = (state: Leading, counts: (follower: Progress.Progress, id: NodeId) => boolean): boolean => {
+  const { progress } = state.role
+  return majorityOf(state, (id) => progress.has(id) && counts(progress.get(id)!, id) ? 1 : 0) === 1
 }
 
 /** Records that another follower has received a pre-vote request from `peer`. */
@@ -235,21 +229,39 @@ export const campaignReported = (state: RaftState, peer: NodeId): Step => {
   return nothing({ ...state, role: { ...state.role, progress } })
 }
 
-/** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */
+/**
+ * The number of quorum checks within which a healthy follower acknowledges an entry. That takes a round trip and up to
+ * two syncs, which may exceed an election timeout although successive responses are only a heartbeat interval apart.
+ */
+const responseChecksMax = 3
+
+/**
+ * A leader steps down if no quorum has responded within an election timeout (dissertation §6.2), unless the first
+ * responses of its term may still be in flight.
+ */
 export const checkQuorum = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
   const { role } = state
   const hasQuorum = majorityOf(state, (id) => id === state.self || role.progress.get(id)?.active ? 1 : 0) === 1
-  if (!hasQuorum) return stepDown(state)
+  const isNew = role.checkedIndexes.length < responseChecksMax
+  if (!hasQuorum && !(isNew && state.commitIndex < role.opening)) return stepDown(state)
+  if (!isNew && blocksQuorum(state, role.checkedIndexes[0]!)) return resign(state)
   const progress = new Map([...role.progress].map(([id, follower]) => [id, Progress.checked(follower)]))
-  const checked = LeadershipTransfer.checked({
-    ...state,
-    role: { ...role, progress, lastChecked: state.log.lastIndex }
-  })
-  return promote(state, checked)
+  const checkedIndexes = [...role.checkedIndexes, state.log.lastIndex].slice(-responseChecksMax)
+  return promote(state, LeadershipTransfer.checked({ ...state, role: { ...role, progress, checkedIndexes } }))
 }
 
-/** Promotes a learner that has caught up since the previous quorum check (dissertation §4.2.1). */
+/**
+ * Whether this leader cannot commit the `overdue` entry although another leader could: the followers that have the
+ * entry form a quorum with those that campaign, but reject their pre-votes while this leader sends heartbeats. A silent
+ * follower may be frozen, so it counts only if its campaign was reported. Slow disks and overload alone never satisfy
+ * this condition.
+ */
+const blocksQuorum = (state: Leading, overdue: LogIndex): boolean =>
+  state.commitIndex < overdue &&
+  formQuorum(state, ({ active, campaignChecks, matchIndex }) => campaignChecks > 0 || (active && matchIndex >= overdue))
+
+/** Promotes a learner that has caught up (dissertation §4.2.1). */
 const promote = (before: Leading, state: Leading): Step => {
   const membership = MembershipChangeRule.isOpen(state) ? Promotion.due(before) : null
   return membership ? appendMembers(state, membership) : changeMembers(state)

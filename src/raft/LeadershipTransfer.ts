@@ -3,7 +3,8 @@
  * log, and then asks the target to campaign immediately.
  *
  * The target must win a normal election, so a failed transfer causes a delay but is never unsafe. If the transfer has
- * not completed by the second quorum check (later, over a slow link), the leader aborts it and accepts proposals again.
+ * not completed by the second quorum check (later, with a slow link or disk), the leader aborts it and accepts
+ * proposals again.
  */
 import { Action } from "./Action.ts"
 import type { NodeId } from "./Membership.ts"

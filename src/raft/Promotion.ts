@@ -2,8 +2,8 @@
  * Promotes a learner to voter automatically. Promotion waits until the learner has caught up, so that a new server
  * never delays commits (dissertation §4.2.1). There are three conditions:
  *
- * - The learner has all entries that the leader had at the last quorum check. It then lags by less than an election
- *   timeout.
+ * - The learner has all entries that the leader had three quorum checks ago. It then lags by no more than a healthy
+ *   voter with a slow link and disk.
  * - The learner has the latest membership. Otherwise a node that was removed and added again might still consider
  *   itself removed.
  * - The current voters can form a quorum without the learner. Otherwise a series of new nodes that fail right after
@@ -29,5 +29,5 @@ export const due = (state: Leading): Membership | null => {
 const hasCaughtUp = ({ links, role }: Leading, { nodeId, storeId }: Member, latest: LogIndex): boolean => {
   const follower = role.progress.get(nodeId)
   if (!follower || storeId === null || follower.storeId !== storeId || !links.has(nodeId)) return false
-  return role.lastChecked !== null && follower.matchIndex >= Math.max(role.lastChecked, latest)
+  return follower.matchIndex >= Math.max(role.checkedIndexes[0] ?? Infinity, latest)
 }

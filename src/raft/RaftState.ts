@@ -53,13 +53,13 @@ export interface PreCandidate {
   readonly votes: Votes
   /** This node's campaign in the current term, if it timed out. A voter with a slow disk may still respond to it. */
   readonly campaign?: Candidate
+  /** Whether this node has yielded to a rival, in the current pre-vote or in an earlier one for the same term. */
+  readonly yielded?: "now" | "earlier"
 }
 
 export interface Candidate {
   readonly _tag: "Candidate"
   readonly votes: Votes
-  /** The voters that have rejected this candidate's vote request. */
-  readonly refusals: ReadonlySet<NodeId>
 }
 
 /** A read that waits until a quorum has acknowledged its round. */
@@ -89,8 +89,8 @@ export interface Leader {
   readonly round: number
   readonly reads: ReadonlyArray<PendingRead>
   readonly transfer: Transfer | null
-  /** The last log index at the time of the previous quorum check. */
-  readonly lastChecked: LogIndex | null
+  /** The last log index at each recent quorum check, oldest first: see `Leadership.responseChecksMax`. */
+  readonly checkedIndexes: ReadonlyArray<LogIndex>
   /** The total size of the uncommitted entries of this term. */
   readonly uncommittedBytes: number
 }
@@ -218,6 +218,10 @@ export const hardStateOf = (state: RaftState): HardState => ({ term: state.term,
 /** The leader, as far as this node knows. */
 export const leaderOf = (state: RaftState): NodeId | null =>
   state.role._tag === "Leader" ? state.self : state.role._tag === "Follower" ? state.role.leader : null
+
+/** Whether an entry of the current term is known to be committed. Until then, the commit index may be outdated (§8). */
+export const hasCommittedInTerm = ({ commitIndex, log, term }: RaftState): boolean =>
+  RaftLog.termAt(log, commitIndex) === term
 
 /** Returns the members of the latest membership in the log, whether or not it is committed (dissertation §4.1). */
 export const membersOf = (state: RaftState): ReadonlyArray<Member> =>

@@ -41,7 +41,6 @@ const all = (...claims: ReadonlyArray<Claim>): Claim => (trace) => claims.every(
 const termOf = (world: World): number => leaderOf(world)?.state.term ?? 0
 const votesFor = ({ nodes }: World, { id, state }: Node): number =>
   nodes.filter((node) => node.state.term === state.term && node.state.votedFor === id).length
-const candidates = ({ nodes }: World) => nodes.filter(({ isUp, state }) => isUp && state.role._tag === "Candidate")
 const entriesOf = ({ state: { log } }: Node) => RaftLog.slice(log, logIndex(1), log.lastIndex)
 
 /** The index of the client's acquire entry in this node's log, or 0. */
@@ -85,17 +84,20 @@ export const claims: Readonly<Record<string, Claim>> = {
   "Three of five votes are a majority, so it is now the leader.": now((world) =>
     votesFor(world, leaderOf(world)!) >= 3
   ),
-  "Two nodes are candidates in the same term, and each has voted for itself.": now((world) =>
-    candidates(world).length === 2 && candidates(world).every(({ id, state }) => state.votedFor === id) &&
-    new Set(candidates(world).map(({ state }) => state.term)).size === 1
+  "If both became candidates, each would vote for itself and neither would get three votes: a split vote.": now(
+    (world) => world.nodes.filter(isRunning).length === 3
   ),
-  "No node votes twice in a term, so neither gets three votes: this is a split vote.": now((world) =>
-    candidates(world).every((node) => votesFor(world, node) < 3) &&
-    world.nodes.every(({ isUp, state }) => !isUp || state.votedFor !== null)
+  "Both first request pre-votes, so they discover the tie, and one yields.": now((world) => {
+    const rivals = world.nodes.filter(isRunning).flatMap(({ state: { role } }) =>
+      role._tag === "PreCandidate" ? role : []
+    )
+    return rivals.length >= 2 && rivals.some(({ yielded }) => yielded === "now")
+  }),
+  "The other node won in a single term.": ({ now, worlds }) =>
+    termOf(now) === Math.max(...worlds[0]!.nodes.map(({ state }) => state.term)) + 1,
+  "If a vote does split, the nodes retry when their randomized timers expire.": now((world) =>
+    new Set(world.nodes.filter(isRunning).map(({ electionTimer: { from, to } }) => to - from)).size > 1
   ),
-  "One of them was faster this time, and won a later term.": ({ now, worlds }) =>
-    termOf(now) > candidates(worlds[0]!)[0]!.state.term,
-  "Randomized timers are enough to resolve a split vote.": now((world) => leaderOf(world) !== undefined),
 
   // Quorum
   "Three of five nodes remain, which is still a majority, or quorum.": now((world) =>

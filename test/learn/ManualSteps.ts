@@ -21,7 +21,7 @@ export const clicks: Readonly<Record<string, ReadonlyArray<Click>>> = {
   "Click the leader and kill it.": [leader("kill")],
   "Wait for the first timer to expire.": [],
   "Kill this leader too. Then press “Expire two timers”, below the diagram.": [leader("kill"), ...just(["tie"])],
-  "Wait while both retry, each after a random delay.": [],
+  "Wait for the election.": [],
   "Kill two followers.": [any("kill", runningFollowers), any("kill", runningFollowers)],
   "Click ann and let her request the lock.": just(["acquire", "ann"]),
   "Kill a third node, and let bob request the lock too.": [

@@ -11,8 +11,9 @@ import { LeaderProbes } from "../../src/node/LeaderProbes.ts"
 import { Outbox } from "../../src/node/peers/Outbox.ts"
 import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import { followerOf, type RaftState } from "../../src/raft/RaftState.ts"
+import { followerOf } from "../../src/raft/RaftState.ts"
 import { monotonicMillis } from "../../src/time/Timer.ts"
+import { node } from "../raft/support/build.ts"
 import { stub } from "../support/Stub.ts"
 
 const leader = NodeId.make("leader")
@@ -20,9 +21,9 @@ const leader = NodeId.make("leader")
 const followerOfVersion = Effect.fnUntraced(function*(version: number) {
   const clock = yield* Clock.Clock
   const config = { timings: { electionMillisMax: 500, leaderWaitMillis: 2_000 } } as Environment["config"]
-  const state = { term: Term.make(3), role: followerOf(leader) }
+  const state = { ...node({ log: [2, 3] }), commitIndex: LogIndex.make(2), role: followerOf(leader) }
   let pausedMillis = 0
-  const deps = { env: { config, now: () => monotonicMillis(clock) + pausedMillis }, state: () => state as RaftState }
+  const deps = { env: { config, now: () => monotonicMillis(clock) + pausedMillis }, state: () => state }
   const [events, health] = [new EventLog(1, 0), { isTooSlow: false }]
   const probes = new LeaderProbes({ ...deps, outbox: new Outbox(), peers: { get: () => stub({ version }) } })
   const freshness = new Freshness({ ...deps, events, health, probes })
@@ -45,6 +46,18 @@ describe("Freshness", () => {
       assert.deepStrictEqual([freshness.currentSince, freshness.isCaughtUp], [null, false])
       heartbeat(10, 10)
       assert.deepStrictEqual([freshness.currentSince, freshness.isCaughtUp], [0, true])
+    }))
+
+  it.effect("a follower's state is not current, and ages, until its leader has committed an entry", () =>
+    Effect.gen(function*() {
+      const { freshness, heartbeat, state } = yield* follower
+      state.commitIndex = LogIndex.make(1)
+      yield* TestClock.adjust(100)
+      heartbeat(1, 1)
+      assert.deepStrictEqual([freshness.followingSince, freshness.ageMillis], [null, 100])
+      state.commitIndex = LogIndex.make(2)
+      heartbeat(2, 2)
+      assert.strictEqual(freshness.ageMillis, 0)
     }))
 
   it.effect("a follower that stops applying is current for half a second, and stale after a second", () =>

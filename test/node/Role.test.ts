@@ -167,11 +167,11 @@ describe("A leader (§5.2, dissertation §6.2)", () => {
       }
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("a leader steps down when no quorum has responded for an election timeout", () =>
+  it.effect("a new leader steps down when no quorum has responded for four election timeouts", () =>
     Effect.gen(function*() {
       yield* lead
       const node = yield* RaftNode
-      yield* TestClock.adjust(electionMillis - 1)
+      yield* TestClock.adjust(4 * electionMillis - 1)
       assert.strictEqual((yield* node.status).role, "Leader")
       yield* TestClock.adjust(1)
       assert.strictEqual((yield* node.status).role, "Follower")

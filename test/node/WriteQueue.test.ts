@@ -8,7 +8,7 @@ import { Action } from "../../src/raft/Action.ts"
 import { Event } from "../../src/raft/Event.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as RaftCore from "../../src/raft/RaftCore.ts"
-import { followerOf, hardStateOf, type Impairments, isLeading, type RaftState } from "../../src/raft/RaftState.ts"
+import { followerOf, hardStateOf, isLeading, type RaftState } from "../../src/raft/RaftState.ts"
 import {
   appended,
   appendEntries,
@@ -19,6 +19,7 @@ import {
   play,
   proposed,
   quorumChecked,
+  quorumChecks,
   requestVote,
   snapshotOf,
   synced,
@@ -209,7 +210,7 @@ describe("An election with slow disks", () => {
   })
 
   it("a former leader does not lead its term again when a late vote arrives", () => {
-    const node = new Harness(play(leader({ log: [1] }), quorumChecked(2)).state)
+    const node = new Harness(play(leader({ log: [1] }), ...quorumChecks(2, 4)).state)
     node.step(timedOut(node.state))
     node.step(from("n3", vote({ term: 2 })))
     assert.strictEqual(node.state.role._tag, "PreCandidate")
@@ -226,16 +227,14 @@ describe("An election with slow disks", () => {
 })
 
 describe("A leader with a stalled disk", () => {
-  const campaign = Event.CampaignReported({ peer: NodeId.make("n3") })
-
-  /** Whether the leader remains after its write of entry 3 has taken `millis`. An absent n3 is campaigning. */
-  const remains = (millis: number, matches: Readonly<Record<string, number>>, impairments: Impairments = new Map()) => {
+  /** Whether the leader remains after its write of entry 3 has taken `millis`. */
+  const remains = (millis: number, matches: Readonly<Record<string, number>>) => {
     const leading = leader({ log: [1] })
     const node = new Harness(play(leading, synced(leading)).state)
     const responses = Object.entries(matches).map(([id, match]) => from(id, appended({ term: 2, match })))
-    node.step(Event.HealthChanged({ impairments }), proposed(1), proposed(2), ...responses, quorumChecked(2))
+    node.step(proposed(1), proposed(2), ...responses, quorumChecked(2))
     node.nowMillis = millis
-    node.step(campaign, ...responses, quorumChecked(2))
+    node.step(...responses, quorumChecked(2))
     return isLeading(node.state)
   }
 
@@ -244,35 +243,10 @@ describe("A leader with a stalled disk", () => {
     assert.isFalse(remains(5_000, { n2: 4, n3: 4 }))
   })
 
-  it("a leader resigns after 1 s if commits wait for its disk because it cannot reach a follower", () => {
-    assert.isTrue(remains(999, { n2: 4 }))
-    assert.isFalse(remains(1_000, { n2: 4 }))
+  it("a leader resigns after 5 s if one follower keeps up and the other is silent", () => {
+    assert.isTrue(remains(4_999, { n2: 4 }))
+    assert.isFalse(remains(5_000, { n2: 4 }))
   })
-
-  const round = [from("n2", appended({ term: 2, match: 4 })), quorumChecked(2)]
-
-  it.each([
-    ["remains", "was not reported", round],
-    ["resigns", "was reported two checks ago", [campaign, ...round, ...round]],
-    ["remains", "was reported three checks ago", [campaign, ...round, ...round, ...round]],
-    ["remains", "preceded its last response", [campaign, from("n3", appended({ term: 2, match: 4 })), ...round]]
-  ])("a slow leader %s if a silent follower's campaign %s", (expected, _, events) => {
-    const leading = leader({ log: [1] })
-    const node = new Harness(play(leading, synced(leading)).state)
-    node.step(proposed(1), proposed(2), ...events)
-    node.nowMillis = 1_000
-    node.step(...round)
-    assert.strictEqual(isLeading(node.state) ? "remains" : "resigns", expected)
-  })
-
-  it.each([["n3", "down"], ["n3", "sick"], ["n2", "diverged"]] as const)(
-    "a leader that cannot reach n3 resigns only after 5 s if %s is %s",
-    (id, impairment) => {
-      const impairments = new Map([[NodeId.make(id), impairment]])
-      assert.isTrue(remains(4_999, { n2: 4 }, impairments))
-      assert.isFalse(remains(5_000, { n2: 4 }, impairments))
-    }
-  )
 
   it("a leader that cannot reach a follower remains if the other follower's disk is stalled too", () => {
     assert.isTrue(remains(1_000, { n2: 3 }))

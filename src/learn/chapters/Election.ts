@@ -4,13 +4,10 @@ import { down, isLeader, leaderOf, leadersOf } from "../WorldQueries.ts"
 import { type Chapter, elected, first, noActions } from "./Chapter.ts"
 import { rules } from "./RaftRuleReferences.ts"
 
-/** Detects a split vote: at least two nodes are candidates in the same term, and every running node has voted. */
-const isSplit = ({ nodes }: World): boolean => {
-  const running = nodes.filter(({ isUp }) => isUp)
-  const candidates = running.filter(({ state }) => state.role._tag === "Candidate")
-  const term = candidates[0]?.state.term
-  return candidates.length >= 2 && running.every(({ state }) => state.term === term && state.votedFor !== null)
-}
+/** Whether a pre-candidate has yielded to a rival after the second leader has died. */
+const isTieBroken = (world: World): boolean =>
+  down(world).length >= 2 &&
+  world.nodes.some(({ isUp, state: { role } }) => isUp && role._tag === "PreCandidate" && role.yielded === "now")
 
 const hasDead = (world: World): boolean => down(world).some(({ state }) => isLeader(state))
 
@@ -42,18 +39,17 @@ export const election: Chapter = {
     {
       prompt: "Kill this leader too. Then press “Expire two timers”, below the diagram.",
       showMe: (world) => [...first(leadersOf(world), "kill"), ["tie"]],
-      isDone: isSplit,
+      isDone: isTieBroken,
       explanation:
-        "Two nodes are candidates in the same term, and each has voted for itself. No node votes twice in a " +
-        "term, so neither gets three votes: this is a split vote."
+        "If both became candidates, each would vote for itself and neither would get three votes: a split vote. " +
+        "Both first request pre-votes, so they discover the tie, and one yields."
     },
     {
-      prompt: "Wait while both retry, each after a random delay.",
+      prompt: "Wait for the election.",
       showMe: noActions,
       isDone: (world) => leaderOf(world) !== undefined,
-      explanation:
-        "One of them was faster this time, and won a later term. Randomized timers are enough to resolve a " +
-        "split vote."
+      explanation: "The other node won in a single term. " +
+        "If a vote does split, the nodes retry when their randomized timers expire."
     }
   ],
   rules: [rules.timeout, rules.oneVote, rules.preVote, rules.upToDate]

@@ -93,6 +93,11 @@ export class HealthExchange {
     return known?.roundTrips.estimate(this.#deps.env.now(), [this.vitals.estimate, known.report]) ?? null
   }
 
+  /** The sync time that a peer has reported; null before its first report. */
+  syncMillis(peer: NodeId): number | null {
+    return this.#known(peer)?.report.syncMillis ?? null
+  }
+
   /** The cluster's latest leadership transfer that this node knows of, whether or not it succeeded. */
   get lastTransfer(): PastTransfer | null {
     if (this.#transfer === null) return null

@@ -112,27 +112,12 @@ describe("§5.2 Leader election", () => {
   })
 
   describe("a candidate whose vote was split", () => {
-    const no = (name: string, term = 2) => from(name, vote({ term, granted: false }))
+    const no = (name: string) => from(name, vote({ term: 2, granted: false }))
     const armed = (state: RaftState, ...events: ReadonlyArray<Event>) =>
       only(play(state, ...events), "ArmElectionTimer").map(({ after }) => after)
 
-    it("a candidate retries early once every reachable voter has responded", () => {
-      assert.deepStrictEqual(armed(candidate(5), no("n2"), no("n3"), from("n4", vote({ term: 2 }))), [])
-      assert.deepStrictEqual(armed(candidate(5), no("n2"), no("n3"), from("n4", vote({ term: 2 })), no("n5")), [
-        "lost-leader"
-      ])
-      const alone = play(candidate(3), disconnected("n3")).state
-      assert.deepStrictEqual(armed(alone, no("n2")), ["lost-leader"], "a disconnected voter is not awaited")
-    })
-
-    it("a candidate keeps waiting while a reachable voter has not responded", () =>
-      assert.deepStrictEqual(armed(candidate(3), no("n2"), no("n2")), []))
-
-    it("a candidate keeps waiting after rejections of an older term or of a pre-vote", () => {
-      const alone = play(candidate(3), disconnected("n3")).state
-      const question = from("n2", vote({ term: 2, preVote: true, granted: false }))
-      assert.deepStrictEqual(armed(alone, no("n2", 1), question), [])
-    })
+    it("a candidate waits for its randomized timeout, even if all voters have rejected it", () =>
+      assert.deepStrictEqual(armed(candidate(3), no("n2"), no("n3")), []))
 
     it("a candidate retries with a pre-vote, without leaving the term in which it lost", () => {
       const alone = play(candidate(3), disconnected("n3")).state

@@ -12,9 +12,11 @@ import {
   from,
   leader,
   node,
+  type NodeOptions,
   only,
   play,
   proposed,
+  quorumChecks,
   sent,
   synced
 } from "../support/build.ts"
@@ -73,33 +75,36 @@ describe("§8 and dissertation §6.4, read-only queries", () => {
   })
 })
 
+/** A leader whose first responses are overdue. */
+const afterGrace = (options: NodeOptions) => play(leader(options), ...quorumChecks(2, 3)).state
+
 describe("dissertation §6.2, routing requests to the leader", () => {
   const due = (state: RaftState) => Event.QuorumCheckDue({ term: state.term })
   const afterMessage = (state: RaftState, ...names: ReadonlyArray<string>) =>
     play(state, ...names.map((name) => from(name, appended({ term: 2, match: 0 })))).state
 
   it("A leader in Raft steps down if an election timeout elapses without a successful round of heartbeats.", () => {
-    const checked = play(leader({ log: [1] }), due(leader({ log: [1] })))
+    const checked = play(afterGrace({ log: [1] }), due(afterGrace({ log: [1] })))
     assert.strictEqual(checked.state.role._tag, "Follower")
     assert.deepStrictEqual(only(checked, "ArmElectionTimer").map(({ after }) => after), ["timeout"])
   })
 
   it("a leader that steps down keeps its term and vote, so it cannot vote twice", () => {
-    const { state } = play(leader({ log: [1] }), due(leader({ log: [1] })))
+    const { state } = play(afterGrace({ log: [1] }), due(afterGrace({ log: [1] })))
     assertHas(state, { term: 2, votedFor: state.self })
   })
 
   it("the quorum check needs responses from a majority of the cluster", () => {
-    const state = leader({ log: [1], voters: 5, learners: 1 })
+    const state = afterGrace({ log: [1], voters: 5, learners: 1 })
     const roles = (...names: ReadonlyArray<string>) => play(afterMessage(state, ...names), due(state)).state.role._tag
     assert.strictEqual(roles("n2", "n3"), "Leader")
     assert.strictEqual(roles("n2"), "Follower")
     assert.strictEqual(roles("n2", "n6"), "Follower", "a learner does not count toward the majority")
-    assert.strictEqual(play(leader({ log: [1], voters: 1 }), due(state)).state.role._tag, "Leader")
+    assert.strictEqual(play(afterGrace({ log: [1], voters: 1 }), due(state)).state.role._tag, "Leader")
   })
 
   it("the quorum check counts only responses from the current election timeout", () => {
-    const first = play(afterMessage(leader({ log: [1] }), "n2"), due(leader({ log: [1] }))).state
+    const first = play(afterMessage(afterGrace({ log: [1] }), "n2"), due(afterGrace({ log: [1] }))).state
     assert.strictEqual(first.role._tag, "Leader")
     assert.strictEqual(play(first, due(first)).state.role._tag, "Follower")
   })

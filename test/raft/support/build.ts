@@ -165,6 +165,9 @@ export const leaderSilent = (state: RaftState.RaftState): Event => Event.LeaderS
 
 export const quorumChecked = (term: number): Event => Event.QuorumCheckDue({ term: Term.make(term) })
 
+export const quorumChecks = (term: number, count: number): ReadonlyArray<Event> =>
+  Array.from({ length: count }, () => quorumChecked(term))
+
 export const addRequested = (id: string): Event =>
   Event.ChangeRequested({ change: { _tag: "AddLearner", nodeId: NodeId.make(id), raft: `${id}:9081` } })
 

@@ -55,8 +55,8 @@ export const healthMutants: ReadonlyArray<Mutant> = [
   {
     name: "a slow leader takes a frozen follower for a healthy one",
     file: "raft/Leadership.ts",
-    from: "(active || campaignChecks > 0) && ",
-    to: "",
+    from: "campaignChecks > 0 ||",
+    to: "!active ||",
     test: slowNodes
   },
   {
