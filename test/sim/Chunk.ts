@@ -3,8 +3,17 @@
  * threads.
  */
 
-/** The last three run the node harness with a single fault of that kind. */
-export const harnesses = ["core", "node", "slow-node", "restart", "divergence", "corruption"] as const
+/** The last four run the node harness with a single fault of that kind. */
+export const harnesses = [
+  "core",
+  "node",
+  "core-liveness",
+  "node-liveness",
+  "slow-node",
+  "restart",
+  "divergence",
+  "corruption"
+] as const
 export type Harness = typeof harnesses[number]
 
 export const isHarness = (name: string): name is Harness => harnesses.some((harness) => harness === name)

@@ -35,6 +35,9 @@ interface Link {
   settled: readonly [RaftState["configs"], RaftState["configs"]] | undefined
 }
 
+/** A constant delay for each direction. It replaces the random delays, so messages arrive in order. */
+type Latency = (from: SimNode, to: SimNode) => number
+
 export class SimNetwork {
   sent = 0
   lost = 0
@@ -48,6 +51,7 @@ export class SimNetwork {
   readonly #scenario: Scenario
   readonly #scheduler: Scheduler
   readonly #rng: Rng
+  readonly #latency: Latency | undefined
   /** Called when a node learns from a peer that it was removed. */
   readonly #onRemoved: (node: SimNode) => void
   /** The connection that each node believes it has to each peer. `#stores` has the last store ID that the peer sent. */
@@ -61,6 +65,7 @@ export class SimNetwork {
       readonly scenario: Scenario
       readonly scheduler: Scheduler
       readonly rng: Rng
+      readonly latency?: Latency
       readonly onRemoved: (node: SimNode) => void
     }
   ) {
@@ -70,6 +75,7 @@ export class SimNetwork {
     this.#scenario = context.scenario
     this.#scheduler = context.scheduler
     this.#rng = context.rng
+    this.#latency = context.latency
     this.#onRemoved = context.onRemoved
   }
 
@@ -119,7 +125,7 @@ export class SimNetwork {
       this.#isCut(from, peer) || (!this.isPerfect && this.#rng.chance(this.#scenario.transferLossRate))
     const copies = !isLost && !this.isPerfect && this.#rng.chance(this.#scenario.duplicateRate) ? 2 : 1
     for (let copy = 0; copy < copies; copy++) {
-      this.#scheduler.after(this.#delay() + this.#transferMillis(), () => {
+      this.#scheduler.after(this.#delay(from, peer) + this.#transferMillis(), () => {
         // The snapshot arrives only if the receiver knows of the link.
         const arrives = !isLost && this.#seen.has(directionKey(peer, from)) && this.#acceptsStore(peer, from, storeId)
         if (arrives) peer.receive(from.id, message, stored.image)
@@ -131,9 +137,9 @@ export class SimNetwork {
     if (isLost) this.transfersLost += 1
   }
 
-  cut(from: SimNode, to: SimNode): void {
+  cut(from: SimNode, to: SimNode, isHalfOpen = this.#rng.chance(this.#scenario.halfOpenRate)): void {
     this.#cuts.add(directionKey(from, to))
-    if (!this.#rng.chance(this.#scenario.halfOpenRate)) this.#break(this.#pairOf(from, to), from)
+    if (!isHalfOpen) this.#break(this.#pairOf(from, to), from)
   }
 
   restore(a: SimNode, b: SimNode): void {
@@ -162,7 +168,7 @@ export class SimNetwork {
       this.lost += 1
       return
     }
-    this.#scheduler.after(this.#delay(), () => {
+    this.#scheduler.after(this.#delay(from, to), () => {
       // A plain object literal, because this runs for every delivered message.
       if (this.#acceptsStore(to, from, storeId)) to.offer({ _tag: "Received", from: from.id, message })
     })
@@ -177,7 +183,8 @@ export class SimNetwork {
     return this.#rng.next() * (this.isPerfect ? 5 : this.#scenario.transferMillisMax)
   }
 
-  #delay(): number {
+  #delay(from: SimNode, to: SimNode): number {
+    if (this.#latency) return this.#latency(from, to)
     const max = this.isPerfect ? 2 : this.#scenario.delayMillisMax
     return this.#rng.next() * (!this.isPerfect && this.#rng.chance(this.#scenario.lateRate) ? lateMillisMax : max)
   }
@@ -201,7 +208,7 @@ export class SimNetwork {
         joins: link.joining.has(peer) ? `${peer.id}:9081` : null,
         listed: this.#listOf(peer)
       }
-      this.#scheduler.after(this.#delay(), () => {
+      this.#scheduler.after(this.#delay(peer, self), () => {
         if (pair.link !== link || !self.isUp) return
         this.#forget(self, peer)
         this.#seen.set(directionKey(self, peer), link)
@@ -224,7 +231,7 @@ export class SimNetwork {
     pair.link = undefined
     const second = pair.a === first ? pair.b : pair.a
     for (const [self, peer] of [[first, second], [second, first]] as const) {
-      this.#scheduler.after(this.#delay(), () => {
+      this.#scheduler.after(this.#delay(peer, self), () => {
         if (link && this.#seen.get(directionKey(self, peer)) === link) this.#forget(self, peer)
       })
     }

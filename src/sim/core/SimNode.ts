@@ -9,6 +9,7 @@ import { dispatch } from "../../node/Dispatcher.ts"
 import type { NodeEvent } from "../../node/Inbox.ts"
 import type { Replica } from "../../node/ReplicaAssembly.ts"
 import type { Pending } from "../../node/requests/PendingRequests.ts"
+import { delayRange } from "../../node/time/ElectionTimer.ts"
 import { type TaskOf, turn } from "../../node/Turn.ts"
 import type { Action } from "../../raft/Action.ts"
 import { Event } from "../../raft/Event.ts"
@@ -43,6 +44,8 @@ export interface NodeContext {
   readonly scheduler: Scheduler
   readonly rng: Rng
   readonly listener: Listener
+  /** Whether elections are staggered as in production. Without slots, more elections collide. */
+  readonly hasElectionSlots?: boolean
 }
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
@@ -63,6 +66,8 @@ export class SimNode {
   pausedUntil = 0
   /** No write completes before this time, because the disk is full or stalled. */
   stuckUntil = 0
+  /** A sync takes `syncMillisMin`, plus a random time of up to `syncMillisMax`. */
+  syncMillisMin = 0
   syncMillisMax: number
   /** A counter that increases at each crash and restart. Tasks that were scheduled under an older value are ignored. */
   incarnation = 0
@@ -100,6 +105,8 @@ export class SimNode {
       tickDue: () => this.offer({ _tag: "TickDue", term: this.state!.term }),
       now: () => this.#context.scheduler.now * this.#clockRate,
       leads: (term: number) => this.state?.term === term && this.isLeader,
+      electionSlot: () =>
+        context.hasElectionSlots ? delayRange(this.#replica!.env.config.timings, this.state!, "lost-leader") : null,
       later: (millis: number, run: () => void) => this.#later(millis / this.#clockRate, run)
     }
     this.#timers = new Timers(timerHost, timings, rng.fork())
@@ -262,7 +269,8 @@ export class SimNode {
     const stored = batch.install && { snapshot: batch.install, image: this.#received.get(batch.install)! }
     const end = this.#writes.begin(stored, corruptWrite(batch))
     // A leader is sometimes slowed down, so that its followers persist an entry first.
-    const millis = this.#rng.next() * this.syncMillisMax * (this.isLeader && this.#rng.chance(0.5) ? 4 : 1)
+    const millis = this.syncMillisMin +
+      this.#rng.next() * this.syncMillisMax * (this.isLeader && this.#rng.chance(0.5) ? 4 : 1)
     this.#later(Math.max(0, this.stuckUntil - scheduler.now, this.pausedUntil - scheduler.now) + millis, () => {
       end()
       const { messages, persisted, restartsTimer } = writes.finish()

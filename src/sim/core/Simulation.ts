@@ -56,17 +56,7 @@ interface Context {
 
 const run = (scenario: Scenario, { recorder, scheduler, corruptWrite }: Context): RunStats => {
   const rng = new Rng(scenario.seed)
-  const world: SimWorld = {
-    nodes: [],
-    initialVoters: scenario.voters,
-    committed: [],
-    configs: [],
-    reference: new SimStateMachine(),
-    now: () => scheduler.now,
-    canonical: identity,
-    commandsOf,
-    isShrinking: () => false
-  }
+  const world = worldOf(scenario, scheduler)
   const stats = new RunStats()
   const parts: Parts = { faults: undefined!, network: undefined!, operator: undefined! }
   const listener = watch(world, scenario, stats, recorder, parts)
@@ -101,6 +91,19 @@ const run = (scenario: Scenario, { recorder, scheduler, corruptWrite }: Context)
   stats.clients(clients.counts)
   return stats
 }
+
+/** The world of a run that has no nodes yet. */
+export const worldOf = (scenario: Scenario, scheduler: Scheduler): SimWorld => ({
+  nodes: [],
+  initialVoters: scenario.voters,
+  committed: [],
+  configs: [],
+  reference: new SimStateMachine(),
+  now: () => scheduler.now,
+  canonical: identity,
+  commandsOf,
+  isShrinking: () => false
+})
 
 interface Parts {
   faults: Faults
@@ -173,7 +176,10 @@ const clientsOf = (
  * member list and request to join. With `hasLongLists`, spares instead start with a list of all voters and spares, as
  * if only their own configuration had been updated.
  */
-const nodesOf = (context: Omit<NodeContext, "members" | "requestsJoin" | "rng">, rng: Rng): ReadonlyArray<SimNode> => {
+export const nodesOf = (
+  context: Omit<NodeContext, "members" | "requestsJoin" | "rng">,
+  rng: Rng
+): ReadonlyArray<SimNode> => {
   const { hasLongLists, learners, spares, voters } = context.scenario
   const ids = Array.from({ length: voters + learners + spares }, (_, at) => NodeId.make(`node${at + 1}`))
   const all = ids.map((nodeId): Member => ({ nodeId, raft: `${nodeId}:9081`, voter: true, storeId: null }))

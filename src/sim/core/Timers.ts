@@ -12,6 +12,8 @@ export interface TimerHost {
   readonly offer: (event: Event) => void
   readonly tickDue: () => void
   readonly leads: (term: Term) => boolean
+  /** The node's own range of delays after a lost leader; null to draw from the whole range. */
+  readonly electionSlot: () => readonly [min: number, max: number] | null
   /** The node's local clock. Unlike the lease clock, it never steps backward. */
   readonly now: () => number
   /** Schedules a callback on the node's clock. A crash cancels it. */
@@ -45,7 +47,7 @@ export class Timers {
     const { electionMillisMax, electionMillisMin, lostLeaderMillisMax, lostLeaderMillisMin } = this.#timings
     const timeout = after === "timeout"
       ? this.#rng.between(electionMillisMin, electionMillisMax)
-      : this.#rng.between(lostLeaderMillisMin, lostLeaderMillisMax)
+      : this.#rng.between(...this.#node.electionSlot() ?? [lostLeaderMillisMin, lostLeaderMillisMax])
     // Occasionally a superseded timer fires anyway, and the core must ignore it.
     if (this.#rng.chance(0.05)) {
       this.#node.later(electionMillisMin, () => this.#node.offer(Event.ElectionTimedOut({ arming })))

@@ -16,7 +16,7 @@ export interface Mutant {
   readonly from: string
   readonly to: string
   /** The harness that runs this file. The default is the core harness. */
-  readonly drive?: "core" | "node"
+  readonly drive?: "core" | "core-liveness" | "node"
   /** Selects the runs of the node harness that can detect the bug. Default: those in which all nodes have faults. */
   readonly runs?: (scenario: NodeScenario) => boolean
   /** Text of the violation that the bug must cause. The search skips seeds that fail in another way. */

@@ -242,8 +242,8 @@ const backoffMillis = 300
 const impossible = /has the data of cluster|has a stale data directory/
 
 /** Nodes that join the cluster later, in runs with an operator. More than seven nodes take too long to simulate. */
-const sparesOf = ({ changeMillis, spares, voters }: NodeScenario): number =>
-  changeMillis === 0 ? 0 : Math.min(spares, 7 - voters)
+const sparesOf = ({ changeMillis, scope, spares, voters }: NodeScenario): number =>
+  scope === "lasting" ? spares : changeMillis === 0 ? 0 : Math.min(spares, 7 - voters)
 
 /** The longest time that a removal request may wait in the inbox of a paused leader. */
 const removalMillisMax = 3000

@@ -36,6 +36,8 @@ export class NodeDisk implements Disk {
   #operationsLeft = -1
   #hasPower = true
   isPerfect = false
+  /** The time that is added to every sync of the log. */
+  logSyncMillis = 0
   stalledWrites = 0
   rejectedWrites = 0
   /** Whether some data is corrupt, which the node must detect when it starts. */
@@ -62,7 +64,9 @@ export class NodeDisk implements Disk {
       this.rejectedWrites += 1
       return Effect.fail(this.#error("full"))
     })
-    this.#logDisk.sync = Effect.suspend(() => this.#shouldFail() ? Effect.fail(this.#error("io")) : this.#wait())
+    this.#logDisk.sync = Effect.suspend(() =>
+      this.#shouldFail() ? Effect.fail(this.#error("io")) : this.#wait(this.logSyncMillis)
+    )
     this.#logDisk.kept = Effect.suspend(() => this.#wait())
     this.#snapshots.trouble = Effect.suspend(() => this.#beforeSnapshot())
   }
@@ -272,9 +276,10 @@ export class NodeDisk implements Disk {
     return this.#operationsLeft < 0
   }
 
-  #wait(): Effect.Effect<void> {
+  #wait(addedMillis = 0): Effect.Effect<void> {
     if (this.#stallMillis > 0) this.stalledWrites += 1
-    const millis = this.#stallMillis + (this.isPerfect ? 0 : Math.floor(this.#rng.next() * this.#syncMillisMax))
+    const millis = addedMillis + this.#stallMillis +
+      (this.isPerfect ? 0 : Math.floor(this.#rng.next() * this.#syncMillisMax))
     this.#stallMillis = 0
     const fault = this.#repairFault
     if (fault?.isCounting && fault.stepsLeft-- === 0) return Effect.andThen(fault.action, Effect.sleep(millis + 1))

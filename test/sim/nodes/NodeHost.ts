@@ -310,6 +310,8 @@ export class NodeHost implements ObservedNode {
   #config(): NodeConfig["Service"] {
     const { peers, scenario: { settings: { retainedEntries }, snapshotMillis, timings } } = this.#context
     const entries = snapshotMillis === 0 ? 100_000 : Math.ceil(snapshotMillis / 20)
+    // Each comparison appends an entry, and the liveness mode needs idle clusters.
+    const isQuiet = this.#context.scenario.scope === "lasting"
     return NodeConfig.of({
       nodeId: this.id,
       host: "127.0.0.1",
@@ -335,8 +337,8 @@ export class NodeHost implements ObservedNode {
       joins: this.joins,
       timings: { ...timings, clockStepMillisMax: timings.electionMillisMin, leaderWaitMillis: 2000 },
       snapshots: { entries, bytesMin: 1, retainedEntries },
-      compareIntervalMillis: 100 + 200 * (this.#context.scenario.seed % 3),
-      scrubIntervalMillis: 200,
+      compareIntervalMillis: isQuiet ? 600_000 : 100 + 200 * (this.#context.scenario.seed % 3),
+      scrubIntervalMillis: isQuiet ? 600_000 : 200,
       eventsKept: 100,
       historyKept: 100,
       limits

@@ -40,8 +40,9 @@ export interface NodeScenario extends Omit<Scenario, "faults"> {
    * - `all`: on all nodes. The cluster must only be safe.
    * - `minority`: on a fixed minority. The cluster must also serve its clients within fixed bounds.
    * - `single`: only one kind of fault occurs. The cluster must also adapt to a slow node, and name the cause.
+   * - `lasting`: the liveness mode injects the faults, and never heals them.
    */
-  readonly scope: "all" | "minority" | "single"
+  readonly scope: "all" | "minority" | "single" | "lasting"
   readonly faults: ReadonlyArray<NodeFault>
   /** Whether the faulty minority includes the node that is leader at the first fault. */
   readonly includesLeader: boolean

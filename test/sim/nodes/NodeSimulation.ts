@@ -28,12 +28,13 @@ import { VirtualTime } from "./VirtualTime.ts"
 /** Fails with the first violation. The fibers of the run need no interruption, because its event loop stops. */
 export const simulateNodes = (
   scenario: NodeScenario,
-  recorder: (now: () => number) => SimRecorder = () => noRecorder
+  recorder: (now: () => number) => SimRecorder = () => noRecorder,
+  drive: typeof simulate = simulate
 ): Effect.Effect<{ readonly counts: NodeStats; readonly simulatedMillis: number }, Violation> =>
   Effect.suspend(() => {
     const [time, stats, violations] = [new VirtualTime(), emptyStats(), new ViolationLog()]
     const directory = join(tmpdir(), `holdfast-sim-${randomUUID()}`)
-    const fiber = simulate({ scenario, time, stats, violations, directory, recorder: recorder(time.now) }).pipe(
+    const fiber = drive({ scenario, time, stats, violations, directory, recorder: recorder(time.now) }).pipe(
       Effect.provide([MemoryNetwork.layer, Logger.layer([loggerOf(stats, violations)])]),
       Random.withSeed(`seed ${scenario.seed}`),
       Effect.runForkWith(new SimClock(time).context)

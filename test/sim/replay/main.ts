@@ -27,6 +27,9 @@ const { values } = optionsOf(usage, {
 const seed = Number(values.seed)
 const { harness } = values
 if (!Number.isSafeInteger(seed) || !isHarness(harness)) usageError(usage)
+if (harness.endsWith("-liveness") && (values.shrink || values.keep !== undefined)) {
+  usageError(usage, "the liveness mode supports neither --shrink nor --keep")
+}
 if (values.mutant !== undefined) {
   const [mutant, another] = mutants.filter(({ name }) => name.includes(values.mutant!))
   if (mutant === undefined || another !== undefined) {

@@ -14,7 +14,7 @@ if (!isHarness(harness)) throw new Error(`--harness must be one of ${harnesses.j
 const from = Options.integer("from", 1, 0)
 const to = from + Options.integer("seeds", 500) - 1
 
-const chunkSeeds = harness === "core" ? 50 : 4
+const chunkSeeds = harness.startsWith("core") ? 50 : 4
 /** A chunk normally takes seconds. Virtual time cannot detect a run that never yields. */
 const chunkMillisMax = 600_000
 let next = from

@@ -1,5 +1,5 @@
 /**
- * Bugs of earlier releases that need a lasting fault or a client that closes. The node harness must find each of them.
+ * Bugs of earlier releases that need a lasting fault or a client that closes. The simulator must find each of them.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -7,6 +7,38 @@ const drive = "node"
 const runs: NonNullable<Mutant["runs"]> = ({ scope }) => scope === "minority"
 
 export const livenessMutants: ReadonlyArray<Mutant> = [
+  {
+    name: "simultaneous pre-candidates do not break the tie",
+    file: "raft/Election.ts",
+    from: "granted ? breakTie",
+    to: "false ? breakTie",
+    symptom: "the failover took",
+    drive: "core-liveness"
+  },
+  {
+    name: "a new leader is deposed before its first responses arrive",
+    file: "raft/Leadership.ts",
+    from: "isNew && state.commitIndex < role.opening",
+    to: "false",
+    symptom: "does not bootstrap",
+    drive: "core-liveness"
+  },
+  {
+    name: "a leader that cannot commit blocks a healthy majority",
+    file: "raft/Leadership.ts",
+    from: "!isNew && blocksQuorum",
+    to: "false && blocksQuorum",
+    symptom: "no stable leader",
+    drive: "core-liveness"
+  },
+  {
+    name: "a learner must acknowledge within one quorum check",
+    file: "raft/Promotion.ts",
+    from: "role.checkedIndexes[0]",
+    to: "role.checkedIndexes.at(-1)",
+    symptom: "is not promoted",
+    drive: "core-liveness"
+  },
   {
     name: "a node that has stopped applying entries keeps its waiters",
     file: "node/requests/Router.ts",
