@@ -22,20 +22,22 @@ export const obstacle = (): string | null =>
     (missing(["vde_switch", "wirefilter"]).length === 0 ? null : "apt-get install vde-switch vde-wirefilter")
 
 /** Returns a function that routes a cable of this bridge through the detour until its scope closes. */
-export const make = Effect.fnUntraced(function*(bridge: string, { delayMillis, lossPercent }: Impairment) {
-  const [detour, inner, outer] = [`${bridge}d`, `${bridge}i`, `${bridge}o`]
-  yield* Namespaces.device(detour, ["link", "add", detour, "type", "bridge"])
-  for (const [tap, master] of [[inner, detour], [outer, bridge]] as const) {
-    yield* Namespaces.device(tap, ["tuntap", "add", tap, "mode", "tap"])
-    Namespaces.ip("link", "set", tap, "master", master)
+export const make = Effect.fnUntraced(
+  function*(bridge: string, { delayMillis, lossPercent }: Impairment, detour: string = `${bridge}d`) {
+    const [inner, outer] = [`${detour}i`, `${detour}o`]
+    yield* Namespaces.device(detour, ["link", "add", detour, "type", "bridge"])
+    for (const [tap, master] of [[inner, detour], [outer, bridge]] as const) {
+      yield* Namespaces.device(tap, ["tuntap", "add", tap, "mode", "tap"])
+      Namespaces.ip("link", "set", tap, "master", master)
+    }
+    const socket = join(yield* tempDir, "switch")
+    yield* start(["vde_switch", "--hub", "--tap", inner, "--sock", socket])
+    yield* untilTrue(() => existsSync(join(socket, "ctl")))
+    yield* start(["wirefilter", "-v", `${socket}:tap://${outer}`, "-d", `${delayMillis}`, "-l", `${lossPercent}`])
+    // A bridge forwards to a tap device only some time after a program has opened the device.
+    const isForwarding = (tap: string) => readFileSync(`/sys/class/net/${tap}/brport/state`, "utf8").trim() === "3"
+    yield* untilTrue(() => [inner, outer].every(isForwarding))
+    return (cable: Namespaces.Cable) =>
+      Effect.acquireRelease(Effect.sync(() => cable.plugInto(detour)), () => Effect.sync(cable.plug))
   }
-  const socket = join(yield* tempDir, "switch")
-  yield* start(["vde_switch", "--hub", "--tap", inner, "--sock", socket])
-  yield* untilTrue(() => existsSync(join(socket, "ctl")))
-  yield* start(["wirefilter", "-v", `${socket}:tap://${outer}`, "-d", `${delayMillis}`, "-l", `${lossPercent}`])
-  // A bridge forwards to a tap device only some time after a program has opened the device.
-  const isForwarding = (tap: string) => readFileSync(`/sys/class/net/${tap}/brport/state`, "utf8").trim() === "3"
-  yield* untilTrue(() => [inner, outer].every(isForwarding))
-  return (cable: Namespaces.Cable) =>
-    Effect.acquireRelease(Effect.sync(() => cable.plugInto(detour)), () => Effect.sync(cable.plug))
-})
+)

@@ -14,6 +14,8 @@ export interface Cable {
   readonly plug: () => void
   /** Moves the cable to another bridge, until it is plugged in again. */
   readonly plugInto: (bridge: string) => void
+  /** Connects the host to the node directly at that other bridge, until the bridge is deleted. */
+  readonly routeHostVia: (bridge: string) => void
   /** Silently drops all packets that the node sends to the address. Incoming packets still arrive. */
   readonly block: (host: string) => void
   readonly unblock: (host: string) => void
@@ -81,6 +83,10 @@ const cable = Effect.fnUntraced(function*(bridge: string, net: number, at: numbe
     pull: () => void ip("link", "set", name, "nomaster"),
     plug: () => void ip("link", "set", name, "master", bridge),
     plugInto: (other) => void ip("link", "set", name, "master", other),
+    routeHostVia: (other) => {
+      ip("link", "set", other, "address", hostMacAddress)
+      ip("route", "add", host, "dev", other, "src", `10.209.${net}.254`)
+    },
     block: (to) =>
       void ip("-n", name, "neigh", "replace", to, "lladdr", unusedMacAddress, "dev", "eth0", "nud", "permanent"),
     unblock: (to) => void ip("-n", name, "neigh", "del", to, "dev", "eth0")
