@@ -33,7 +33,7 @@ const flags = {
   regions: toggle("regions", "Measure distant nodes and slow disks instead, beside etcd; requires Linux and root"),
   cases: Flags.selection("case", Regions.cases).pipe(Flag.withDescription("With --regions, run only this case")),
   systems: Flags.selection("system", systemKeys).pipe(Flag.withDescription("With --regions, run only this system")),
-  quick: toggle("quick", "With --regions, run fewer and shorter trials"),
+  short: toggle("short", "With --regions, run fewer and shorter trials"),
   json: toggle("json", "Print all figures as JSON")
 }
 
@@ -51,9 +51,9 @@ const compareRegions = Effect.fnUntraced(function*(options: Regions.Options, jso
 export const failover = Command.make(
   "failover",
   flags,
-  ({ cases, json, quick, regions, systems, ...counts }) =>
+  ({ cases, json, short, regions, systems, ...counts }) =>
     Effect.gen(function*() {
-      if (regions) return yield* compareRegions({ cases, quick, systems }, json)
+      if (regions) return yield* compareRegions({ cases, short, systems }, json)
       const { handovers, results } = yield* measure(counts)
       const texts = [...results.map(format), ...handovers.map(Handover.format)]
       yield* Console.log(json ? JSON.stringify([...results, ...handovers], null, 2) : texts.join("\n\n\n"))

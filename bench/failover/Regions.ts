@@ -22,7 +22,7 @@ export const cases = ["kill", "loopback", "partition", "steady"] as const
 export interface Options {
   readonly cases: ReadonlyArray<typeof cases[number]>
   readonly systems: ReadonlyArray<SystemKey>
-  readonly quick: boolean
+  readonly short: boolean
 }
 
 interface Outcome {
@@ -49,8 +49,8 @@ const seconds = (millis: number): string => `${(millis / 1_000).toFixed(2)} s`
 
 type Setup = readonly [nodes: number, roundTripMillis: number, syncMillis: number]
 
-const quickSetups: ReadonlyArray<Setup> = [[5, 100, 30], [3, 300, 200]]
-const allSetups: ReadonlyArray<Setup> = [[3, 0, 100], [3, 60, 0], [3, 210, 0], [5, 150, 0], ...quickSetups, [
+const shortSetups: ReadonlyArray<Setup> = [[5, 100, 30], [3, 300, 200]]
+const allSetups: ReadonlyArray<Setup> = [[3, 0, 100], [3, 60, 0], [3, 210, 0], [5, 150, 0], ...shortSetups, [
   5,
   300,
   200
@@ -160,17 +160,17 @@ const steady = Effect.fnUntraced(function*(system: SystemKey, millis: number) {
 
 type Measurement = (system: SystemKey) => Effect.Effect<ReadonlyArray<Outcome>, never, Scope.Scope>
 
-const measurementsOf = (quick: boolean): Record<typeof cases[number], ReadonlyArray<Measurement>> => ({
-  kill: (quick ? quickSetups : allSetups).map((setup) => (system) => kills(system, setup, quick ? 3 : 7)),
-  loopback: [(system) => system === "holdfast" ? loopback(quick ? 11 : 31) : Effect.succeed([])],
+const measurementsOf = (short: boolean): Record<typeof cases[number], ReadonlyArray<Measurement>> => ({
+  kill: (short ? shortSetups : allSetups).map((setup) => (system) => kills(system, setup, short ? 3 : 7)),
+  loopback: [(system) => system === "holdfast" ? loopback(short ? 11 : 31) : Effect.succeed([])],
   partition: [partition],
-  steady: [(system) => steady(system, quick ? 30_000 : 600_000)]
+  steady: [(system) => steady(system, short ? 30_000 : 600_000)]
 })
 
 export const measure = Effect.fnUntraced(function*(options: Options) {
   const installed = yield* available(options.systems, systems)
   const rows: Array<Row> = []
-  for (const measurement of options.cases.flatMap((name) => measurementsOf(options.quick)[name])) {
+  for (const measurement of options.cases.flatMap((name) => measurementsOf(options.short)[name])) {
     for (const system of installed) {
       for (const outcome of yield* Effect.scoped(measurement(system))) {
         rows.push({ ...outcome, system })
