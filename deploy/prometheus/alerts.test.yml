@@ -493,6 +493,25 @@ tests:
               description: "holdfast status shows the cause. After a full disk, the node resumes when space is available."
               runbook: docs/operate/runbook.md#holdfastdiskfull
 
+  - name: HoldfastOverloaded fires for a recurring overload, but not for a burst of one minute
+    interval: 15s
+    input_series:
+      - series: 'holdfast_diagnosis{job="holdfast",instance="n1",cause="overload"}'
+        values: "0x19 1x2 0 1x2 0 1x2 0 1x2 0x4"
+      - series: 'holdfast_diagnosis{job="holdfast",instance="n2",cause="overload"}'
+        values: "0x19 1x3 0x15"
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: HoldfastOverloaded
+      - eval_time: 8m
+        alertname: HoldfastOverloaded
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1, cause: overload }
+            exp_annotations:
+              summary: "n1 is queueing or rejecting requests"
+              description: "Clients send more than the cluster can serve, so new acquires are slow or fail. `holdfast clients` shows who sends the load."
+              runbook: docs/operate/runbook.md#holdfastoverloaded
+
   - name: HoldfastInboxFills fires after a minute above half of the limit
     interval: 15s
     input_series:

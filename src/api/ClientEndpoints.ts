@@ -26,7 +26,9 @@ const ClientConnection = Schema.Struct({
   address: Schema.String,
   nodeId: Schema.String,
   ageMs: Schema.Natural,
-  idleMs: Schema.NullOr(Schema.Natural)
+  idleMs: Schema.NullOr(Schema.Natural),
+  queuedRequests: Schema.optionalKey(Schema.Natural),
+  rejectedRequests: Schema.optionalKey(Schema.Natural)
 }).annotate({ identifier: "ClientConnection" })
 export type ClientConnection = typeof ClientConnection.Type
 
@@ -55,7 +57,8 @@ export const ClientPage = Schema.Struct({
   summary: Schema.Array(ClientGroup),
   missingNodes: Schema.Array(MissingNode),
   clients: Schema.Array(Client),
-  cursor: Schema.NullOr(clientCursor)
+  cursor: Schema.NullOr(clientCursor),
+  backlog: Schema.optionalKey(Schema.Array(Client))
 }).annotate({ identifier: "ClientPage" })
 export type ClientPage = typeof ClientPage.Type
 

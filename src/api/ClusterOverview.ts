@@ -19,10 +19,10 @@ export const raftState = {
   lastLogIndex: Schema.Natural
 }
 
-/** A slow node, a faulty link, an expiring certificate or corrupt data. */
+/** A slow or overloaded node, a faulty link, an expiring certificate or corrupt data. */
 export const Diagnosis = Schema.Struct({
   nodeId: Schema.String,
-  cause: openEnum(["disk", "cpu", "link", "certificate", "corruption", "divergence"]),
+  cause: openEnum(["disk", "cpu", "link", "certificate", "corruption", "divergence", "overload"]),
   peer: Schema.optionalKey(Schema.String),
   message: Schema.String
 }).annotate({ identifier: "Diagnosis" })

@@ -287,6 +287,10 @@ const descriptions: Readonly<Record<string, string>> = {
   ageMs: "Milliseconds since the client connected.",
   idleMs: "Milliseconds since the connection opened or renewed a session, or since the last plain HTTP request. Null " +
     "if it has not, and for Redis and etcd.",
+  queuedRequests: "How many of the client's requests wait for admission. Absent if there are none.",
+  rejectedRequests: "How many requests admission control has rejected on the client's current connections. Absent if " +
+    "there are none.",
+  backlog: "The ten matching clients with the most requests that wait for admission. Absent if there are none.",
   spareNodeIds: "The nodes to which the client has further connections.",
   total: "The number of matching clients on all pages.",
   summary: "The 50 largest groups of matching clients, by library, version and transport.",

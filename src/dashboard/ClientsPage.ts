@@ -48,6 +48,7 @@ export const ClientsPage = ({ params }: Pick<Route, "params">) => {
     ${errorAlert(source.error)}
     ${page ? h(Staleness, { source }, summary(page, query)) : source.error === undefined && note("Loading…")}
   </section>
+  ${page?.backlog && h(Staleness, { source, isQuiet: true }, backlog(page.backlog, query))}
   ${page && page.total > 0 && h(Staleness, { source, isQuiet: true }, list(page, query))}`
 }
 
@@ -71,14 +72,31 @@ const summary = ({ missingNodes, summary: items }: ClientPage, query: Query) => 
   ]
 }
 
-const list = ({ clients: items, cursor, total }: ClientPage, query: Query) => {
+const identityColumns = (items: ReadonlyArray<Client>, query: Query): ReadonlyArray<Column<Client>> => {
   const accountColumn: Column<Client> = { name: "Account", cell: ({ account }) => account ?? "–" }
-  const columns: ReadonlyArray<Column<Client>> = [
+  return [
     { name: "Label", cell: ({ label }) => label || colored("no label", "quiet") },
     ...items.some(({ account }) => account !== undefined) ? [accountColumn] : [],
     { name: "Library", cell: (client) => libraryOf(client) || colored("unknown", "quiet") },
     { name: "Address", cell: ({ address }) => address },
-    { name: "Node", cell: ({ nodeId }) => link(query, { nodeId }, nodeId) },
+    { name: "Node", cell: ({ nodeId }) => link(query, { nodeId }, nodeId) }
+  ]
+}
+
+const backlog = (items: ReadonlyArray<Client>, query: Query) => {
+  const columns: ReadonlyArray<Column<Client>> = [
+    ...identityColumns(items, query),
+    { name: "Queued", isNumeric: true, cell: ({ queuedRequests = 0 }) => count(queuedRequests) },
+    { name: "Rejected", isNumeric: true, cell: ({ rejectedRequests = 0 }) => count(rejectedRequests) }
+  ]
+  return html`<section class="card"><h2>Most queued requests</h2>
+    ${h(Table<Client>, { id: "client-backlog", columns, items })}
+  </section>`
+}
+
+const list = ({ clients: items, cursor, total }: ClientPage, query: Query) => {
+  const columns: ReadonlyArray<Column<Client>> = [
+    ...identityColumns(items, query),
     { name: "Spare", cell: ({ spareNodeIds }) => enumerate(spareNodeIds) || "–" },
     {
       name: "Transport",

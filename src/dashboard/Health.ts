@@ -130,7 +130,8 @@ const diagnosesOf = (nodes: Members): ReadonlyArray<Diagnosis> => {
       if (nodeId === reporter || !found.has(key)) found.set(key, diagnosis)
     }
   }
-  return [...found.values()]
+  // Any other problem may be the cause of an overload.
+  return [...found.values()].toSorted((a, b) => Number(a.cause === "overload") - Number(b.cause === "overload"))
 }
 
 /** Lists the cluster's faults. Faults that merely result from a partition or a full disk are omitted. */
@@ -234,7 +235,8 @@ const causeLabels: Readonly<Record<string, string>> = {
   link: "slow network",
   certificate: "certificate needs renewal",
   corruption: "corrupt data on disk",
-  divergence: "state diverged"
+  divergence: "state diverged",
+  overload: "overloaded"
 }
 
 /** The state of a node in a few words. */

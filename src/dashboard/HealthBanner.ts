@@ -90,7 +90,8 @@ const remedyList = (faults: ReadonlyArray<Fault>, nodes: Members) =>
     ${
     faults.map(({ kind, nodeId, summary }) => {
       const node = nodes.find((member) => member.nodeId === nodeId)
-      return node && html`<li key=${summary}>
+      // The summary of an overload changes every second, and a new key would take the focus from its link.
+      return node && html`<li key=${kind === "overload" ? nodeId : summary}>
         <p>${faults.length > 1 && html`<strong>${summary}.</strong> `}${remedies[kind]?.(node)}</p>
         ${
         kind === "down" &&
@@ -125,5 +126,9 @@ const remedies: Readonly<Record<Fault["kind"], ((node: Member) => ComponentChild
   corruption: () => "Replace the node's disk. Do not restart the node while its repair is pending.",
   divergence: () =>
     "If a majority agrees, the node repairs itself. Check its memory, keep the file snapshots/diverged.state, and " +
-    "report the bug. Without a majority, follow the runbook."
+    "report the bug. Without a majority, follow the runbook.",
+  overload: () => [
+    "Renewals and releases go first, and new acquires wait. ",
+    html`<a href="#/clients">Find the clients that send the load</a>, and reduce it or give the nodes more CPU.`
+  ]
 }

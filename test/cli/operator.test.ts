@@ -132,6 +132,13 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       assert.include(stdout.split("\n\n"), "node2: syncs take 2.0 s\nnode3: no link to node1")
     }))
 
+  it.effect("status refers to the list of clients if a node is overloaded", () =>
+    Effect.gen(function*() {
+      const port = yield* portOf({ diagnoses: [{ nodeId: "node1", cause: "overload", message: "node1: overloaded" }] })
+      const { stdout } = yield* holdfast("status", `--nodes=127.0.0.1:${port}`)
+      assert.include(stdout, "node1: overloaded\nRun `holdfast clients`")
+    }))
+
   it.effect("status names the oldest release to which all nodes can be downgraded", () =>
     Effect.gen(function*() {
       const first = yield* RpcTestServer.port

@@ -104,6 +104,13 @@ describe("The headline", () => {
     assert.strictEqual(describeAt(1, { views }), "slow disk")
   })
 
+  it("an overloaded node is described by its other diagnosis, if it has one", () => {
+    const overload = { nodeId: "node2", cause: "overload", message: "" } as const
+    assert.strictEqual(describeAt(1, { views: { node2: { diagnoses: [overload] } } }), "overloaded")
+    const diagnoses = [overload, { ...overload, cause: "disk" }] as const
+    assert.strictEqual(describeAt(1, { views: { node2: { diagnoses } } }), "slow disk")
+  })
+
   it("the headline reports a missing link as one fault, although it also has a diagnosis", () => {
     const diagnoses = [{ nodeId: "node2", cause: "link", peer: "node1", message: "node2: no link to node1" }] as const
     const scenario = { unlinked: [["node1", "node2"]], views: { node3: { diagnoses } } } as const

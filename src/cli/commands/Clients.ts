@@ -1,5 +1,6 @@
 /**
- * `holdfast clients`: lists the clients of all nodes, after a summary by library, version and transport.
+ * `holdfast clients`: lists the clients of all nodes, after a summary by library, version and transport. The clients
+ * with the most queued requests come last, where a long list does not hide them.
  */
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -61,7 +62,7 @@ const readPages = Effect.fnUntraced(function*(client: AdminClient["Service"], qu
     return yield* new ExitWith({ code: failed, message })
   }
   let page = yield* client.listClients({ ...query, limit: Math.min(query.limit, pageLengthMax) })
-  const { summary, total } = page
+  const { backlog, summary, total } = page
   const [clients, missingNodes] = [[...page.clients], [...page.missingNodes]]
   while (page.cursor !== null && clients.length < query.limit) {
     const limit = Math.min(query.limit - clients.length, pageLengthMax)
@@ -69,12 +70,12 @@ const readPages = Effect.fnUntraced(function*(client: AdminClient["Service"], qu
     clients.push(...page.clients)
     missingNodes.push(...page.missingNodes.filter((node) => missingNodes.every(({ nodeId }) => nodeId !== node.nodeId)))
   }
-  return { total, summary, missingNodes, clients, more: page.cursor !== null }
+  return { total, summary, missingNodes, clients, more: page.cursor !== null, ...backlog && { backlog } }
 })
 
 type Listing = Effect.Success<ReturnType<typeof readPages>>
 
-const textOf = ({ clients, missingNodes, more, summary, total }: Listing, style: Style): string => {
+const textOf = ({ backlog, clients, missingNodes, more, summary, total }: Listing, style: Style): string => {
   const heading = [
     total === 0 ? "No clients found." : `${total} ${total === 1 ? "client" : "clients"}`,
     ...missingNodes.map(({ nodeId, reason }) =>
@@ -85,8 +86,10 @@ const textOf = ({ clients, missingNodes, more, summary, total }: Listing, style:
     )
   ].join("\n")
   if (total === 0) return heading
-  const text = [heading, summaryTable(summary, style), clientTable(clients, style)].join("\n\n")
-  return more ? `${text}\n${style("dim", "… and more; raise --limit to see them")}` : text
+  const hint = more ? `\n${style("dim", "… and more; raise --limit to see them")}` : ""
+  const sections = [heading, summaryTable(summary, style), clientTable(clients, style) + hint]
+  if (backlog) sections.push("Clients with the most queued requests:", backlogTable(backlog, style))
+  return sections.join("\n\n")
 }
 
 const colorOf = (transport: string): Color => transport === "http" ? "yellow" : "green"
@@ -101,17 +104,35 @@ const summaryTable = (summary: ReadonlyArray<ClientGroup>, style: Style): string
     style
   )
 
+const identityHeader = ["client", "library", "address", "node"]
+
+const identityCells = ({ address, label, library, nodeId, version }: Client) => [
+  label || "-",
+  `${library} ${version}`.trim() || "-",
+  address,
+  nodeId
+]
+
+const backlogTable = (clients: ReadonlyArray<Client>, style: Style): string => {
+  const account = accountColumn(clients)
+  return table(
+    [...identityHeader, "queued", "rejected", ...account.header],
+    clients.map(({ queuedRequests = 0, rejectedRequests = 0, ...client }) => ({
+      color: rejectedRequests > 0 ? "red" : "yellow",
+      cells: [...identityCells(client), String(queuedRequests), String(rejectedRequests), ...account.cell(client)]
+    })),
+    style
+  )
+}
+
 const clientTable = (clients: ReadonlyArray<Client>, style: Style): string => {
   const account = accountColumn(clients)
   return table(
-    ["client", "library", "address", "node", "spare", "transport", "age", ...account.header],
+    [...identityHeader, "spare", "transport", "age", ...account.header],
     clients.map((client) => ({
       color: colorOf(client.transport),
       cells: [
-        client.label || "-",
-        `${client.library} ${client.version}`.trim() || "-",
-        client.address,
-        client.nodeId,
+        ...identityCells(client),
         client.spareNodeIds.join(",") || "-",
         client.transport,
         duration(client.ageMs),

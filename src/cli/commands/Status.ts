@@ -36,6 +36,7 @@ export const status = Command.make(
           statusTable,
           clusterIdOf,
           diagnosesOf,
+          overloadHintOf,
           waitingOf,
           restoreDelayOf,
           memoryOf,
@@ -150,6 +151,11 @@ const diagnosesOf = (responses: ReadonlyArray<NodeResponse>): string => {
   }
   return messages.size === 0 ? "" : `\n\n${[...messages.values()].toSorted().join("\n")}`
 }
+
+const overloadHintOf = (responses: ReadonlyArray<NodeResponse>): string =>
+  statusesOf(responses).some(({ diagnoses }) => diagnoses?.some(({ cause }) => cause === "overload"))
+    ? "\nRun `holdfast clients` to see who sends the load."
+    : ""
 
 /** Describes what each blocked node is waiting for: the peers needed to elect a leader, or disk space. */
 const waitingOf = (responses: ReadonlyArray<NodeResponse>): string =>

@@ -4,9 +4,10 @@
  */
 import type { NodeId } from "../../raft/Membership.ts"
 import type { HealthReport } from "../../transport/HealthReport.ts"
+import type { AdmissionReadings } from "../admission/AdmissionControl.ts"
 import { linkBetween, quorumOf, severeLimits, slowLimits, type Survey } from "./Survey.ts"
 
-export const causes = ["disk", "cpu", "link", "certificate", "corruption", "divergence"] as const
+export const causes = ["disk", "cpu", "link", "certificate", "corruption", "divergence", "overload"] as const
 
 export interface Diagnosis {
   readonly nodeId: NodeId
@@ -138,6 +139,28 @@ export const isRunning = ({ reports, self }: Survey, id: NodeId): boolean => {
 /** Reports a certificate that expires in `leftMillis`, or has expired. */
 export const expiringCertificate = (id: NodeId, what: string, leftMillis: number): Diagnosis =>
   diagnosis(id, "certificate", `the ${what} ${leftMillis > 0 ? `expires in ${duration(leftMillis)}` : "has expired"}`)
+
+/** A shorter delay is ordinary for a node at its full throughput. */
+const overloadDelayMillis = 250
+
+/** Longer than the interval of the checks, and than a client's pause after a rejection. */
+const recentRejectionMillis = 2_000
+
+/** Reports a node whose admission queue delays or rejects requests. */
+export const overload = (
+  id: NodeId,
+  { delayMillis, queued, sinceRejectionMillis }: Pick<
+    AdmissionReadings,
+    "delayMillis" | "queued" | "sinceRejectionMillis"
+  >
+): ReadonlyArray<Diagnosis> => {
+  const symptoms: Array<string> = []
+  if (delayMillis >= overloadDelayMillis) {
+    symptoms.push(`queueing ${queued} ${queued === 1 ? "request" : "requests"} for up to ${duration(delayMillis)}`)
+  }
+  if (sinceRejectionMillis < recentRejectionMillis) symptoms.push("rejecting new work")
+  return symptoms.length === 0 ? [] : [diagnosis(id, "overload", `overloaded, ${symptoms.join(" and ")}`)]
+}
 
 export const duration = (millis: number): string => {
   if (millis < 1_000) return `${Math.floor(millis)} ms`

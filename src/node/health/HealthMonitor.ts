@@ -6,12 +6,12 @@ import { Effect, Equal, Queue } from "effect"
 import { Event } from "../../raft/Event.ts"
 import * as LeadershipTransfer from "../../raft/LeadershipTransfer.ts"
 import type { NodeId } from "../../raft/Membership.ts"
-import { isLeading, type Leading } from "../../raft/RaftState.ts"
+import { isLeading, leaderOf, type Leading } from "../../raft/RaftState.ts"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import { type FileState, FileStates } from "../../transport/keys/WatchedKeyFiles.ts"
 import type { Replica } from "../ReplicaAssembly.ts"
 import type { Changes } from "./ClusterHealth.ts"
-import { type Diagnosis, expiringCertificate } from "./Diagnosis.ts"
+import { type Diagnosis, expiringCertificate, overload } from "./Diagnosis.ts"
 import { Hysteresis } from "./Hysteresis.ts"
 import { CpuMillis } from "./Measurements.ts"
 import { bestMove, impairmentsIn, isPostponed, type Move } from "./Placement.ts"
@@ -40,7 +40,9 @@ export const run = Effect.fnUntraced(
         ...certificateDiagnoses(config.nodeId, files, wallNow()),
         ...replica.corruptions.diagnoses,
         ...repair.diagnoses,
-        ...comparison.diagnoses
+        ...comparison.diagnoses,
+        // Without a leader, requests queue under any load.
+        ...leaderOf(replica.state) === null ? [] : overload(config.nodeId, replica.admissionControl.readings)
       ]
       yield* logChanges(health.check(survey, local))
       const impairments = impairmentsIn(survey)

@@ -11,12 +11,21 @@ interface Entry {
   /** The connection that was used last. */
   active: ClientConnection
   ageMs: number
+  queued: number
+  rejected: number
   readonly spareNodeIds: Array<string>
 }
 
 /** Clients choose their library and version, so the number of groups needs a limit. */
 const groupsMax = 50
 const clientsPerBatch = 1_000
+const backlogClientsMax = 10
+
+/** Omits zeros, which almost every client has. */
+export const admissionCounts = (queued: number, rejected: number) => ({
+  ...queued > 0 && { queuedRequests: queued },
+  ...rejected > 0 && { rejectedRequests: rejected }
+})
 
 export class ClientList {
   readonly #entries = new Map<string, Entry>()
@@ -27,22 +36,30 @@ export class ClientList {
   }
 
   add(connection: ClientConnection): void {
-    const { account = "", ageMs, clientId, label } = connection
+    const { account = "", ageMs, clientId, label, queuedRequests = 0, rejectedRequests = 0 } = connection
     // With the account in the key, a client cannot hide another account's client. Clients without a label come last.
     const key = `${label || "\uffff"}\0${account}\0${clientId}`
     const known = this.#entries.get(key)
     if (known !== undefined) return merge(known, connection)
-    const entry = { key, active: connection, ageMs, spareNodeIds: [] }
+    const entry = {
+      key,
+      active: connection,
+      ageMs,
+      queued: queuedRequests,
+      rejected: rejectedRequests,
+      spareNodeIds: []
+    }
     this.#entries.set(key, entry)
     this.#order.add(entry)
   }
 
-  /** The total and the summary cover all clients that match the filter. */
+  /** The total, the summary and the backlog cover all clients that match the filter. */
   readonly page = Effect.fnUntraced(function*(this: ClientList, query: ClientQuery) {
     const { cursor = "", limit } = query
     const matches = matcherFor(query)
     const groups = new Map<string, ClientGroup>()
     const found: Array<Entry> = []
+    const queueing: Array<Entry> = []
     let total = 0
     yield* forEachInBatches(this.#order.from(""), { batchSize: clientsPerBatch }, (entry) => {
       if (!matches(entry.active)) return
@@ -50,20 +67,26 @@ export class ClientList {
       const group = `${library}\0${version}\0${transport}`
       groups.set(group, { library, version, transport, count: (groups.get(group)?.count ?? 0) + 1 })
       total += 1
+      if (entry.queued > 0) queueing.push(entry)
       if (found.length <= limit && entry.key > cursor) found.push(entry)
     })
+    const backlog = queueing.toSorted((left, right) => right.queued - left.queued).slice(0, backlogClientsMax)
     return {
       total,
       summary: [...groups.values()].toSorted((left, right) => right.count - left.count).slice(0, groupsMax),
-      clients: found.slice(0, limit).map(({ active, ageMs, spareNodeIds }): Client => ({
-        ...active,
-        ageMs,
-        spareNodeIds
-      })),
-      cursor: found.length > limit ? found[limit - 1]!.key : null
+      clients: found.slice(0, limit).map(clientOf),
+      cursor: found.length > limit ? found[limit - 1]!.key : null,
+      ...backlog.length > 0 && { backlog: backlog.map(clientOf) }
     }
   })
 }
+
+const clientOf = ({ active, ageMs, queued, rejected, spareNodeIds }: Entry): Client => ({
+  ...active,
+  ageMs,
+  spareNodeIds,
+  ...admissionCounts(queued, rejected)
+})
 
 const merge = (entry: Entry, connection: ClientConnection): void => {
   const { active, spareNodeIds } = entry
@@ -73,6 +96,8 @@ const merge = (entry: Entry, connection: ClientConnection): void => {
   const other = isActive ? active : connection
   if (isActive) entry.active = connection
   entry.ageMs = Math.max(entry.ageMs, connection.ageMs)
+  entry.queued += connection.queuedRequests ?? 0
+  entry.rejected += connection.rejectedRequests ?? 0
   if (other.transport !== "http" && !spareNodeIds.includes(other.nodeId)) spareNodeIds.push(other.nodeId)
 }
 

@@ -13,6 +13,7 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { Guard } from "../access/AuthorizationGuard.ts"
 import { accountOf, type Caller, noCredentials } from "../access/Caller.ts"
 import { boundedAgent, type ClientSource, parseIdentity } from "./ClientIdentity.ts"
+import { admissionCounts } from "./ClientList.ts"
 import { LossLog } from "./LossLog.ts"
 
 export const httpClientsMax = 10_000
@@ -150,7 +151,7 @@ export class ClientRegistry {
   #describe(registration: Registration, nodeId: string): ClientConnection {
     const { connectedAt, identity: { id, label, library, version }, serial, source, transport, usedAt } = registration
     const account = source.account ?? this.#dependencies.accountOf(source.caller)
-    const address = source.caller.from
+    const { flow, from: address } = source.caller
     const now = this.now()
     return {
       // The requests of a plain HTTP client may reach several nodes.
@@ -163,6 +164,7 @@ export class ClientRegistry {
       nodeId,
       ageMs: now - connectedAt,
       idleMs: usedAt === null ? null : now - usedAt,
+      ...admissionCounts(flow?.queued ?? 0, flow?.rejected ?? 0),
       ...account && { account }
     }
   }

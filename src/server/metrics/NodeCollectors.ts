@@ -78,7 +78,17 @@ export const collectNode = (to: Exposition, readings: Readings): void => {
   to.counter("replica_comparisons_total", "Comparisons of the node's state with a majority.", metrics.comparisons)
   to.counter("replica_divergences_total", "Comparisons in which the node's state differed.", metrics.divergences)
   to.counter("replica_repairs_total", "Diverged states that a snapshot of the majority replaced.", metrics.repairs)
+  collectAdmission(to, readings)
   collectScrubs(to, readings)
+}
+
+const collectAdmission = (to: Exposition, { admission }: Readings): void => {
+  const { delayMillis, inProgress, queued, rejected, window } = admission
+  to.gauge("admission_in_progress", "Admitted requests in progress, without the waiters of locks.", inProgress)
+  to.gauge("admission_window", "The current limit on admitted requests in progress.", window)
+  to.gauge("admission_queue_length", "Requests that wait for admission.", queued)
+  to.gauge("admission_queue_delay_seconds", "How long the oldest request has waited for admission.", delayMillis / 1000)
+  to.counter("admission_rejections_total", "Requests that admission control rejected as overloaded.", rejected)
 }
 
 const collectScrubs = (to: Exposition, { metrics: { diskCorruptions, diskRepairs, scrubs } }: Readings): void => {

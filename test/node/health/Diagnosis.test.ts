@@ -6,6 +6,7 @@ import { ClusterHealth } from "../../../src/node/health/ClusterHealth.ts"
 import {
   diagnose,
   expiringCertificate,
+  overload,
   shouldDelayCandidacy,
   shouldReportUnready
 } from "../../../src/node/health/Diagnosis.ts"
@@ -97,4 +98,14 @@ describe("ClusterHealth", () => {
     })
     assert.deepStrictEqual(checks, ["0", "0", "0", "0", "1+", "1", "1", "1", "1", "0-"])
   })
+})
+
+it.each([
+  [249, 2_000, []],
+  [250, Infinity, ["n1: overloaded, queueing 900 requests for up to 250 ms"]],
+  [0, 1_999, ["n1: overloaded, rejecting new work"]],
+  [4_200, 0, ["n1: overloaded, queueing 900 requests for up to 4.2 s and rejecting new work"]]
+])("a queue delay of %d ms and a rejection %d ms ago are diagnosed as %j", (delayMillis, agoMillis, expected) => {
+  const found = overload(NodeId.make("n1"), { queued: 900, delayMillis, sinceRejectionMillis: agoMillis })
+  assert.deepStrictEqual(found.map(({ message }) => message), expected)
 })

@@ -29,6 +29,16 @@ it("clients of different accounts do not merge, even with the same ID", () => {
   expect(pageOf([{ account: "x" }, { account: "y" }]).total).toBe(2)
 })
 
+it("the backlog has the ten matching clients with the most queued requests on all their connections", () => {
+  const queueing = Array.from({ length: 12 }, (_, at) => ({ label: `q${at}`, queuedRequests: 1 + at }))
+  const spread = ["n1", "n2"].map((nodeId) => ({ label: "z", nodeId, queuedRequests: 7, rejectedRequests: 2 }))
+  const connections = [{ label: "idle", rejectedRequests: 99 }, ...queueing, ...spread]
+  const { backlog = [] } = pageOf(connections, { limit: 1 })
+  expect(backlog.map(({ queuedRequests }) => queuedRequests)).toEqual([14, 12, 11, 10, 9, 8, 7, 6, 5, 4])
+  expect(backlog[0]).toMatchObject({ label: "z", rejectedRequests: 4 })
+  expect(pageOf(connections, { search: "idle" })).not.toHaveProperty("backlog")
+})
+
 const clients = [{ label: "" }, { label: "c", nodeId: "n2" }, { label: "b", transport: "rpc" }, {
   version: "2"
 }] as const

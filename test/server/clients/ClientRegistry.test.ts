@@ -40,6 +40,12 @@ it.each([
   expect(registry.page("n1").connections).toMatchObject([{ ...expected, account: "app" }])
 })
 
+it("a client is listed with the queued and rejected requests of its flow", () => {
+  const { registry } = setUp()
+  Object.assign(registry.recordHttpRequest(callerWith("id=a"))!, { queued: 3, rejected: 2 })
+  expect(registry.page("n1").connections).toMatchObject([{ queuedRequests: 3, rejectedRequests: 2 }])
+})
+
 it("a plain HTTP client is listed until five minutes after its last request, unless it has no permissions", () => {
   const { clock, ids, registry } = setUp()
   for (clock.now of [0, 2_000]) registry.recordHttpRequest(callerWith("id=a"))

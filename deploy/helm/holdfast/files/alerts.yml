@@ -175,6 +175,17 @@ groups:
           runbook: docs/operate/runbook.md#holdfastlockstuck
           dashboard: '{{ with query `holdfast_dashboard_info{job="holdfast"}` }}{{ . | sortByLabel "url" | first | label "url" }}{{ end }}/#/locks?order=waited{{ with $labels.prefix }}&prefix={{ urlquery . }}{{ end }}'
 
+      # The average also catches an overload that moves between nodes or recurs, and ignores a single burst.
+      - alert: HoldfastOverloaded
+        expr: avg_over_time(holdfast_diagnosis{job="holdfast",cause="overload"}[5m]) > 0.25
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is queueing or rejecting requests"
+          description: "Clients send more than the cluster can serve, so new acquires are slow or fail. `holdfast clients` shows who sends the load."
+          runbook: docs/operate/runbook.md#holdfastoverloaded
+
       - alert: HoldfastInboxFills
         expr: holdfast_inbox_length{job="holdfast"} / holdfast_inbox_length_max{job="holdfast"} > 0.5
         for: 1m
