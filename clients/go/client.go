@@ -113,11 +113,16 @@ func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 		claim.holding, _ = ctx.Value(enclosingLocks{}).(lockSet)
 	}
 	waitUntil := c.cluster.now() + claim.wait
-	deadline := waitUntil + waitGrace
+	deadline, heldBackMax := waitUntil+waitGrace, claim.wait
 	if claim.wait == 0 {
-		deadline = waitUntil + requestTimeout
+		deadline, heldBackMax = waitUntil+requestTimeout, requestTimeout-waitGrace
 	}
 	received := c.cluster.driver.received.Load()
+	window := &c.cluster.driver.window
+	defer window.leave(&claim.ticket)
+	if err := window.enter(ctx, &claim.ticket, heldBackMax); err != nil {
+		return nil, err
+	}
 	// If an idle session has ended, the others may have ended too, so a retry opens a new one.
 	for mayReuse := ctx.Err() == nil; !isClosed(c.closed); mayReuse = false {
 		lock, err := c.acquireInSession(ctx, claim, mayReuse, waitUntil, deadline, received)

@@ -29,6 +29,7 @@ type driver struct {
 
 	mu          sync.Mutex
 	manager     *manager.Manager
+	window      acquireWindow
 	connections map[int]*connection
 	active      *connection
 	switched    chan struct{} // Closed at the next failover.
@@ -53,6 +54,7 @@ func newDriver(c *cluster, r *renewer, config Config) *driver {
 		connections: map[int]*connection{}, requests: map[*call]struct{}{}, waits: map[*call]struct{}{},
 		wantsSpare: !config.disablesSpare(), isOrdered: config.ordersNodes(),
 	}
+	d.window.driver, d.window.size = d, windowInitial
 	c.nodes.onChange = func() { d.locked(d.reportAddresses) }
 	d.mustLogCustom.Store(wantsStream && c.transport.custom != nil)
 	d.reset(wantsStream && c.transport.custom == nil, randomSeed())
@@ -72,6 +74,7 @@ func (d *driver) reset(canStream bool, seed int64) {
 		CanStream: canStream, CanFallBack: true, KeepsSpare: canStream && d.wantsSpare, IsOrdered: d.isOrdered, Seed: seed,
 	})
 	d.reportAddresses()
+	d.window.setEnabled(canStream)
 }
 
 // close makes the driver close its connections whenever no call is pending.
@@ -157,6 +160,7 @@ func (d *driver) tick() {
 	d.hasProgress, d.hasNewWait = false, false
 	d.step(manager.Event{Type: manager.Tick, Load: load})
 	d.warnOfOutage()
+	d.window.ping()
 	for _, conn := range d.connections {
 		if conn.stream != nil {
 			conn.stream.refreshCredentials()
@@ -180,6 +184,10 @@ func (d *driver) load() manager.Load {
 		if c.isScheduled {
 			load.Renewals++
 		}
+	}
+	if ping := d.window.pending; ping != nil && d.active != nil && d.active.inFlight[ping.id] != nil {
+		load.Requests++ // It stands for the held-back acquires.
+		firstSentAt = earliest(firstSentAt, ping.writtenAt)
 	}
 	for id, conn := range d.connections {
 		if conn.unanswered > 0 {
@@ -266,6 +274,7 @@ func (d *driver) activate(conn *connection, moves func(*call) bool) {
 		d.renewer.start(d.renewer.beginAll())
 	}
 	resend(d.waits, moves)
+	d.window.setEnabled(conn.stream != nil)
 }
 
 // leave is called when a watch has found that its node is not ready. A stream with sessions finds that out by itself.

@@ -224,6 +224,7 @@ func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()
 		lock := s.acquire()
+		s.cluster.driver.locked(func() { s.cluster.driver.window.size = windowMax })
 		s.intercept("ping", delaying(10*time.Millisecond))
 		s.startWaiters(unreadWaitsMax)
 		wantError(s.T, lock.Renew(background), nil)

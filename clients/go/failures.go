@@ -113,6 +113,17 @@ func (c *call) explain(cause error) error {
 	return unavailable(failures, cause)
 }
 
+// explainUnsent returns the error of a held-back acquire whose context has ended. The calls ahead of it reveal an outage.
+func (d *driver) explainUnsent(cause error) error {
+	for c := range d.requests {
+		return c.explain(cause)
+	}
+	if c := d.anyWait(); c != nil {
+		return c.explain(cause)
+	}
+	return cause
+}
+
 func (d *driver) warnOfOutage() {
 	for c := range d.requests {
 		c.warnIfFailing()

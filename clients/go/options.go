@@ -27,6 +27,7 @@ type claim struct {
 	hasHolding                    bool // Whether holding replaces the enclosing locks.
 	shared                        bool
 	permits, take                 int
+	ticket                        ticket
 }
 
 // WithTTL sets how long the lock stays held after its holder crashes. The default is [Config.TTL].

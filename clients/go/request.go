@@ -54,6 +54,7 @@ type response struct {
 	Released     *bool  `json:"released"`
 	HoldEndsInMs *int64
 	Valid        *bool
+	Queued       int
 	Results      []response
 	Circle       []struct{ Name, Label *string }
 	Holders      []Holder

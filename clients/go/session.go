@@ -354,6 +354,7 @@ func (s *session) sendAcquire(ctx context.Context, startedAt, waitUntil, deadlin
 	acquire := s.newCall(ctx, opAcquire, nil, deadline)
 	acquire.isWait = s.claim.wait > 0
 	acquire.build = func(isStreamed bool) request {
+		s.driver.window.recordSend(&s.claim.ticket)
 		body := &lockRequest{Name: s.claim.name, Session: s.id, Seq: s.seq, SeqDone: s.seq - 1, Holding: s.holding()}
 		now := s.now()
 		return s.claim.request(body, now-startedAt, waitUntil-now, isStreamed)

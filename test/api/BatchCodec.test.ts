@@ -54,6 +54,7 @@ const outcomes: ReadonlyArray<Outcome> = [
   { _tag: "SessionRenewed", id: 70_000 },
   { _tag: "SessionRenewed", id: 70_001, ttlMs: 3_000 },
   { _tag: "Pong", id: Number.MAX_SAFE_INTEGER },
+  { _tag: "Pong", id: 5, queued: 300 },
   { _tag: "SessionEnded", id: 6 },
   { _tag: "SessionOpened", id: 7, session },
   { _tag: "Checked", id: 8, valid: false },

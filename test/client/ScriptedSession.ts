@@ -74,6 +74,7 @@ export class ScriptedSession {
       label: "worker",
       endRequests: new WaitGroup(),
       hasSurplus: () => false,
+      onReady: () => {},
       onOver: ({ isLingering }) => this.overReports.push(isLingering),
       ...options
     })

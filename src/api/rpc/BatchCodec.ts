@@ -210,6 +210,7 @@ const writeOutcome = (to: ByteWriter, outcome: Outcome): void => {
       to.byte(kinds.renewed)
       return to.number(outcome.id)
     case "Pong":
+      if (outcome.queued !== undefined) return outcomeBySchema.write(to, outcome)
       to.byte(kinds.pong)
       return to.number(outcome.id)
     default:

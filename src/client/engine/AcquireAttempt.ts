@@ -88,6 +88,11 @@ export class AcquireAttempt implements Waiter {
     return this.#request.waitMillis !== null && !this.#isOver
   }
 
+  /** A rejected open does not count, because it must not hold back the acquires of other sessions. */
+  get awaitsSession(): boolean {
+    return !this.#session.isReady && this.#session.openProblem?._tag !== "Overloaded"
+  }
+
   /** Whether the given request can share this attempt instead of sending its own. */
   satisfies({ params, waitMillis }: AcquireRequest): boolean {
     return waitMillis !== null && this.isWaiting && JSON.stringify(params) === JSON.stringify(this.#request.params)
@@ -282,7 +287,8 @@ export class AcquireAttempt implements Waiter {
     const claim = this.#claim
     this.#end()
     if (this.#call !== null) session.dispatcher.drop(this.#call)
-    if (this.#phase === "dropped") {
+    // If a node has rejected every request as overloaded, a withdrawal would only add to its load.
+    if (this.#phase === "dropped" || this.#call?.overloads === this.#requestCount) {
       session.seqs.done(this.seq)
       claim?.removeAttempt(this)
       return done()

@@ -7,6 +7,7 @@ import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { AcquireError, Unavailable } from "../ClientErrors.ts"
 import { AcquireAttempt, type AttemptCaller } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
+import { type NewAcquire, Ticket } from "./AcquireWindow.ts"
 import { closedError, errorOf, overloadedError, unavailableError } from "./CallErrors.ts"
 import { type Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
@@ -18,7 +19,7 @@ export interface AcquireListener {
   readonly rejected: (error: AcquireError) => void
 }
 
-export class Acquisition implements AttemptCaller {
+export class Acquisition implements AttemptCaller, NewAcquire {
   readonly request: AcquireRequest
   readonly startedAt: number
   readonly deadline: number
@@ -28,6 +29,7 @@ export class Acquisition implements AttemptCaller {
   readonly #earlierResponses: number
   /** Identifies the lock's withdrawals that were pending at the start, until the acquire has waited for them. */
   #lastWithdrawalId: number | null
+  readonly #ticket = new Ticket(this)
   #attempt: AcquireAttempt | null = null
   #isOver = false
 
@@ -40,19 +42,34 @@ export class Acquisition implements AttemptCaller {
     this.#lastWithdrawalId = sessions.withdrawals.lastIdFor(request.name)
     this.startedAt = dispatcher.now
     this.deadline = this.startedAt + (request.waitMillis ?? requestTimeoutMillis)
-    if (dispatcher.isFull) this.#reject(overloadedError())
-    else this.#start()
+    if (sessions.window.isFull) this.#reject(overloadedError())
+    else sessions.window.enter(this.#ticket)
+  }
+
+  get awaitsSession(): boolean {
+    return this.#attempt?.awaitsSession === true
+  }
+
+  get hasClaim(): boolean {
+    return this.#sessions.hasClaim(this.request)
   }
 
   get isNodeSilent(): boolean {
     return this.#dispatcher.observations.activeResponses === this.#earlierResponses
   }
 
+  proceed(): void {
+    if (this.#dispatcher.isFull) this.#reject(overloadedError())
+    else this.#start()
+  }
+
   /** Cancels the acquire, unless it has been granted or rejected. Calls `done` when the waiter has left the queue. */
   cancel(done = () => {}): void {
     const attempt = this.#isOver ? null : this.#attempt
     this.#isOver = true
-    return attempt === null ? done() : attempt.leave(this, done)
+    if (attempt === null) done()
+    else attempt.leave(this, done)
+    this.#sessions.window.leave(this.#ticket)
   }
 
   granted(lock: HeldLock): void {
@@ -62,6 +79,7 @@ export class Acquisition implements AttemptCaller {
       return this.missed()
     }
     this.#isOver = true
+    this.#sessions.window.leave(this.#ticket)
     return this.#listener.granted(lock)
   }
 
@@ -141,6 +159,7 @@ export class Acquisition implements AttemptCaller {
   #reject(problem: Problem | Unavailable): void {
     if (this.#isOver) return
     this.#isOver = true
+    this.#sessions.window.leave(this.#ticket)
     this.#listener.rejected(errorOf(this.request, problem))
   }
 }

@@ -6,7 +6,7 @@
 /** What the windows need to know about a call. */
 interface Call {
   readonly isBlocking: boolean
-  readonly kind?: "open" | "renewal" | "free" | undefined
+  readonly kind?: "open" | "renewal" | "free" | "ping" | undefined
   readonly sentAt: number
 }
 
@@ -30,6 +30,8 @@ const makeWindow = (free: number): Window => ({ free, queued: new Set() })
 export class Channel {
   /** Whether each request has its own socket. */
   readonly isPooled: boolean
+  /** Whether this is a streaming or RPC connection of a built-in transport, which sends each attempt only once. */
+  readonly isStream: boolean
   readonly waitResendMillis: number
   /** Whether an operation has failed repeatedly since the driver's last tick. */
   isFailing = false
@@ -37,8 +39,9 @@ export class Channel {
   readonly #opens: Window
   readonly #requests: Window
 
-  constructor(isPooled: boolean, isStreamingApi = false) {
+  constructor(isPooled: boolean, isStreamingApi = false, isBuiltIn = false) {
     this.isPooled = isPooled
+    this.isStream = isBuiltIn && !isPooled
     this.waitResendMillis = isStreamingApi ? waitResendMillis : shortWaitResendMillis
     this.#renewals = makeWindow(isPooled ? httpSockets : streamRequestsMax)
     this.#requests = makeWindow(isPooled ? httpSockets : streamRequestsMax)

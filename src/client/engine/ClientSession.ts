@@ -48,6 +48,8 @@ export interface SessionOptions {
   readonly endRequests: WaitGroup
   /** Whether the client has so many sessions that an idle one should be closed. */
   readonly hasSurplus: () => boolean
+  /** Called when the session begins to send its acquires. */
+  readonly onReady: () => void
   /** Called when the session is over, and again when it stops lingering. */
   readonly onOver: (session: ClientSession) => void
 }
@@ -440,6 +442,7 @@ export class ClientSession implements CallSession {
   #becomeReady(): void {
     this.#isReady = true
     this.dispatcher.resendCallsOf(this)
+    this.options.onReady()
   }
 
   /** Renews the session every third of its TTL, and detects its expiry. */

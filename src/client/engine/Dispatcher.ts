@@ -188,6 +188,7 @@ export class Dispatcher {
       failures: 0,
       failedOn: null,
       rejections: 0,
+      overloads: 0,
       retryAt: Infinity,
       isInOutbox: false,
       isUpdated: false,
@@ -468,6 +469,7 @@ export class Dispatcher {
     if (outcome._tag !== "Failed") return this.#complete(call, outcome, channel, now)
     const { problem } = outcome
     if (isTransient(problem)) {
+      countOverload(call, channel, problem)
       call.problem = problem
       return problem._tag === "Overloaded" ? this.#throttle(call, problem.retryAfterMs) : this.#backOff(call, channel)
     }
@@ -481,7 +483,7 @@ export class Dispatcher {
 
   #settleOlder(outcome: Response, now: number): void {
     const older = this.#takeOlder(outcome.id)
-    if (outcome._tag === "Failed") return
+    if (outcome._tag === "Failed") return older && countOverload(older.call, older.channel, outcome.problem)
     if (older !== undefined && outcome.id >= older.call.validFromId && this.drop(older.call)) {
       // A lease counts from the attempt that was answered.
       older.call.sentAt = older.sentAt
@@ -490,7 +492,8 @@ export class Dispatcher {
   }
 
   #complete(call: Call, outcome: Response, channel: Channel | null, now: number): void {
-    if (channel === this.#active) {
+    // A node that cannot commit still responds to pings.
+    if (channel === this.#active && call.kind !== "ping") {
       this.#progressAt = now
       this.#hasProgress = true
       if (!call.isBlocking) this.#hasNewWait = false
@@ -566,12 +569,16 @@ type TransientProblem = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeU
 const isTransient = (problem: Problem): problem is TransientProblem =>
   problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown" || problem._tag === "Overloaded"
 
+const countOverload = (call: Call, channel: Channel | null, problem: Problem): void => {
+  if (problem._tag === "Overloaded" && channel?.isStream === true) call.overloads += 1
+}
+
 const isReady = ({ canSend, session }: Call): boolean =>
   (session === null || session.id !== null) && canSend?.() !== false
 
 /** A lease must not depend on the time to resume thousands of waits, and resends precede new calls. */
 const priorityOf = ({ isBlocking, kind, sentAt }: Call): number =>
-  kind === "renewal" ? 0 : isBlocking ? 3 : sentAt >= 0 ? 1 : 2
+  kind === "renewal" ? 0 : isBlocking || kind === "ping" ? 3 : sentAt >= 0 ? 1 : 2
 
 /** If a force-release has succeeded, its duplicate may fail. It is resent only if its node seems unresponsive. */
 const isRecentFree = ({ kind, sentAt }: Call, now: number): boolean =>

@@ -76,6 +76,7 @@ export class Driver {
     const capabilities = transport.capabilities ?? customCapabilities
     const keepsSpare = spare && capabilities.keepsSpare
     this.#manager = new ConnectionManager({ ...capabilities, keepsSpare, isOrdered: nodesOrdered, seed })
+    sessions.window.setEnabled(transport.capabilities?.canStream === true)
     dispatcher.reports.onAdded = () => this.reportLosses()
   }
 
@@ -148,6 +149,7 @@ export class Driver {
     const dispatcher = this.#dispatcher
     this.#timer = null
     dispatcher.observations.expectTick(Infinity, dispatcher.exactNow)
+    this.#sessions.window.tick(this.#active?.isLeaderless === true)
     const { busy, dueAt, isUsed, load, undrained } = dispatcher.tick()
     const { now } = dispatcher
     const { inUse } = this.#sessions
@@ -173,7 +175,7 @@ export class Driver {
       if (channel.isFailing) this.#report({ type: "failing", id: dial.id })
       channel.isFailing = false
     }
-    this.#tickWithin(Math.max(resolutionMillis, Math.ceil(dueAt - now)))
+    this.#tickWithin(Math.max(resolutionMillis, Math.ceil(Math.min(dueAt, this.#sessions.window.dueAt) - now)))
   }
 
   /** Closes a connection that has drained or that an idle client does not need, and records a dial that hangs. */
@@ -352,6 +354,7 @@ export class Driver {
     // The streaming API sends a session's notices only on the connections that have used the session.
     if (connection.state.node !== "") { for (const session of this.#sessions.inUse) session.renewEarly() }
     dispatcher.connected(connection.channel, type)
+    this.#sessions.window.setEnabled(connection.channel.isStream)
     dispatcher.nodeErrors.clear()
     dispatcher.nodeErrors.set(connection.dial.address, "connected, awaiting a response")
     connection.wake()

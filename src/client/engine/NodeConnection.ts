@@ -128,7 +128,8 @@ export class NodeConnection {
       const link = yield* transport.connect(address, (outcomes) => this.#receive(outcomes), options)
       this.#recordArrival()
       this.link = link
-      this.channel = new Channel(link.isPooled ?? link.drained !== undefined, this.state.node !== "")
+      const isPooled = link.isPooled ?? link.drained !== undefined
+      this.channel = new Channel(isPooled, this.state.node !== "", kind === "stream" && Boolean(transport.capabilities))
       if (link.nodeId !== undefined) this.state = { ...this.state, node: link.nodeId }
       if (kind === "stream") dispatcher.observations.streams.add(this)
       onEvent({ type: "opened", id, ...this.state })

@@ -45,7 +45,7 @@ export interface CallOptions {
   /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
   readonly isBlocking: boolean
   /** Marks the operations with their own resend rules. A duplicate of `free` may fail, so it is resent late. */
-  readonly kind?: "open" | "renewal" | "free" | undefined
+  readonly kind?: "open" | "renewal" | "free" | "ping" | undefined
   /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
   readonly canSend?: (() => boolean) | undefined
   /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */
@@ -78,6 +78,8 @@ export interface Call extends CallOptions {
   failedOn: Channel | null
   /** How many attempts have failed with an error that `retryOn` selects. */
   rejections: number
+  /** How many attempts are known to have had no effect, because a node responded with `Overloaded`. */
+  overloads: number
   /** The time at which a rejected or delayed call is retried. `Infinity` while an attempt is in flight. */
   retryAt: number
   /** Whether the call is waiting in the outbox to be sent. */

@@ -9,6 +9,7 @@ import { Effect, Equal, Latch } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { WaitGroup } from "../../data/WaitGroup.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
+import { AcquireWindow } from "./AcquireWindow.ts"
 import { endSurplusSession } from "./Cleanup.ts"
 import { ClientSession, type SessionOptions } from "./ClientSession.ts"
 import { Withdrawals } from "./Withdrawals.ts"
@@ -24,6 +25,7 @@ export class SessionPool {
   /** The pending release and `EndSession` requests that a closing client waits for. */
   readonly cleanup = new WaitGroup()
   readonly withdrawals: Withdrawals
+  readonly window: AcquireWindow
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Set<ClientSession>>()
   /** Sessions that the client has abandoned but that may still exist in the cluster. */
@@ -33,6 +35,7 @@ export class SessionPool {
 
   constructor(options: PoolOptions) {
     this.#options = options
+    this.window = new AcquireWindow(options.dispatcher)
     this.withdrawals = new Withdrawals(options.fork)
   }
 
@@ -52,6 +55,11 @@ export class SessionPool {
     return inUse
   }
 
+  /** Whether the request has an explicit owner that already holds or awaits the lock. */
+  hasClaim({ name, owner, ttlMillis }: AcquireRequest): boolean {
+    return owner !== null && [...this.#byTtl.get(ttlMillis) ?? []].some(({ claims }) => claims.has(name, owner))
+  }
+
   /** Finds or opens a session for an acquire. An owner that already holds or awaits the lock reuses that session. */
   sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
     const needsDedicated = progressMillis !== undefined || atLeastMillis !== undefined
@@ -68,6 +76,7 @@ export class SessionPool {
       atLeastMillis,
       endRequests: this.endRequests,
       hasSurplus: () => this.#byTtl.size > ttlsKeptMax,
+      onReady: () => this.window.advance(),
       onOver: (session) => this.#remove(session)
     })
     this.#byTtl.set(ttlMillis, (this.#byTtl.get(ttlMillis) ?? new Set<ClientSession>()).add(session))
@@ -87,6 +96,7 @@ export class SessionPool {
   /** Closes all sessions, and rejects further acquires. */
   close(): void {
     this.#isClosed = true
+    this.window.setEnabled(false)
     for (const session of this.#all) session.close(this.cleanup)
     // The program may have just released a lost lock. During an outage, waiting for that would only delay the close.
     if (!this.#options.dispatcher.isResponsive) return

@@ -17,10 +17,10 @@ export const outcomeOf = (operation: StreamOperation, result: StreamResult): Out
       return renewedOf(operation, result)
     case "Released":
     case "SessionEnded":
-    case "Pong":
       return { _tag: result._tag, id }
     case "SessionOpened":
       return { _tag: "SessionOpened", id, session: result.session }
+    case "Pong":
     case "Seen":
     case "Checked":
     case "Freed":

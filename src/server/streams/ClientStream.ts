@@ -46,7 +46,7 @@ type SessionlessOperation = Tagged<"OpenSession" | "Look" | "Check" | "Free">
 export type StreamResult =
   | Problem
   | ReplyTo<SessionTag>
-  | { readonly _tag: "Pong" }
+  | { readonly _tag: "Pong"; readonly queued?: number }
   | { readonly _tag: "SessionOpened" } & SessionOpened
   | { readonly _tag: "Seen"; readonly lock: LockView }
   | { readonly _tag: "Checked"; readonly valid: boolean }
@@ -115,7 +115,7 @@ export class ClientStream<Item> {
     switch (operation._tag) {
       case "Ping":
       case "Report":
-        return this.#respond(operation, this.#recordDiagnostics(operation) ?? { _tag: "Pong" })
+        return this.#respond(operation, this.#recordDiagnostics(operation) ?? this.#pong(operation))
       case "OpenSession":
         this.#options.registration?.touch(operation.label)
         return this.#startSessionless(operation)
@@ -164,6 +164,11 @@ export class ClientStream<Item> {
     const { encoding, observer } = this.#options
     observer?.responded(operation, result, startedAt === undefined ? 0 : observer.now() - startedAt)
     this.send(encoding.response(operation, result))
+  }
+
+  #pong({ _tag }: Tagged<"Ping" | "Report">): StreamResult {
+    const queued = this.#options.caller.flow?.queuedAcquires ?? 0
+    return _tag === "Ping" && queued > 0 ? { _tag: "Pong", queued } : { _tag: "Pong" }
   }
 
   #recordDiagnostics({ client, losses }: Pick<Tagged<"Ping">, "client" | "losses">): Problem | null | undefined {

@@ -52,6 +52,8 @@ export class ScriptedNodes {
   onHttp = (): boolean => true
   handshakeMillis = 0
   isRemote = false
+  /** Returns the responses that replace the default response to a request on a stream. */
+  intercept: (request: Request) => ReadonlyArray<object> | undefined = () => undefined
   dials = 0
   /** The requests on streams, without pings, and the node that received the latest. */
   requests = 0
@@ -127,7 +129,7 @@ export class ScriptedNodes {
       return requests.forEach(({ id }) => push({ id, ...problem }))
     }
     const served = requests.filter(({ op }) => fault !== "frozen" && (fault !== "slow" || op === "ping"))
-    for (const request of served) this.#respond(request).forEach(push)
+    for (const request of served) (this.intercept(request) ?? this.#respond(request)).forEach(push)
   }
 
   #http(nodes: ReadonlyArray<string>): ClientTransport["Service"] {

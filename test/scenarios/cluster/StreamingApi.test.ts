@@ -3,6 +3,7 @@ import { assert, describe } from "@effect/vitest"
 import { type Cause, Clock, Context, Effect, Fiber, Layer, Queue, Random, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import * as AccessKeyFormat from "../../../src/access/AccessKeyFormat.ts"
+import { WindowSize } from "../../../src/node/admission/Window.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { idleMillisMax } from "../../../src/ports/http/streaming/IdleMonitor.ts"
 import { StreamingApi } from "../../../src/ports/http/streaming/StreamingApi.ts"
@@ -244,6 +245,19 @@ describe("Resumptions that race with the withdrawal", () => {
       assert.sameMembers([...deliveredCounts], [0, 1])
     })
   }
+})
+
+describe("A ping", () => {
+  clusterTest("a ping reports the acquires that wait for admission, and not the waiters of a lock", function*() {
+    const cluster = yield* Effect.provideService(makeCluster(3), WindowSize, { min: 1, max: 1 })
+    const client = yield* connect(cluster.at(yield* cluster.elect))
+    const acquires = yield* Effect.all(Array.from({ length: 5 }, () => client.prepare("door")))
+    for (const id of cluster.ids) cluster.disk(id).syncTakes(20)
+    acquires.forEach(client.send)
+    assert.propertyVal(yield* client.send({ op: "ping" }), "queued", 4)
+    yield* elapse(500)
+    assert.notProperty(yield* client.send({ op: "ping" }), "queued")
+  })
 })
 
 describe("Events", () => {

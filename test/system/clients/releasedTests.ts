@@ -93,6 +93,9 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   ]
 }
 
+/** The acquire window now holds back the burst of this test. The current tests include a version of it. */
+const unreadBurstInGo = ["driver_test.go", "TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead"] as const
+
 /** The Go tests that expect a wrong result, or that depend on private code or timing. */
 const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string, test: string]>>> = {
   // The retry of a rejected renewal now follows the private clock, which this test freezes.
@@ -142,8 +145,10 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     ["diagnosis_test.go", "TestDiagnosisNamesWhatTheClientObserved"],
     // A report waited for the next request.
     ["diagnosis_test.go", "TestLossesAreReportedInBatchesAndAgainOnlyIfTheConnectionCloses"],
-    ["diagnosis_test.go", "TestCloseReportsALossOnlyToANodeThatAcceptsItAndNeedsNoResponse"]
-  ]
+    ["diagnosis_test.go", "TestCloseReportsALossOnlyToANodeThatAcceptsItAndNeedsNoResponse"],
+    unreadBurstInGo
+  ],
+  "0.6.0": [unreadBurstInGo]
 }
 
 /** This example prints the message of a loss, which now states the diagnosis. */

@@ -32,8 +32,9 @@ const responseOf = (id: number, result: StreamResult): object => {
       return { id, status, session: Redacted.value(session), ttlMs, expiresInMs }
     }
     case "SessionEnded":
-    case "Pong":
       return { id, status }
+    case "Pong":
+      return { id, status, queued: result.queued }
     case "Seen":
       return { id, status, ...encodeLock(result.lock) }
     case "Checked":

@@ -1,0 +1,206 @@
+package holdfast
+
+import (
+	"container/list"
+	"context"
+	"time"
+)
+
+const (
+	windowMin, windowInitial, windowMax = 8, 128, 4096
+
+	heldBackMin  = 500 * time.Millisecond // As in a node's queue, so that a short wait can obtain a free lock.
+	lateMax      = 2 * time.Second        // How long before its deadline an acquire can be late.
+	reportMaxAge = time.Second            // How long the response to a ping describes the node's load.
+)
+
+// An acquireWindow is the flow control for new acquires, as docs/internals/connection-manager.md specifies. An acquire
+// beyond the window is held back before it has a session, so that it can reuse the session of an earlier lock.
+//
+// A wait has no prompt response. An acquire therefore also leaves the window when the response to a later ping shows
+// that the node has admitted it, so the window does not limit the number of waiters. The driver's mutex guards it.
+type acquireWindow struct {
+	driver    *driver
+	isEnabled bool
+	size      int
+
+	// The tickets in the window, before and after their acquire was written.
+	unsent, sent list.List
+	// Late tickets start last. Under sustained overload, strict FIFO would send only acquires that are about to expire.
+	heldBack, late list.List
+
+	pending                 *attempt      // The unanswered ping, or nil.
+	hasQueue                bool          // Whether the latest response reported a queue.
+	resetAt, congestedUntil time.Duration // On the lease clock.
+}
+
+// A ticket is the position of an acquire in the window or before it.
+type ticket struct {
+	list      *list.List
+	element   *list.Element
+	attemptID int64 // Of the first acquire request.
+	lateAt    time.Duration
+	started   chan struct{} // Nil unless the acquire was held back.
+}
+
+func (t *ticket) moveTo(to *list.List) {
+	if t.list != nil {
+		t.list.Remove(t.element)
+	}
+	if t.list = to; to != nil {
+		t.element = to.PushBack(t)
+	}
+}
+
+func firstTicket(l *list.List) *ticket { return l.Front().Value.(*ticket) }
+
+// enter blocks until the acquire may proceed. The caller must call leave in any case.
+func (w *acquireWindow) enter(ctx context.Context, t *ticket, limit time.Duration) (err error) {
+	d := w.driver
+	limit = latest(limit, heldBackMin)
+	if d.locked(func() { w.add(ctx, t, limit) }); t.started == nil {
+		return nil
+	}
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	select {
+	case <-t.started:
+		return nil
+	case <-d.lifetime.closed:
+		return ErrClosed
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+	d.locked(func() { err = w.expire(t, ctx.Err()) })
+	return err
+}
+
+func (w *acquireWindow) add(ctx context.Context, t *ticket, limit time.Duration) {
+	now := w.driver.now()
+	if !w.isHoldingBack() && now >= w.resetAt {
+		w.size, w.hasQueue, w.resetAt = windowInitial, false, forever
+	}
+	if w.hasRoom() {
+		t.moveTo(&w.unsent)
+		return
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = earliest(limit, time.Until(deadline))
+	}
+	t.lateAt, t.started = now+limit-earliest(limit/2, lateMax), make(chan struct{})
+	t.moveTo(&w.heldBack)
+	w.advance()
+}
+
+// expire returns the error of a held-back acquire whose context or wait has ended, or nil if it proceeds after all.
+func (w *acquireWindow) expire(t *ticket, cause error) error {
+	if isClosed(t.started) {
+		return cause
+	}
+	s := w.driver.activeStream.Load()
+	isOverloaded := w.isCongested() && s != nil && s.state.Load().LeaderID != ""
+	if isOverloaded {
+		detail := "The node is still queueing this client's earlier acquires. Nothing was sent."
+		return alsoMatching(&RejectedError{Type: "overloaded", Detail: detail}, cause)
+	} else if cause != nil {
+		return w.driver.explainUnsent(cause)
+	}
+	t.moveTo(&w.unsent)
+	return nil
+}
+
+// leave frees the position of an acquire that has ended.
+func (w *acquireWindow) leave(t *ticket) {
+	w.driver.locked(func() {
+		t.moveTo(nil)
+		w.advance()
+	})
+}
+
+// recordSend lets the next ping confirm the acquire.
+func (w *acquireWindow) recordSend(t *ticket) {
+	if t.list == &w.unsent {
+		t.attemptID = w.driver.lastID
+		t.moveTo(&w.sent)
+		w.advance()
+	}
+}
+
+// setEnabled is called for each new active connection. A disabled window lets all acquires proceed.
+func (w *acquireWindow) setEnabled(isEnabled bool) {
+	w.isEnabled, w.pending = isEnabled, nil
+	w.advance()
+}
+
+func (w *acquireWindow) hasRoom() bool       { return !w.isEnabled || w.unsent.Len()+w.sent.Len() < w.size }
+func (w *acquireWindow) isHoldingBack() bool { return w.heldBack.Len()+w.late.Len() > 0 }
+func (w *acquireWindow) isCongested() bool   { return w.driver.now() < w.congestedUntil }
+
+// advance starts the acquires that fit. If others remain, it pings at once, unless the node has reported a queue.
+func (w *acquireWindow) advance() {
+	for w.isHoldingBack() && w.hasRoom() {
+		t := w.next()
+		t.moveTo(&w.unsent)
+		close(t.started)
+	}
+	if !w.hasQueue && w.sent.Len() > 0 {
+		w.ping()
+	} else if d := w.driver; w.isHoldingBack() {
+		d.tickWithin(d.manager.RequestTickMillis())
+	}
+}
+
+func (w *acquireWindow) next() *ticket {
+	isCongested, now := w.isCongested(), w.driver.now()
+	for isCongested && w.heldBack.Len() > 0 && now > firstTicket(&w.heldBack).lateAt {
+		firstTicket(&w.heldBack).moveTo(&w.late)
+	}
+	if w.heldBack.Len() == 0 || (!isCongested && w.late.Len() > 0) {
+		return firstTicket(&w.late)
+	}
+	return firstTicket(&w.heldBack)
+}
+
+// ping requests the length of the node's queue, if acquires are held back. It follows the acquires that a switch resends.
+func (w *acquireWindow) ping() {
+	s := w.driver.activeStream.Load()
+	if s == nil || w.pending != nil || !w.isHoldingBack() {
+		return
+	}
+	ping := &attempt{request: request{method: opPing}, conn: s.connection}
+	ping.onEnd = func(resp *response) {
+		if w.pending == ping && resp != nil {
+			w.confirm(ping.id, resp.Queued)
+		}
+	}
+	w.pending = ping
+	s.acquires.push(ping)
+	s.flush()
+}
+
+func (w *acquireWindow) confirm(pingID int64, queued int) {
+	w.pending, w.hasQueue, w.resetAt = nil, queued > 0, w.driver.now()+reportMaxAge
+	if w.hasQueue {
+		w.congestedUntil = w.resetAt
+		w.size = clamp(w.size-(clamp(queued, 0, w.size)+1)/2, windowMin, windowMax)
+	} else if 2*w.unsent.Len() <= w.size { // Otherwise a larger window would only open more sessions.
+		w.size = clamp(2*w.size, windowMin, windowMax)
+	}
+	admitted := -queued
+	for e := w.sent.Front(); e != nil && e.Value.(*ticket).attemptID < pingID; e = e.Next() {
+		admitted++
+	}
+	for ; admitted > 0 && w.sent.Len() > 0; admitted-- {
+		firstTicket(&w.sent).moveTo(nil)
+	}
+	w.advance()
+}
+
+func clamp(value, least, most int) int {
+	if value < least {
+		return least
+	} else if value > most {
+		return most
+	}
+	return value
+}

@@ -1,0 +1,104 @@
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// A congestion is a script whose node reports a queue, and whose client has a window full of unanswered waits.
+type congestion struct {
+	*script
+	queued atomic.Int32
+}
+
+func newCongestion(t *testing.T) *congestion {
+	c := &congestion{script: newScript(t)}
+	c.leader = "a"
+	c.queued.Store(windowInitial)
+	c.start("a").on(func(r *received) bool {
+		if r.Op == "ping" {
+			r.respond(204, fields{"queued": c.queued.Load()})
+		}
+		return r.Op == "ping" || r.Name == "busy"
+	})
+	for i := 0; i < windowInitial; i++ {
+		c.wait(background, "busy")
+	}
+	c.until("the window is full", func(w *acquireWindow) bool { return w.sent.Len() == windowInitial })
+	return c
+}
+
+func (c *congestion) until(what string, condition func(*acquireWindow) bool) {
+	c.t.Helper()
+	c.eventually(what, func() (holds bool) {
+		c.cluster.driver.locked(func() { holds = condition(&c.cluster.driver.window) })
+		return holds
+	})
+}
+
+func (c *congestion) awaitHeldBack(count int) {
+	c.t.Helper()
+	c.until("the acquires are held back", func(w *acquireWindow) bool {
+		return w.heldBack.Len() == count && w.size == windowMin
+	})
+}
+
+func TestHeldBackAcquiresHaveNoSessionUntilTheQueueIsEmpty(t *testing.T) {
+	c := newCongestion(t)
+	for i := 0; i < 200; i++ {
+		c.wait(background, "busy")
+	}
+	c.awaitHeldBack(200)
+	wantEqual(t, "sessions", c.renewer.size(), windowInitial)
+	c.queued.Store(0)
+	c.until("all acquires wait", func(w *acquireWindow) bool { return len(w.driver.waits) == windowInitial+200 })
+}
+
+func TestHeldBackAcquireFailsWhenItsWaitContextOrClientEnds(t *testing.T) {
+	c := newCongestion(t)
+	ctx, cancel := context.WithCancel(background)
+	canceled, closed := c.wait(ctx, "canceled"), c.wait(background, "closed")
+	c.awaitHeldBack(2)
+	cancel()
+	wantError(t, <-canceled, context.Canceled)
+	wantError(t, <-c.wait(background, "limited", WithWait(time.Millisecond)), ErrOverloaded)
+	_ = c.Close(ctx)
+	wantError(t, <-closed, ErrClosed)
+	for _, r := range c.all("acquire") {
+		wantEqual(t, "requested lock", r.Name, "busy")
+	}
+}
+
+func TestHeldBackAcquireProceedsAfterItsPingIsLostWithTheStream(t *testing.T) {
+	c := newCongestion(t)
+	done := c.wait(background, "free")
+	c.awaitHeldBack(1)
+	var hasClosed atomic.Bool
+	c.on(func(r *received) bool {
+		if r.Op == "ping" && !hasClosed.Swap(true) {
+			_ = r.peer.Close()
+		}
+		return r.Name == "busy"
+	})
+	wantError(t, <-done, nil)
+}
+
+func TestLateAcquiresStartLastOnlyUnderOverload(t *testing.T) {
+	d := &driver{cluster: &cluster{now: func() time.Duration { return 5 }}}
+	for congestedUntil, want := range map[time.Duration]string{0: "[1ns 9ns 2ns 8ns]", forever: "[9ns 8ns 1ns 2ns]"} {
+		w := &acquireWindow{driver: d, congestedUntil: congestedUntil}
+		for _, lateAt := range []time.Duration{1, 9, 2, 8} {
+			(&ticket{lateAt: lateAt}).moveTo(&w.heldBack)
+		}
+		var order []time.Duration
+		for w.isHoldingBack() {
+			next := w.next()
+			next.moveTo(nil)
+			order = append(order, next.lateAt)
+		}
+		wantEqual(t, "order", fmt.Sprint(order), want)
+	}
+}
