@@ -2,8 +2,9 @@
  * Divides the work of a port into time slices, so that its clients together cannot delay heartbeats. Work is counted in
  * CPU steps, each about a fifth of a microsecond.
  */
-import { Effect } from "effect"
-import type { TakeTurn } from "../net/FairScheduler.ts"
+import { Clock, Effect } from "effect"
+import * as FairScheduler from "../net/FairScheduler.ts"
+import { monotonicMillis } from "../time/Timer.ts"
 
 /** The cost of parsing and answering a small request. */
 export const requestSteps = 200
@@ -14,53 +15,128 @@ export const parseSteps = (bytes: number): number => bytes / 4
 /** The CPU steps in a time slice. Once they are used up, all clients of the port wait for the next event-loop turn. */
 const sliceSteps = 50_000
 
+/** On a slow or busy machine, a slice ends sooner, after this time. The clock is read a few times per slice. */
+export const sliceMillis = 10
+const stepsPerClockRead = sliceSteps / 16
+
 type Waiters = Array<() => void>
 
 /** Work that waits for a time slice resumes in FIFO order, except that bulk work yields to other work. */
 export class Pacer {
-  readonly #takeTurn: TakeTurn
+  static readonly make = Effect.zipWith(
+    FairScheduler.make,
+    Clock.Clock,
+    (takeTurn, clock) => new Pacer(takeTurn, () => monotonicMillis(clock))
+  )
+
+  readonly #takeTurn: FairScheduler.TakeTurn
+  readonly #now: (() => number) | undefined
   readonly #waiting: Waiters = []
   readonly #waitingBulk: Waiters = []
+  #slice = 0
   #spent = 0
+  #spentAtClockRead = 0
+  #endsAtMillis = Infinity
   #isScheduled = false
 
-  constructor(takeTurn: TakeTurn) {
+  constructor(takeTurn: FairScheduler.TakeTurn, now?: () => number) {
     this.#takeTurn = takeTurn
+    this.#now = now
+  }
+
+  /** The number of the current time slice. */
+  get slice(): number {
+    return this.#slice
+  }
+
+  get isExhausted(): boolean {
+    return this.#spent >= sliceSteps
   }
 
   /** Waits until the current time slice has CPU budget left. */
-  readonly admit: Effect.Effect<void> = this.#waitIn(this.#waiting)
+  readonly admit: Effect.Effect<void> = Effect.suspend(() => this.isExhausted ? this.nextSlice(false) : Effect.void)
 
   /** Like `admit`, but with a lower priority. Each time slice resumes at least one such waiter, so none can starve. */
-  readonly admitBulk: Effect.Effect<void> = this.#waitIn(this.#waitingBulk)
+  readonly admitBulk: Effect.Effect<void> = Effect.suspend(() => this.isExhausted ? this.nextSlice(true) : Effect.void)
+
+  nextSlice(isBulk: boolean): Effect.Effect<void> {
+    return Effect.callback((resume) => this.enqueue(isBulk, () => resume(Effect.void)))
+  }
+
+  /** Calls `resume` in a later time slice. */
+  enqueue(isBulk: boolean, resume: () => void): void {
+    const waiters = isBulk ? this.#waitingBulk : this.#waiting
+    waiters.push(resume)
+    this.#schedule()
+  }
 
   charge(steps: number): void {
     this.#spent += steps
-  }
-
-  #waitIn(waiters: Waiters): Effect.Effect<void> {
-    return Effect.suspend(() =>
-      this.#spent < sliceSteps ? Effect.void : Effect.callback((resume) => {
-        waiters.push(() => resume(Effect.void))
-        this.#schedule()
-      })
-    )
+    if (this.#now === undefined || this.#spent < this.#spentAtClockRead + stepsPerClockRead) return
+    const now = this.#now()
+    this.#spentAtClockRead = this.#spent
+    this.#endsAtMillis = Math.min(this.#endsAtMillis, now + sliceMillis)
+    if (now >= this.#endsAtMillis) this.#spent += sliceSteps
   }
 
   #schedule(): void {
     if (this.#isScheduled || this.#waiting.length + this.#waitingBulk.length === 0) return
     this.#isScheduled = true
     this.#takeTurn(() => {
-      this.#spent = 0
-      this.#resume(this.#waiting)
-      this.#waitingBulk.shift()?.()
-      this.#resume(this.#waitingBulk)
+      this.#slice += 1
+      this.#spent = this.#spentAtClockRead = 0
+      this.#endsAtMillis = Infinity
+      // Work that waits again belongs to the next slice.
+      const bulkCount = this.#waitingBulk.length
+      this.#resume(this.#waiting, this.#waiting.length)
+      if (bulkCount > 0) this.#waitingBulk.shift()!()
+      this.#resume(this.#waitingBulk, bulkCount - 1)
       this.#isScheduled = false
       this.#schedule()
     })
   }
 
-  #resume(waiters: Waiters): void {
-    while (waiters.length > 0 && this.#spent < sliceSteps) waiters.shift()!()
+  #resume(waiters: Waiters, count: number): void {
+    for (let left = count; left > 0 && !this.isExhausted; left--) waiters.shift()!()
+  }
+}
+
+/** The cost of starting a request of a stream, whose messages carry many. */
+const streamRequestSteps = 50
+
+/** A stream that starts more requests in one slice counts as bulk work. */
+const lightRequestsMax = 16
+
+/**
+ * One stream's use of the time slices. Reading slows down but never stops, because the renewals of a client can
+ * overtake its backlog only in the admission queue.
+ */
+export class StreamPace {
+  readonly #pacer: Pacer
+  #slice = 0
+  #started = 0
+
+  constructor(pacer: Pacer) {
+    this.#pacer = pacer
+  }
+
+  /** Whether the stream, which may start `share` requests per slice, must wait for the next slice. */
+  mustWait(share: number): boolean {
+    return this.#pacer.isExhausted || this.#startedInSlice >= share
+  }
+
+  /** `count` is the approximate number of requests that the stream is about to start. */
+  wait(count: number): Effect.Effect<void> {
+    return this.#pacer.nextSlice(this.#startedInSlice + count > lightRequestsMax)
+  }
+
+  charge(count: number): void {
+    this.#started = this.#startedInSlice + count
+    this.#slice = this.#pacer.slice
+    this.#pacer.charge(count * streamRequestSteps)
+  }
+
+  get #startedInSlice(): number {
+    return this.#slice === this.#pacer.slice ? this.#started : 0
   }
 }

@@ -10,7 +10,7 @@ import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Group, Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
 import * as FairScheduler from "../../src/net/FairScheduler.ts"
-import { Intake } from "../../src/net/Intake.ts"
+import { Pacer } from "../../src/ports/CpuPacer.ts"
 import { batchDecoder } from "../../src/ports/rpc/BatchSchema.ts"
 import type { StartBatch } from "../../src/ports/rpc/ClientStreams.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
@@ -42,8 +42,8 @@ const socketOf = (pace: Pace) =>
 /** A connection whose `effect/rpc` parser returns `requests` for every chunk. */
 const rpcConnection = (pace: Pace, requests: ReadonlyArray<unknown> = []) => {
   const serialization = { makeUnsafe: () => ({ encode: () => undefined, decode: () => requests }) } as never
-  const intake = new Intake(pace.takeTurn, () => 0)
-  return new RpcConnection(socketOf(pace), { limits, serialization, traffic: makeTraffic(), intake })
+  const pacer = new Pacer(pace.takeTurn)
+  return new RpcConnection(socketOf(pace), { limits, serialization, traffic: makeTraffic(), pacer })
 }
 
 const ping = (id: number): Operation => ({ _tag: "Ping", id })

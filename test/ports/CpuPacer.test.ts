@@ -1,7 +1,7 @@
 /** The order in which a pacer resumes waiting work. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Pacer } from "../../src/ports/CpuPacer.ts"
+import { Pacer, sliceMillis, StreamPace } from "../../src/ports/CpuPacer.ts"
 
 /** Queues the work behind an exhausted time slice, and returns the names that ran in each later one. */
 const timeSlicesOf = (names: ReadonlyArray<string>, steps: number): ReadonlyArray<ReadonlyArray<string>> => {
@@ -32,4 +32,27 @@ it("When other work uses up every time slice, a pacer still resumes one bulk wai
     timeSlicesOf(["bulk 1", "bulk 2", "a", "b", "c"], Infinity),
     [["a", "bulk 1"], ["b", "bulk 2"], ["c"]]
   )
+})
+
+it("On a slow machine, a burst from many streams is read in short slices, and a single request precedes it", () => {
+  const turns: Array<() => void> = []
+  const started: Array<string> = []
+  let now = 0
+  const pacer = new Pacer((resume) => turns.push(resume), () => now)
+  const send = (name: string, count: number) => {
+    const pace = new StreamPace(pacer)
+    Effect.runFork(Effect.map(pace.mustWait(256) ? pace.wait(count) : Effect.void, () => {
+      now += sliceMillis * count / 160
+      pace.charge(count)
+      started.push(name)
+    }))
+  }
+  for (const name of "abcdefgh") send(name, 100)
+  send("single", 1)
+  const slices = [started.splice(0).join()]
+  for (const turn of turns) {
+    turn()
+    slices.push(started.splice(0).join())
+  }
+  assert.deepStrictEqual(slices, ["a,b,c", "single,d,e,f", "g,h"])
 })

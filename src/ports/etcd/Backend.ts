@@ -8,6 +8,7 @@ import type { NotAllowed } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
+import type { Budget } from "../../net/Budget.ts"
 import { FifoSemaphore } from "../../net/FifoSemaphore.ts"
 import type { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../server/access/Caller.ts"
@@ -26,12 +27,17 @@ export interface Backend {
   readonly limits: Limits
   readonly random: SecureRandom.SecureRandom["Service"]
   /** These limit the requests in progress that cover many keys, because a batch is evaluated without yielding. */
-  readonly scans: Readonly<Record<"oneKey" | "largeRange" | "manyKeys", FifoSemaphore>>
+  readonly scans: Readonly<Record<"soleOneKey" | "oneKey" | "largeRange" | "manyKeys", FifoSemaphore>>
 }
 
 export const makeBackend = (services: Omit<Backend, "scans">): Backend => ({
   ...services,
-  scans: { oneKey: new FifoSemaphore(128), largeRange: new FifoSemaphore(16), manyKeys: new FifoSemaphore(2) }
+  scans: {
+    soleOneKey: new FifoSemaphore(128),
+    oneKey: new FifoSemaphore(128),
+    largeRange: new FifoSemaphore(16),
+    manyKeys: new FifoSemaphore(2)
+  }
 })
 
 /** The client that made a gRPC call, with the call's metadata. */
@@ -44,6 +50,8 @@ export interface Client {
   readonly isEncrypted: boolean
   /** Gives the call's connection one place in the queue for `scans.manyKeys`. Absent if there is no connection. */
   readonly scanSlot?: FifoSemaphore
+  /** Lets one scan of the connection use `scans.soleOneKey`, and so pass the bursts of other connections. */
+  readonly soleScan?: Budget
   /** Reserves a watch slot. Returns a function that releases the slot, or null if the watch limit is reached. */
   readonly reserveWatch: () => (() => void) | null
   /** Counts and logs a rejection that does not end the call. */

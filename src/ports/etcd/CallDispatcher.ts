@@ -84,7 +84,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
   const methods = yield* makeMethods(status, (effect) => void run(effect))
   const nodeBudgets = makeBudgets()
   const dispatcherFor = (connection: Connection): Dispatch => {
-    const [own, scanSlot] = [makeBudgets(nodeBudgets), new FifoSemaphore(1)]
+    const [own, scanSlots] = [makeBudgets(nodeBudgets), { scanSlot: new FifoSemaphore(1), soleScan: new Budget(1) }]
     const { caller: { flow }, identity } = connection
     return (stream, headers) => {
       const path = headers[":path"] ?? ""
@@ -98,7 +98,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
         label: labelOf(headers["user-agent"], identity.from, limits.labelBytesMax),
         timeoutMillis: timeoutIn(headers["grpc-timeout"]),
         isEncrypted: identity.isEncrypted,
-        scanSlot,
+        ...scanSlots,
         reserveWatch: () => {
           pacer.charge(watchSteps)
           return reserve(own.watches)

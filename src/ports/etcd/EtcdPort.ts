@@ -5,8 +5,8 @@
 import { Effect, FiberSet, Layer } from "effect"
 import { createServer, type Http2Server, type Http2Session, type ServerHttp2Stream } from "node:http2"
 import type { Socket } from "node:net"
+import { Budget } from "../../net/Budget.ts"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
-import * as FairScheduler from "../../net/FairScheduler.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
 import { Flow } from "../../node/admission/Flow.ts"
 import { callerOf } from "../../server/access/Caller.ts"
@@ -15,7 +15,7 @@ import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { Pacer } from "../CpuPacer.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import * as CallDispatcher from "./CallDispatcher.ts"
-import { PacedSocket } from "./grpc/PacedSocket.ts"
+import { PacedSocket, readAheadBytesMax } from "./grpc/PacedSocket.ts"
 
 export const layer = (options: ListenerSetup.PortOptions) =>
   Layer.effectDiscard(Effect.gen(function*() {
@@ -31,11 +31,13 @@ export const layer = (options: ListenerSetup.PortOptions) =>
 /** The cost of starting an HTTP/2 session. */
 const connectionSteps = 2_000
 
+const renewalPath = "/etcdserverpb.Lease/LeaseKeepAlive"
+
 const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: ConnectionLimiter) {
   const traffic = yield* Traffic
   const registry = yield* CurrentClientRegistry
   const run = yield* FiberSet.makeRuntime()
-  const pacer = new Pacer(yield* FairScheduler.make)
+  const [pacer, readAhead] = [yield* Pacer.make, new Budget(32 * readAheadBytesMax)]
   const { dispatcherFor, logRejection } = yield* CallDispatcher.make(pacer)
   const [startSession] = server.listeners("connection")
   const rejectHttp = (socket: Socket) =>
@@ -49,11 +51,15 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
     const dispatch = dispatcherFor(connection)
     const registration = registry?.add("etcd", connection)
     socket.once("close", () => registration?.close())
+    const paced = new PacedSocket(socket, readAhead)
     server.once("session", (session) => {
+      // Flow control must not hold a renewal back at the client.
+      session.setLocalWindowSize(readAheadBytesMax)
       session.on("stream", (stream: ServerHttp2Stream, headers) => {
         stream.on("error", () => {})
         // The client may have canceled the call before this event was emitted.
         if (stream.destroyed || stream.closed) return
+        if (headers[":path"] === renewalPath) stream.once("close", paced.input.prioritize(stream.id!))
         if (headers["content-type"]?.startsWith("application/grpc")) return dispatch(stream, headers)
         rejectHttp(socket)
         stream.respond({ ":status": 415, "content-type": "application/json" })
@@ -61,7 +67,6 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
       })
       run(limiter.idle.during(socket, firstCall(session)))
     })
-    const paced = new PacedSocket(socket)
     startSession!.call(server, paced)
     run(paced.forwardInput(pacer))
   }

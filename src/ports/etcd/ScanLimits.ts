@@ -11,7 +11,7 @@ const partsMax = 8
 /** Runs `evaluation` once the node has capacity for the scans of the transaction. */
 export const withScanLimits = <A, E>(
   { node, scans }: Backend,
-  { scanSlot }: Client,
+  { scanSlot, soleScan }: Client,
   { compare, failure, success }: KeyTxn,
   evaluation: Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
@@ -23,11 +23,14 @@ export const withScanLimits = <A, E>(
   }
   if (ranged.length === 0) return evaluation
   // The lock recipes scan a queue for one key. The size is checked after the wait, during which the queue may grow.
-  return scans.oneKey.withPermit(
-    Effect.suspend(() =>
-      node.freshness.staleness === null && ranged.every(({ range }) => node.isSmallRange(range.start, range.end!))
-        ? evaluation
-        : scans.largeRange.withPermit(evaluation)
-    )
+  const scan = Effect.suspend(() =>
+    node.freshness.staleness === null && ranged.every(({ range }) => node.isSmallRange(range.start, range.end!))
+      ? evaluation
+      : scans.largeRange.withPermit(evaluation)
+  )
+  return Effect.acquireUseRelease(
+    Effect.sync(() => soleScan?.take(1) === true),
+    (isSole) => (isSole ? scans.soleOneKey : scans.oneKey).withPermit(scan),
+    (isSole) => Effect.sync(() => isSole && soleScan?.release())
   )
 }

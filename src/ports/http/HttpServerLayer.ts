@@ -88,7 +88,7 @@ const makeServer = (keepAliveMillis: number): Server => {
 
 /** Accepts connections, and passes each one to the Node.js HTTP parser only after TLS detection. */
 const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: ConnectionLimiter, served: Set<Socket>) {
-  const pipelining = new Pipelining(server, yield* FairScheduler.make)
+  const pipelining = new Pipelining(server, yield* FairScheduler.make, yield* FairScheduler.make)
   const trackBuffers = SocketBuffers.makeTracker(server, yield* CurrentClientMemory, pipelining)
   const [parse, ...others] = server.listeners("connection")
   if (parse === undefined) throw new Error("broken invariant: a node:http server has a connection listener")

@@ -2,23 +2,47 @@
  * Throttles HTTP pipelining. Node parses all pipelined requests in its buffer at once, which can be thousands, and
  * fails each one separately when the connection breaks. One client could thus delay heartbeats and cause an election.
  *
- * The parser is therefore fed one request at a time, yielding to other clients in between. Clients that do not pipeline
- * are unaffected.
+ * The parser is therefore fed one request at a time, yielding to other clients in between. A burst on many connections
+ * would have the same effect, so lock requests are also charged to a `Pacer`, in which new work is bulk work.
  */
 import { Buffer } from "node:buffer"
 import type { IncomingMessage, Server, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import type { TakeTurn } from "../../net/FairScheduler.ts"
+import { Pacer } from "../CpuPacer.ts"
 
 /** The maximum number of requests queued behind the current response. Further requests are left unread. */
 const queuedMax = 32
 
+/** The cost of an HTTP request and its response. */
+const httpRequestSteps = 1_500
+
+/** Probes and WebSocket upgrades are not paced. */
+const pacedRequest = /^(?:POST \/v1\/|GET \/v1\/lock)/
+const keepsOrFreesLock = /^POST \S*\/(?:renew|renew-many|release|end|free)[ ?]/
+
+/** How many connections may be accepted between two time slices. */
+const acceptsPerSliceMax = 64
+
 export class Pipelining {
   readonly #pipelines = new WeakMap<Socket, Pipeline>()
   readonly #takeTurn: TakeTurn
+  readonly #pacer: Pacer
+  #hasAccepted = false
 
-  constructor(server: Server, takeTurn: TakeTurn) {
+  /** Pipelines and time slices have separate schedulers, so that neither waits for the other. */
+  constructor(server: Server, takeTurn: TakeTurn, takeSlice: TakeTurn) {
     this.#takeTurn = takeTurn
+    // Node.js accepts one connection per iteration of the event loop. With a slice in each iteration, probes and
+    // renewals would wait in the kernel's accept queue for as long as the burst lasts.
+    const afterAccepts = (resume: () => void, left = acceptsPerSliceMax): void =>
+      takeSlice(() => {
+        const mayHaveMore = this.#hasAccepted && left > 0
+        this.#hasAccepted = false
+        return mayHaveMore ? afterAccepts(resume, left - 1) : resume()
+      })
+    this.#pacer = new Pacer(afterAccepts)
+    server.on("connection", () => this.#hasAccepted = true)
     // An upgraded connection no longer has an HTTP parser.
     server.on("upgrade", ({ socket }: IncomingMessage) => {
       this.#pipelines.get(socket)?.detach()
@@ -41,7 +65,7 @@ export class Pipelining {
   serve(socket: Socket): void {
     const [parse] = socket.listeners("data")
     if (parse === undefined) throw new Error("broken invariant: a node:http server has a data listener")
-    this.#pipelines.set(socket, new Pipeline(socket, parse as (bytes: Buffer) => void, this.#takeTurn))
+    this.#pipelines.set(socket, new Pipeline(socket, parse as (bytes: Buffer) => void, this.#takeTurn, this.#pacer))
   }
 }
 
@@ -50,12 +74,16 @@ class Pipeline {
   readonly #socket: Socket
   readonly #parse: (bytes: Buffer) => void
   readonly #takeTurn: TakeTurn
+  readonly #pacer: Pacer
   readonly #responses = new Set<ServerResponse>()
   /** Whether reading is paused until the scheduler resumes this connection or its response queue shrinks. */
   #isHeld = false
+  /** Whether the next input has already been charged to the pacer. */
+  #isCharged = false
   #isDetached = false
 
-  constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn) {
+  constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn, pacer: Pacer) {
+    this.#pacer = pacer
     this.#socket = socket
     this.#parse = parse
     this.#takeTurn = takeTurn
@@ -89,7 +117,8 @@ class Pipeline {
 
   readonly #onData = (bytes: Buffer): void => {
     // Reading a request body also resumes the socket.
-    if (this.#isHeld) return this.#putBack(bytes)
+    if (this.#isHeld || !(this.#isCharged || this.#admit(bytes))) return this.#putBack(bytes)
+    this.#isCharged = false
     const length = firstRequestLength(bytes)
     this.#parse(bytes.subarray(0, length))
     if (this.#socket.destroyed || this.#isDetached) return
@@ -103,19 +132,39 @@ class Pipeline {
     this.#putBack(bytes.subarray(length))
   }
 
+  /** Returns whether the input may be parsed now. If not, holds the connection until a later time slice. */
+  #admit(bytes: Buffer): boolean {
+    const line = bytes.toString("latin1", 0, Math.max(0, bytes.indexOf(carriageReturn)))
+    if (!pacedRequest.test(line)) return true
+    if (!this.#pacer.isExhausted) {
+      this.#pacer.charge(httpRequestSteps)
+      return true
+    }
+    this.#isHeld = true
+    this.#pacer.enqueue(!keepsOrFreesLock.test(line), () => {
+      this.#pacer.charge(httpRequestSteps)
+      this.#isCharged = true
+      this.#resume()
+    })
+    return false
+  }
+
   #putBack(bytes: Buffer): void {
     this.#socket.pause()
     if (bytes.length > 0) this.#socket.unshift(bytes)
   }
 
   #resumeInTurn(): void {
-    this.#takeTurn(() => {
-      this.#isHeld = false
-      this.#socket.resume()
-    })
+    this.#takeTurn(() => this.#resume())
+  }
+
+  #resume(): void {
+    this.#isHeld = false
+    this.#socket.resume()
   }
 }
 
+const carriageReturn = 13
 const headEnd = Buffer.from("\r\n\r\n")
 
 /** Returns how many bytes to parse next: up to the end of the first header block if there are several, else all. */

@@ -7,7 +7,6 @@ import { Limits } from "../../api/Limits.ts"
 import { Budget } from "../../net/Budget.ts"
 import { ClientMemory } from "../../net/ClientMemory.ts"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
-import * as FairScheduler from "../../net/FairScheduler.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { identityOf, plainHost } from "../../net/TlsIdentity.ts"
 import { Flow } from "../../node/admission/Flow.ts"
@@ -58,7 +57,7 @@ const makeShared = Effect.gen(function*() {
     commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
     scripts: new ScriptCache(),
     failover: new Failover(yield* LocalNode),
-    pacer: new Pacer(yield* FairScheduler.make),
+    pacer: yield* Pacer.make,
     memory: new ClientMemory(clientBytesMax, "largest"),
     batched: new Budget(batchedCommandsMax),
     flush: (yield* DevControl) === null ? null : yield* makeFlush,

@@ -13,11 +13,11 @@ import { BoundedWriter } from "../../net/BoundedWriter.ts"
 import { type ClientMemory, ConnectionBuffers } from "../../net/ClientMemory.ts"
 import { closeGracefully } from "../../net/ConnectionLimiter.ts"
 import type { FramingError } from "../../net/Framing.ts"
-import type { Intake, Pace } from "../../net/Intake.ts"
 import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
 import { Flow } from "../../node/admission/Flow.ts"
 import { type Caller, callerOf, type Credential, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import type { Traffic } from "../../server/metrics/TrafficCounters.ts"
+import { type Pacer, StreamPace } from "../CpuPacer.ts"
 import type { CheckedGroup } from "./BatchSchema.ts"
 import type { ClientStreams, StartBatch } from "./ClientStreams.ts"
 
@@ -37,7 +37,7 @@ export interface RpcConnectionOptions {
   readonly memory?: ClientMemory | null
   readonly serialization: RpcSerialization.RpcSerialization["Service"]
   readonly traffic: Traffic
-  readonly intake: Intake
+  readonly pacer: Pacer
 }
 
 /** The frame size limit. It far exceeds any valid request, but keeps many clients together from exhausting memory. */
@@ -54,7 +54,7 @@ export class RpcConnection {
   readonly #options: RpcConnectionOptions
   readonly #identity: TlsIdentity
   readonly #flow = new Flow({ resends: true })
-  readonly #pace: Pace
+  readonly #pace: StreamPace
   #lazyParser: RpcSerialization.Parser | null = null
   #credential: Credential | null = null
   #isUnauthorized = false
@@ -68,7 +68,7 @@ export class RpcConnection {
     this.#net = net
     this.#writer = new BoundedWriter(net, options.limits.unreadBytesMax)
     this.#options = options
-    this.#pace = options.intake.connect()
+    this.#pace = new StreamPace(options.pacer)
     this.#identity = identityOf(net)
     this.#buffers = options.memory ? new ConnectionBuffers(options.memory, net, () => this.#writer.unreadBytes) : null
   }

@@ -10,11 +10,11 @@ import * as Wire from "../../api/rpc/Wire.ts"
 import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import { FrameReader } from "../../net/Framing.ts"
-import { Intake } from "../../net/Intake.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { failWhenDenied, Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, credentialIn, noCredentials } from "../../server/access/Caller.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
+import { Pacer } from "../CpuPacer.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import { ClientStreams } from "./ClientStreams.ts"
 import * as HttpHint from "./HttpHint.ts"
@@ -90,7 +90,7 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
       dropsAbandoned: true,
       detectionMillisMax: handshakeMillisMax
     }),
-    intake: yield* Intake.make,
+    pacer: yield* Pacer.make,
     disconnects: yield* Queue.make<number>(),
     nextId: 0
   }

@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { TestClock } from "effect/testing"
+import { Budget } from "../../../src/net/Budget.ts"
 import type { Staleness } from "../../../src/node/Freshness.ts"
 import { makeBackend } from "../../../src/ports/etcd/Backend.ts"
 import { toKeyTxn } from "../../../src/ports/etcd/KvRequestTranslation.ts"
@@ -49,6 +50,18 @@ describe("The scan limits of the etcd port", () => {
       const { burst, enqueue } = yield* setUp
       for (let at = 0; at < 30; at++) yield* enqueue(`job/${at}`)
       assert.strictEqual(yield* burst(), 16)
+    }).pipe(Effect.provide(memoryCluster)))
+
+  it.effect("the transactions of a quiet connection pass the burst of another", () =>
+    Effect.gen(function*() {
+      const { context, lease } = yield* memoryPort
+      const request = toKeyTxn(context, client, enqueueRequest("job", yield* lease))
+      const onNewConnection = (evaluation: Effect.Effect<void>) =>
+        withScanLimits(context, { ...client, soleScan: new Budget(1) }, request, evaluation)
+      yield* Effect.replicateEffect(Effect.forkChild(onNewConnection(Effect.never), { startImmediately: true }), 300)
+      const quiet = yield* Effect.forkChild(Effect.replicateEffect(onNewConnection(Effect.void), 3))
+      yield* TestClock.adjust(1)
+      assert.isDefined(quiet.pollUnsafe())
     }).pipe(Effect.provide(memoryCluster)))
 
   it.effect("a burst at a node that is behind is admitted 16 at a time", () =>

@@ -2,14 +2,16 @@
  * Passes a socket's input to Node's HTTP/2 server in small slices. Given the socket itself, the server would parse
  * everything that has arrived on all connections before any timer could run, so a burst would delay heartbeats.
  */
-import { Effect, Latch, Stream } from "effect"
+import { Effect, Latch } from "effect"
 import type { Socket } from "node:net"
 import { Duplex } from "node:stream"
+import { Budget } from "../../../net/Budget.ts"
 import { readSocket } from "../../../net/SocketReader.ts"
 import { type Pacer, requestSteps } from "../../CpuPacer.ts"
+import { InputQueue, sliceBytes } from "./InputQueue.ts"
 
-/** A read of at most one slice has priority, so that a lease renewal does not wait behind busy connections. */
-const sliceBytes = 512
+/** How far a connection with an urgent stream is read ahead of the parser. This covers its limit of open calls. */
+export const readAheadBytesMax = 1024 * 1024
 
 /** With header compression, a complete call can be as small as about 40 bytes. */
 const stepsPerByte = requestSteps / 40
@@ -18,37 +20,55 @@ const stepsPerByte = requestSteps / 40
 const closeSteps = 2_000
 
 export class PacedSocket extends Duplex {
+  readonly input = new InputQueue()
   readonly #socket: Socket
+  readonly #buffered: Budget
   /** Closed while the server has stopped reading, which happens when the client does not read its responses. */
   readonly #hasDemand = Latch.makeUnsafe(true)
 
-  constructor(socket: Socket) {
+  /** `readAhead` limits the buffered input of all connections. */
+  constructor(socket: Socket, readAhead?: Budget) {
     super({ readableHighWaterMark: 1 })
     this.#socket = socket
+    this.#buffered = new Budget(readAheadBytesMax, readAhead)
   }
 
   /** Forwards the socket's input until the connection ends, and then closes this stream. */
   forwardInput(pacer: Pacer): Effect.Effect<void> {
-    const forward = (chunk: Uint8Array) => {
-      const admit = Effect.andThen(this.#hasDemand.await, chunk.length <= sliceBytes ? pacer.admit : pacer.admitBulk)
-      const forwardSlice = (slice: Uint8Array) =>
-        Effect.map(admit, () => {
-          pacer.charge(slice.length * stepsPerByte)
-          if (!this.destroyed && !this.push(slice)) this.#hasDemand.closeUnsafe()
-        })
-      return Effect.forEach(slicesOf(chunk), forwardSlice, { discard: true })
-    }
     // Closing cancels the open calls. The last ones get their turn first, because a client may unlock and then exit.
     const close = Effect.map(Effect.andThen(Effect.yieldNow, pacer.admit), () => {
       pacer.charge(closeSteps)
+      this.#buffered.release()
       this.destroy()
     })
-    return Stream.fromPull(readSocket(this.#socket)).pipe(
-      Stream.runForEach(forward),
-      Effect.scoped,
-      Effect.ignore,
-      Effect.andThen(close)
-    )
+    return this.#forward(pacer).pipe(Effect.scoped, Effect.ignore, Effect.andThen(close))
+  }
+
+  readonly #forward = Effect.fnUntraced(function*(this: PacedSocket, pacer: Pacer) {
+    const read = Effect.map(yield* readSocket(this.#socket), (chunks) => {
+      for (const chunk of chunks) {
+        this.input.add(chunk)
+        this.#buffered.retain(chunk.length)
+      }
+    })
+    while (true) {
+      yield* read
+      // A read of at most one slice has priority, so that a quiet connection does not wait behind busy ones.
+      for (let isBulk = false; !this.input.isEmpty;) {
+        isBulk ||= this.#buffered.used > sliceBytes
+        yield* this.#hasDemand.await
+        yield* isBulk ? pacer.admitBulk : pacer.admit
+        if (this.#mayReadAhead) yield* Effect.ignore(read)
+        const slice = this.input.take()
+        this.#buffered.release(slice.length)
+        pacer.charge(slice.length * stepsPerByte)
+        if (!this.destroyed && !this.push(slice)) this.#hasDemand.closeUnsafe()
+      }
+    }
+  })
+
+  get #mayReadAhead(): boolean {
+    return this.input.hasUrgentStreams && this.#socket.readableLength > 0 && this.#buffered.available > 0
   }
 
   override _read(): void {
@@ -70,9 +90,3 @@ export class PacedSocket extends Duplex {
     callback(error)
   }
 }
-
-const slicesOf = (chunk: Uint8Array): ReadonlyArray<Uint8Array> =>
-  Array.from(
-    { length: Math.ceil(chunk.length / sliceBytes) },
-    (_, at) => chunk.subarray(at * sliceBytes, (at + 1) * sliceBytes)
-  )

@@ -7,7 +7,6 @@ import { Limits } from "../../../api/Limits.ts"
 import { lossesPerRequestMax } from "../../../api/LossReport.ts"
 import { Forbidden, InvalidRequest, type NotAllowed, Overloaded, Unauthenticated } from "../../../api/Problems.ts"
 import type { Problem } from "../../../api/rpc/StreamProtocol.ts"
-import { Intake, type Pace } from "../../../net/Intake.ts"
 import { Flow } from "../../../node/admission/Flow.ts"
 import { denialDelayMillis, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, credentialIn, withCredential } from "../../../server/access/Caller.ts"
@@ -16,6 +15,7 @@ import { stopped } from "../../../server/locks/Drain.ts"
 import { countStreamResponse, Traffic } from "../../../server/metrics/TrafficCounters.ts"
 import { type ClientStream, type StreamObserver, waitingMax } from "../../../server/streams/ClientStream.ts"
 import * as StreamSet from "../../../server/streams/StreamSet.ts"
+import { Pacer, StreamPace } from "../../CpuPacer.ts"
 import * as IdleMonitor from "./IdleMonitor.ts"
 import * as NodeEvents from "./NodeEvents.ts"
 import {
@@ -86,7 +86,7 @@ const makeShared = Effect.gen(function*() {
     // Built on first use, so that a node without streaming clients does not keep the Schemas.
     decoder: yield* Effect.cached(Effect.sync(() => messageDecoder(limits))),
     idle: yield* IdleMonitor.make,
-    intake: yield* Intake.make,
+    pacer: yield* Pacer.make,
     fork: yield* FiberSet.makeRuntime()
   }
 })
@@ -154,14 +154,14 @@ class RequestHandler {
   readonly #stream: ClientStream<string>
   readonly #caller: Caller
   readonly #decode: Decode
-  readonly #pace: Pace
+  readonly #pace: StreamPace
 
   constructor(shared: Shared, decode: Decode, stream: ClientStream<string>, caller: Caller) {
     this.#shared = shared
     this.#decode = decode
     this.#stream = stream
     this.#caller = caller
-    this.#pace = shared.intake.connect()
+    this.#pace = new StreamPace(shared.pacer)
   }
 
   receive(message: string | Uint8Array): Effect.Effect<void, InvalidRequest> {
