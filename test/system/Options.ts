@@ -21,7 +21,7 @@ export const suites = {
   package: { node: text },
   power: { cuts: text, seed: text },
   quota: { minutes: text, heap: text },
-  random: { client: text, transport: text, seed: text, seeds: text, seconds: text, nodes: text },
+  random: { client: text, transport: text, seed: text, seeds: text, seconds: text, nodes: text, "tiny-window": toggle },
   recipes: {},
   redis: { sequences: text, seed: text, newest: toggle },
   release: {},

@@ -7,7 +7,7 @@ import { IntrusiveList, type Linked } from "../../data/IntrusiveList.ts"
 import { type Pending, valueBytesOf } from "../requests/PendingRequests.ts"
 import { FairQueue, type Item } from "./FairQueue.ts"
 import type { Flow, Sender } from "./Flow.ts"
-import { acquireIn, orderKeyOf, type Priority } from "./Priority.ts"
+import { acquireIn, orderKeyOf, type Priority, weightOf } from "./Priority.ts"
 
 export interface QueuedRequest {
   readonly pending: Pending
@@ -27,6 +27,7 @@ class Place implements Item<Place>, Due {
   request: QueuedRequest
   readonly flow: Flow
   readonly priority: Priority
+  readonly weight: number
   readonly order: number
   readonly key: string | undefined
   readonly link: Link = { place: this, older: undefined, newer: undefined }
@@ -40,6 +41,7 @@ class Place implements Item<Place>, Due {
     this.request = request
     this.flow = request.flow
     this.priority = request.priority
+    this.weight = weightOf(request.pending.operation)
     this.key = key
     this.order = order
   }

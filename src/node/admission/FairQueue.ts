@@ -9,13 +9,14 @@ import { type Priority, shares } from "./Priority.ts"
 export interface Item<T> extends Linked<T> {
   readonly flow: Flow
   readonly priority: Priority
+  readonly weight: number
 }
 
 /** The items of one flow at one priority, oldest first. */
 class Lane<T extends Item<T>> extends IntrusiveList<T> implements Linked<Lane<T>> {
   older: Lane<T> | undefined = undefined
   newer: Lane<T> | undefined = undefined
-  hasHadTurn = false
+  isBacklogged = false
 }
 
 /**
@@ -38,7 +39,8 @@ class Level<T extends Item<T>> {
     let lane = this.lanes.get(item.flow)
     if (lane === undefined) {
       this.lanes.set(item.flow, lane = new Lane())
-      this.#new.add(lane)
+      lane.isBacklogged = item.weight > 1
+      this.#listOf(lane).add(lane)
     }
     lane.add(item)
   }
@@ -53,16 +55,16 @@ class Level<T extends Item<T>> {
 
   takeTurn(): Lane<T> {
     const lane = (this.#prefersNew ? this.#new.first : undefined) ?? this.#backlogged.first ?? this.#new.first!
-    this.#prefersNew = lane.hasHadTurn
+    this.#prefersNew = lane.isBacklogged
     this.#listOf(lane).remove(lane)
-    lane.hasHadTurn = true
+    lane.isBacklogged = true
     this.#backlogged.add(lane)
-    this.credit -= 1
+    this.credit -= lane.first!.weight
     return lane
   }
 
-  #listOf({ hasHadTurn }: Lane<T>): IntrusiveList<Lane<T>> {
-    return hasHadTurn ? this.#backlogged : this.#new
+  #listOf({ isBacklogged }: Lane<T>): IntrusiveList<Lane<T>> {
+    return isBacklogged ? this.#backlogged : this.#new
   }
 }
 

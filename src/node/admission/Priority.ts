@@ -47,6 +47,10 @@ export const priorityOf = (operation: Operation): Exclude<Priority, "resumption"
 export const acquireIn = (operation: Operation): Acquire | undefined =>
   "command" in operation && operation.command._tag === "Acquire" ? operation.command : undefined
 
+/** The number of requests that an operation counts as. One operation can carry a whole Redis pipeline. */
+export const weightOf = (operation: Operation): number =>
+  "command" in operation && operation.command._tag === "TransactBatch" ? operation.command.steps.length : 1
+
 export const isNewWork = (priority: Priority | null): boolean =>
   priority === "acquire" || priority === "read" || priority === "open"
 

@@ -3,19 +3,21 @@
  * in progress until it has a reply or has joined a lock's queue.
  *
  * By Little's law, the cluster is busy with throughput × latency requests. The window has room for twice as many at the
- * *base* latency, which the disks and the network cause, plus its minimum size. It thus grows on a fast machine and
- * with slow commits, but not with the delay that a backlog causes. One request at a time is timed.
+ * *base* latency, which the disks and the network cause, plus some slack. It thus grows on a fast machine and with
+ * slow commits, but not with the delay that a backlog causes. One request at a time is timed.
  */
 import { Context } from "effect"
 import type { Pending } from "../requests/PendingRequests.ts"
+import { isRenewal } from "../requests/RenewalPace.ts"
+import { weightOf } from "./Priority.ts"
 
 export interface WindowSize {
-  readonly min: number
+  readonly initial: number
   readonly max: number
 }
 
-/** The minimum exceeds what the batchers hold back, so that the request that flushes them is admitted. */
-export const defaultWindowSize: WindowSize = { min: 256, max: 8_192 }
+/** The initial size exceeds what the batchers hold back, so that the request that flushes them is admitted. */
+export const defaultWindowSize: WindowSize = { initial: 256, max: 8_192 }
 
 /** Only tests override the size. */
 export const WindowSize = Context.Reference("node/admission/WindowSize", { defaultValue: () => defaultWindowSize })
@@ -31,6 +33,9 @@ export const periodMillis = 10_000
  * behind the requests of the other nodes.
  */
 const probesPerPeriod = 2
+
+/** The slack is the initial size, unless a node with a backlog needs longer than this for so many requests. */
+const slackMillis = 30
 
 interface Dependencies {
   readonly size: WindowSize
@@ -57,7 +62,7 @@ export class Window {
 
   constructor(deps: Dependencies) {
     this.#deps = deps
-    this.#limit = deps.size.min
+    this.#limit = deps.size.initial
   }
 
   get limit(): number {
@@ -78,20 +83,20 @@ export class Window {
       this.#timedSince = this.#deps.now()
       this.#peak = 0
     }
-    this.#inProgress += weightOf(pending)
+    this.#inProgress += weightOf(pending.operation)
     this.#peak = Math.max(this.#peak, this.#inProgress)
   }
 
   /** `isDecided` is false if the request has failed, or its caller has stopped waiting. */
   leave(pending: Pending, isDecided: boolean): void {
-    this.#inProgress -= weightOf(pending)
+    this.#inProgress -= weightOf(pending.operation)
     if (pending !== this.#timed) return
     this.#timed = null
-    if (isDecided) this.#resize("query" in pending.operation ? "query" : "command")
+    if (isDecided) this.#resize(pending)
   }
 
-  #resize(kind: "command" | "query"): void {
-    const { hasBacklog, now, replicatedTime, size: { max, min } } = this.#deps
+  #resize(timed: Pending): void {
+    const { hasBacklog, now, replicatedTime, size: { initial, max } } = this.#deps
     const latency = Math.max(1, now() - this.#timedSince)
     if (this.#probesLeft > 0) this.#probesLeft -= 1
     else this.#throughput = this.#peak / latency
@@ -101,12 +106,12 @@ export class Window {
       this.#baseMillis = { command: Infinity, query: Infinity }
       if (hasBacklog()) this.#probesLeft = probesPerPeriod
     }
+    const kind = "query" in timed.operation ? "query" : "command"
     const base = this.#baseMillis[kind] = Math.min(this.#baseMillis[kind], latency)
-    const limit = this.#probesLeft > 0 ? min / 16 : Math.min(max, min + 2 * this.#throughput * base)
-    this.#limit = Math.ceil(limit)
+    // A renewal may be slow only because its batch was not full.
+    const slack = hasBacklog() && !isRenewal(timed)
+      ? Math.min(initial, Math.max(initial / 4, this.#throughput * slackMillis))
+      : initial
+    this.#limit = Math.ceil(this.#probesLeft > 0 ? initial / 16 : Math.min(max, 2 * this.#throughput * base + slack))
   }
 }
-
-/** One request can carry a whole Redis pipeline. */
-const weightOf = ({ operation }: Pending): number =>
-  "command" in operation && operation.command._tag === "TransactBatch" ? operation.command.steps.length : 1

@@ -34,7 +34,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
     now,
     queueBytesMax: requestsMax * requestBytes,
     replicatedTime: () => 0,
-    size: { min: 1, max: 1 }
+    size: { initial: 1, max: 1 }
   })
   const inProgress: Array<Pending> = []
   const outcomes: Record<string, string> = {}

@@ -70,7 +70,7 @@ describe("Renewals", () => {
       offerRenewals(count - 1, count + 1)
       assert.deepStrictEqual(submitted, names(0, count))
       // The leader can hold a second batch.
-      assert.isBelow(2 * batchSizeMax, defaultWindowSize.min)
+      assert.isBelow(2 * batchSizeMax, defaultWindowSize.initial)
     }))
 
   it.effect("renewals that arrive no faster than the pacing rate are never delayed", () =>

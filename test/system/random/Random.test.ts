@@ -45,7 +45,7 @@ const run = (testbed: Testbed.Testbed, options: RandomRun.Options) =>
 
 const setUp = Effect.all({
   programs: Effect.forEach(selected, ({ program }) => program, { concurrency: 2 }),
-  testbed: Testbed.make(nodes),
+  testbed: Testbed.make(nodes, Options.isSet("tiny-window")),
   nextExtension: Effect.sync(makeExtensions)
 })
 

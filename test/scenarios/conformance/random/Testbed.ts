@@ -1,6 +1,7 @@
 /** The cluster that all random runs share, direct access to it, and the probes that measure its pauses. */
 import { Array, Effect, Schedule, Semaphore } from "effect"
 import assert from "node:assert/strict"
+import { fileURLToPath } from "node:url"
 import type { LockView } from "../../../../src/api/LockEndpoints.ts"
 import { loopback, make as makeNodes, settled } from "../../../support/Cluster.ts"
 import { longTimeouts } from "../../../support/TestCluster.ts"
@@ -12,8 +13,16 @@ export type Testbed = Effect.Success<ReturnType<typeof make>>
 
 const probeIntervalMillis = 150
 
-export const make = Effect.fnUntraced(function*(size: number) {
-  const { followers, leader } = yield* settled(yield* makeNodes(Array.replicate(loopback, size), longTimeouts))
+/** The preloaded module changes the source, so this node must not run from a bundle. */
+const withTinyWindow = {
+  ...loopback,
+  launcher: fileURLToPath(new URL("../../../../bin/holdfast.js", import.meta.url)),
+  within: ["env", `NODE_OPTIONS=--import=${new URL("../../../support/tinyWindow/main.ts", import.meta.url).href}`]
+}
+
+export const make = Effect.fnUntraced(function*(size: number, hasTinyWindow = false) {
+  const site = hasTinyWindow ? withTinyWindow : loopback
+  const { followers, leader } = yield* settled(yield* makeNodes(Array.replicate(site, size), longTimeouts))
   const nodes = yield* Effect.forEach([leader, ...followers], ({ httpPort }) => upstream("http", httpPort))
   /** Sends a request past the proxy, and returns null after a 404 or 409. A request without fields is a GET. */
   const send = (path: string, fields?: Fields, node = nodes[0]!): Effect.Effect<Fields | null> =>
