@@ -135,6 +135,7 @@ class _AsyncBlock(Block):
     async def exit(self, error: BaseException | None) -> None:
         for alarm in self._alarms:
             alarm.cancel()
+        self._alarms.clear()  # A timer keeps its context, and with it the block that started this task.
         self.end()
         is_ours = self._has_cancelled and self._task.uncancel() <= self._earlier_cancellations
         await _wait_for_release(self.locks)
