@@ -156,7 +156,7 @@ export const describeRpcError = (error: unknown): string => {
   }
 }
 
-export const connectTimeoutMessage = "connection timed out"
+const connectTimeoutMessage = "connection timed out"
 
 /**
  * Credentials could not be loaded, or the client or the node failed to authenticate. The message is a short phrase,
@@ -175,6 +175,8 @@ const connectErrorMessages: Readonly<Record<string, string>> = {
   ENOTFOUND: "no such host",
   EAI_AGAIN: "temporary DNS failure",
   EHOSTUNREACH: "no route to host",
+  ENETUNREACH: "network is unreachable",
+  EMFILE: "this process has too many open files",
   ETIMEDOUT: connectTimeoutMessage
 }
 

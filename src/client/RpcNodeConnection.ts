@@ -6,15 +6,14 @@ import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Effect, Layer, Schedule } from "effect"
 import { RpcClient, type RpcClientError } from "effect/rpc"
 import { Socket } from "effect/socket"
-import type { Socket as NetSocket } from "node:net"
 import { formatAddress, type HostAndPort } from "../api/Address.ts"
 import type { Status } from "../api/ClusterEndpoints.ts"
 import { isNotAllowed } from "../api/Problems.ts"
 import { NodeRpcs, RpcAuthentication } from "../api/rpc/NodeRpcs.ts"
 import { layerSerialization, preamble } from "../api/rpc/Wire.ts"
+import { resolveHost } from "../net/HostNames.ts"
 import { describeConnectError, describeRpcError, NoAnswer } from "./ClientErrors.ts"
-import { dial, whenConnected } from "./transport/Dial.ts"
-import { resolveHost } from "./transport/TlsDial.ts"
+import { dial } from "./transport/Dial.ts"
 
 export interface RpcNode {
   /** The node's address as `host:port`, for use in messages. */
@@ -69,17 +68,7 @@ export const protocolTo = (address: HostAndPort) =>
 
 /** Opens the socket and writes the protocol preamble, which must precede any request. */
 const open = (address: HostAndPort) =>
-  Effect.flatMap(
-    Effect.mapError(dial(address), cannotOpen),
-    (net) =>
-      Effect.callback<NetSocket, Socket.SocketError>((resume) => {
-        net.on("error", (cause) => resume(Effect.fail(cannotOpen(cause))))
-        whenConnected(net, () => {
-          net.write(preamble)
-          resume(Effect.succeed(net))
-        })
-      })
-  )
+  Effect.tap(Effect.mapError(dial(address), cannotOpen), (net) => Effect.sync(() => net.write(preamble)))
 
 const cannotOpen = (cause: Error) =>
   new Socket.SocketError({ reason: new Socket.SocketOpenError({ kind: "Unknown", cause }) })

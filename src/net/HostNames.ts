@@ -7,7 +7,7 @@
  */
 import { Context, Deferred, Effect } from "effect"
 import { lookup } from "node:dns"
-import { isIP, type TcpNetConnectOpts } from "node:net"
+import { isIP } from "node:net"
 import { isWorkerd } from "./Runtime.ts"
 
 /** Resolves a host name. The callback receives either an error or a non-empty list of addresses. */
@@ -109,20 +109,8 @@ export const CurrentHostNames = Context.Reference<HostNames>("net/HostNames", {
 export const find = (host: string): Effect.Effect<ReadonlyArray<string>, Error> =>
   Effect.flatMap(CurrentHostNames, (names) => names.find(host))
 
-type ConnectOptions = Required<
-  Pick<TcpNetConnectOpts, "autoSelectFamily" | "autoSelectFamilyAttemptTimeout" | "lookup">
->
-
-/**
- * Socket options for connecting to any of these addresses. The socket tries the next address after `attemptMillis`. The
- * value is explicit because the default differs between Node.js versions.
- */
-export const connectOptions = (addresses: ReadonlyArray<string>, attemptMillis: number): ConnectOptions => ({
-  autoSelectFamily: true,
-  autoSelectFamilyAttemptTimeout: attemptMillis,
-  lookup: (_, { all }, done) => {
-    const found = addresses.map((address) => ({ address, family: isIP(address) }))
-    if (all === true) done(null, found)
-    else done(null, found[0]!.address, found[0]!.family)
-  }
-})
+/** Adds a host's IP addresses. Callers start their connection timeout after this step, so DNS time is excluded. */
+export const resolveHost = <To extends { readonly host: string }>(
+  to: To
+): Effect.Effect<To & { readonly addresses: ReadonlyArray<string> }, Error> =>
+  Effect.map(find(to.host), (addresses) => ({ ...to, addresses }))

@@ -5,12 +5,14 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Effect, FiberSet, Scope } from "effect"
 import { HttpClient, type HttpClientResponse } from "effect/http"
-import { Agent as PlainAgent, type AgentOptions, type ClientRequestArgs } from "node:http"
+import { Agent as PlainAgent } from "node:http"
 import { Agent } from "node:https"
 import type { Socket } from "node:net"
-import type { Duplex } from "node:stream"
+import { resolveHost } from "./HostNames.ts"
+import * as Tcp from "./Tcp.ts"
+import { dialPublic } from "./Tls.ts"
 
-export type Dial = (to: { readonly host: string; readonly port: number }) => Effect.Effect<Socket, Error>
+export type Dial = (to: Tcp.Target) => Effect.Effect<Socket, Error>
 
 /** HTTP agent options. The timeout closes only idle connections; a pending request may wait indefinitely. */
 const options = { keepAlive: true, timeout: 30_000 }
@@ -18,43 +20,29 @@ const options = { keepAlive: true, timeout: 30_000 }
 /** The limit for a DNS lookup and handshake. Node.js does not notify an agent when the request is aborted. */
 const dialMillisMax = 30_000
 
-class VerifyingAgent extends Agent {
-  readonly #dial: Dial
-  readonly #run: (effect: Effect.Effect<void>) => unknown
-
-  constructor(dial: Dial, run: (effect: Effect.Effect<void>) => unknown) {
-    super(options)
-    this.#dial = dial
-    this.#run = run
-  }
-
-  override createConnection(
-    { host, port }: ClientRequestArgs,
-    callback: (error: Error | null, socket?: Duplex) => void
-  ): undefined {
-    const dialed = this.#dial({ host: host ?? "localhost", port: Number(port ?? 443) }).pipe(
-      Effect.timeout(dialMillisMax)
-    )
-    this.#run(Effect.match(dialed, { onFailure: callback, onSuccess: (socket) => callback(null, socket) }))
-  }
-}
-
 export interface Options {
-  /** Without `dial`, connections use `socket`, and HTTPS gets the default checks of Node.js. */
+  /** Opens the HTTPS connections. By default, they get the checks of Node.js. */
   readonly dial?: Dial
-  readonly socket?: AgentOptions
+  /** The IP address to connect to, instead of the addresses of the URL's host. */
+  readonly ip?: string | undefined
   /** Closing the scope ends all connections and handshakes. Without a scope, only their timeouts end them. */
   readonly scope?: Scope.Scope | undefined
 }
 
-export const make = Effect.fnUntraced(function*({ dial, scope = Scope.makeUnsafe(), socket }: Options = {}) {
-  const http = new PlainAgent({ ...options, ...socket })
-  const https: Agent = dial === undefined
-    ? new Agent({ ...options, ...socket })
-    : new VerifyingAgent(dial, (handshake) => fork(handshake))
+export const make = Effect.fnUntraced(function*({ dial = dialPublic, ip, scope = Scope.makeUnsafe() }: Options = {}) {
+  const [http, https] = [new PlainAgent(options), new Agent(options)]
   // Finalizers run in reverse order, so no handshake can add a socket to a destroyed agent.
   yield* Scope.addFinalizer(scope, Effect.sync(() => [http, https].forEach((agent) => agent.destroy())))
   const fork = yield* Scope.provide(FiberSet.makeRuntime(), scope)
+  const connectWith = (open: Dial): PlainAgent["createConnection"] => ({ host, port }, callback) => {
+    const to = { host: host ?? "localhost", port: Number(port) }
+    const done = callback as (error: Error | null, socket?: Socket) => void
+    const dialed = ip === undefined ? Effect.flatMap(resolveHost(to), open) : open({ ...to, addresses: [ip] })
+    const limited = Effect.timeout(dialed, dialMillisMax)
+    return void fork(Effect.match(limited, { onFailure: done, onSuccess: (socket) => done(null, socket.setNoDelay()) }))
+  }
+  http.createConnection = connectWith(Tcp.dial)
+  https.createConnection = connectWith(dial)
   const client = yield* Effect.provideService(NodeHttpClient.makeNodeHttp, NodeHttpClient.HttpAgent, { http, https })
   return HttpClient.tap(client, drainIfEmpty)
 })

@@ -12,7 +12,7 @@
  * With a private PKI, a certificate from its CA replaces the cluster key.
  */
 import { Effect } from "effect"
-import type { Socket } from "node:net"
+import { isIP, type Socket } from "node:net"
 import {
   checkServerIdentity,
   connect,
@@ -24,20 +24,28 @@ import {
 } from "node:tls"
 import type { ClusterKey } from "./ClusterKeyFile.ts"
 import { contextOf, optionsOf, type SecureContext } from "./SecureContexts.ts"
+import { ignoreError, race, type Target, via } from "./Tcp.ts"
 
 export type { ConnectionOptions, TLSSocket }
 
 /** Verifies the remote certificate. Returns null if the certificate is accepted. */
 export type Verify = (tls: TLSSocket) => Error | null
 
+/** The TLS options, with either a host to connect to or an open socket. */
+export type DialOptions = ConnectionOptions & (Target | { readonly socket: Socket })
+
 /** Opens a TLS connection, and closes it again if certificate verification fails. */
-export const dial = (options: ConnectionOptions, verify: Verify): Effect.Effect<TLSSocket, Error> =>
-  verified(handshake(() => connect(options), "secureConnect"), verify)
+export const dial = (options: DialOptions, verify: Verify): Effect.Effect<TLSSocket, Error> =>
+  verified("addresses" in options ? connectToAny(options) : handshake(() => connect(options), "secureConnect"), verify)
+
+/** Opens a TLS connection with the default checks of Node.js, as for an `https://` URL. */
+export const dialPublic = (to: Target): Effect.Effect<TLSSocket, Error> =>
+  dial({ ...to, ...isIP(to.host) === 0 && { servername: to.host } }, () => null)
 
 /** Connects to another node and presents `key`. The host name check is disabled: `verify` checks the node's name. */
 export const dialNode = (
   key: ClusterKey,
-  options: ConnectionOptions,
+  options: DialOptions,
   verify: Verify
 ): Effect.Effect<TLSSocket, Error> =>
   dial({
@@ -91,20 +99,36 @@ const verified = (connected: Effect.Effect<TLSSocket, Error>, verify: Verify): E
     return Effect.fail(error)
   })
 
-const handshake = (start: () => TLSSocket, done: "secureConnect" | "secure"): Effect.Effect<TLSSocket, Error> =>
+type HandshakeEvent = "secureConnect" | "secure"
+
+const connectToAny = ({ addresses, ...options }: ConnectionOptions & Target): Effect.Effect<TLSSocket, Error> =>
+  Effect.callback((resume) =>
+    Effect.sync(race(addresses, {
+      open: (address) => connect({ ...options, ...via(address) }),
+      onConnect: (tls) => onHandshake(tls, "secureConnect", resume),
+      onFailure: (error) => resume(Effect.fail(error))
+    }))
+  )
+
+const handshake = (start: () => TLSSocket, done: HandshakeEvent): Effect.Effect<TLSSocket, Error> =>
   Effect.callback((resume) => {
-    const tls = start()
-    const onError = (error: Error) => resume(Effect.fail(error))
-    const onClose = () => onError(closedDuringHandshake)
-    tls.on("error", ignoreError).on("error", onError).on("close", onClose).once(done, () => {
-      // These listeners would retain the fiber for as long as the connection is open.
-      resume(Effect.succeed(tls.off("error", onError).off("close", onClose)))
-    })
+    const tls = start().on("error", ignoreError)
+    onHandshake(tls, done, resume)
     return Effect.sync(() => tls.destroy())
   })
 
-/** An error event without a listener would crash the process. */
-const ignoreError = () => {}
+const onHandshake = (
+  tls: TLSSocket,
+  done: HandshakeEvent,
+  resume: (result: Effect.Effect<TLSSocket, Error>) => void
+) => {
+  const onError = (error: Error) => resume(Effect.fail(error))
+  const onClose = () => onError(closedDuringHandshake)
+  tls.on("error", onError).on("close", onClose).once(done, () => {
+    // These listeners would retain the fiber for as long as the connection is open.
+    resume(Effect.succeed(tls.off("error", onError).off("close", onClose)))
+  })
+}
 
 const closedDuringHandshake = new Error("ended the connection")
 

@@ -13,6 +13,7 @@ import type { BytePull } from "../net/Framing.ts"
 import * as HostNames from "../net/HostNames.ts"
 import { contextOf } from "../net/SecureContexts.ts"
 import { causeOf, errorCode, readSocket } from "../net/SocketReader.ts"
+import * as Tcp from "../net/Tcp.ts"
 import * as Tls from "../net/Tls.ts"
 import { defaultServerName } from "../net/TlsClientHelloHints.ts"
 import { authenticates, plainHost } from "../net/TlsIdentity.ts"
@@ -48,8 +49,8 @@ export const tcpMedium = (listenAt: Address): Medium => {
   const unflushed: Unflushed = new Set()
   return {
     dial: (_, address) =>
-      Effect.mapBoth(HostNames.find(address.host), {
-        onSuccess: (ips) => connect(address, ips, unflushed),
+      Effect.mapBoth(HostNames.resolveHost(address), {
+        onSuccess: (target) => connect(target, unflushed),
         onFailure: unreachable
       }),
     listen: (accept) => listen(listenAt, accept, unflushed),
@@ -60,26 +61,10 @@ export const tcpMedium = (listenAt: Address): Medium => {
 /** The TLS sockets with buffered bytes that reach the kernel only in the next iteration of the event loop. */
 type Unflushed = Set<Net.Socket>
 
-/** The connect timeout for each IP address. Short enough to try another address within the dial timeout. */
-const attemptMillis = 150
-
-const connect = Effect.fnUntraced(function*(address: Address, ips: ReadonlyArray<string>, unflushed: Unflushed) {
-  const options = { ...address, ...HostNames.connectOptions(ips, attemptMillis), noDelay: true }
-  const net = yield* Effect.acquireRelease(
-    Effect.sync(() => ignoreErrors(Net.createConnection(options))),
-    (net) => Effect.sync(() => net.destroy())
-  )
-  yield* Effect.callback<void, ConnectionEnded>((resume) => {
-    net.once("connect", () => resume(Effect.void))
-    net.once("error", (cause) => resume(Effect.fail(unreachable(cause))))
-  })
-  return yield* openWire(net, unflushed)
-})
+const connect = (target: Tcp.Target, unflushed: Unflushed): OpenWire =>
+  Effect.flatMap(Effect.mapError(Tcp.dialScoped(target), unreachable), (net) => openWire(net, unflushed))
 
 const unreachable = (cause: Error) => new ConnectionEnded({ reason: "unreachable", code: errorCode(cause) })
-
-// An error event without a listener would crash the process before the reader attaches.
-const ignoreErrors = (net: Net.Socket): Net.Socket => net.on("error", () => {})
 
 const listen = Effect.fnUntraced(function*(address: Address, accept: (open: OpenWire) => void, unflushed: Unflushed) {
   const fork = yield* FiberSet.makeRuntime()
@@ -87,7 +72,7 @@ const listen = Effect.fnUntraced(function*(address: Address, accept: (open: Open
     Effect.sync(() => Net.createServer({ noDelay: true, pauseOnConnect: true })),
     (server) => Effect.sync(() => server.close())
   )
-  server.on("connection", (net) => accept(openWire(ignoreErrors(net), unflushed)))
+  server.on("connection", (net) => accept(openWire(net.on("error", Tcp.ignoreError), unflushed)))
   yield* Effect.callback<void, TransportError>((resume) => {
     // This listener stays attached. It has no effect once the port is open.
     server.on("error", (cause) => resume(Effect.fail(cannotListen(address, cause))))
@@ -195,7 +180,7 @@ export const startTls = Effect.fnUntraced(function*(
   if (received.length > 0) net.unshift(received)
   const verify = (tls: Tls.TLSSocket) => verifyPeer(key, tls)
   const handshake = side === "dialer"
-    ? Tls.dialNode(key, { socket: net, servername: defaultServerName, highWaterMark } as Tls.ConnectionOptions, verify)
+    ? Tls.dialNode(key, { socket: net, servername: defaultServerName, highWaterMark } as Tls.DialOptions, verify)
     : Tls.accept(net, { context: contextOf(key), key, requestsCertificate: true, highWaterMark }, verify)
   return yield* Effect.mapError(handshake, (cause) => cause instanceof ConnectionEnded ? cause : tlsFailure(key, cause))
 })

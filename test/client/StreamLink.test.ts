@@ -80,9 +80,7 @@ describe("A connection to an incompatible server", () => {
   it.effect("connecting fails with `connection refused` if the port is closed", () =>
     Effect.gen(function*() {
       const port = yield* Effect.scoped(serve(() => {}))
-      const link = yield* open(port)
-      assert.strictEqual(yield* Effect.flip(link.ready), "connection refused")
-      assert.strictEqual(yield* Effect.flip(link.send([ping(1)])), "connection refused")
+      assert.strictEqual(yield* Effect.flip(open(port)), "connection refused")
     }))
 })
 

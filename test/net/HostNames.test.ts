@@ -5,8 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { createConnection, type Socket } from "node:net"
-import { connectOptions, CurrentHostNames, HostNames } from "../../src/net/HostNames.ts"
+import { CurrentHostNames, HostNames } from "../../src/net/HostNames.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
 import { listenPaused } from "../support/Listener.ts"
@@ -88,14 +87,3 @@ describe("Dialing by host name", () => {
       assert.deepStrictEqual(logs.lines, [])
     }))
 })
-
-it.live("a socket tries the next address if the first one fails", () =>
-  Effect.gen(function*() {
-    const { port } = yield* listenPaused()
-    const connect = Effect.callback<Socket>((resume) => {
-      const socket = createConnection({ port, host: "a.test", ...connectOptions(["::1", host], 150) })
-      socket.once("connect", () => resume(Effect.succeed(socket)))
-    })
-    const socket = yield* Effect.acquireRelease(connect, (socket) => Effect.sync(() => socket.destroy()))
-    assert.strictEqual(socket.remoteAddress, host)
-  }))

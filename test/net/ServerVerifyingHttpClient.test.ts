@@ -11,7 +11,7 @@ describe("The server-verifying HTTP client", () => {
       const [started, stopped] = [yield* Latch.make(), yield* Latch.make()]
       const scope = yield* Scope.fork(yield* Effect.scope)
       const dial = () => Effect.ensuring(Effect.andThen(started.open, Effect.never), stopped.open)
-      const client = yield* make({ scope, dial })
+      const client = yield* make({ scope, dial, ip: "127.0.0.1" })
       yield* Effect.raceFirst(client.get("https://node.test"), started.await)
       yield* Scope.close(scope, Exit.void)
       assert.isTrue(stopped.isOpen())

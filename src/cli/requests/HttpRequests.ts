@@ -2,12 +2,9 @@
  * Sends a command's requests to the HTTP API, with failover, and maps each kind of failure to an exit code. A lock
  * acquired this way outlives the command, so the calling script must renew the session before its TTL expires.
  */
-import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
-import { Config, Effect, Layer, Option, Random, Redacted, Schema } from "effect"
+import { Config, Effect, Option, Random, Redacted, Schema } from "effect"
 import { Flag } from "effect/cli"
-import type { HttpClient } from "effect/http"
-import { Agent } from "node:http"
-import { Agent as SecureAgent } from "node:https"
+import { HttpClient } from "effect/http"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { NoLeader, SessionExpired } from "../../api/Problems.ts"
@@ -20,6 +17,7 @@ import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { expandNodes } from "../../client/transport/DnsDiscovery.ts"
 import { makeApiClient, problemOf } from "../../client/transport/HttpOperations.ts"
 import { version } from "../../config/ReleaseVersion.ts"
+import * as ServerVerifyingHttpClient from "../../net/ServerVerifyingHttpClient.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, lost, noCluster, notInTime } from "../ExitCodes.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
@@ -159,6 +157,4 @@ export const failureOf = (name: string, error: unknown) => {
 }
 
 /** An HTTP client that connects directly to a node, as RPC does. `fetch` might use the proxy in HTTP_PROXY instead. */
-const directHttp: Layer.Layer<HttpClient.HttpClient> = NodeHttpClient.layerNodeHttpNoAgent.pipe(
-  Layer.provide(Layer.sync(NodeHttpClient.HttpAgent, () => ({ http: new Agent(), https: new SecureAgent() })))
-)
+const directHttp = HttpClient.layerMergedContext(ServerVerifyingHttpClient.make())

@@ -3,20 +3,22 @@
  * client has credentials, such as an access key. The caller limits how long the dial may take.
  */
 import { Effect, type Scope } from "effect"
-import { createConnection, type Socket } from "node:net"
+import type { Socket } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
 import { encodeKey } from "../../api/rpc/Wire.ts"
+import { resolveHost } from "../../net/HostNames.ts"
 import { isWorkerd } from "../../net/Runtime.ts"
+import * as Tcp from "../../net/Tcp.ts"
 import { CredentialsError } from "../ClientErrors.ts"
 import { unverifiableInWorkerd } from "./ConnectionErrorHints.ts"
 import { CurrentCredentials } from "./Credentials.ts"
-import { dialVerified, type ResolvedNode, resolveHost, socketOptions } from "./TlsDial.ts"
+import { dialVerified } from "./TlsDial.ts"
 
-/** Resolves the host name and opens a socket. The socket may still be connecting: see `whenConnected`. */
+/** Resolves the host name and returns a connected socket. */
 export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Return<Socket, Error, Scope.Scope> {
   const [first, ...others] = yield* yield* CurrentCredentials
   const found = yield* resolveHost(node)
-  if (first === undefined) return yield* dialPlaintext(found)
+  if (first === undefined) return yield* Tcp.dialScoped(found)
   if (isWorkerd) return yield* Effect.fail(new CredentialsError(unverifiableInWorkerd))
   const { credentials, tls } = yield* Effect.acquireRelease(
     dialVerified(found, [first, ...others]),
@@ -26,15 +28,3 @@ export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Re
   if (credentials.key !== null) tls.write(encodeKey(credentials.key))
   return tls
 })
-
-const dialPlaintext = (found: ResolvedNode) =>
-  Effect.acquireRelease(
-    Effect.sync(() => createConnection({ ...socketOptions(found), noDelay: true })),
-    (net) => Effect.sync(() => net.destroy())
-  )
-
-/** Calls `callback` when the socket has connected, or immediately if it is already connected, as TLS sockets are. */
-export const whenConnected = (net: Socket, callback: () => void): void => {
-  if (net.connecting) net.once("connect", callback)
-  else callback()
-}

@@ -19,7 +19,6 @@ import {
   type Release
 } from "../../api/rpc/StreamProtocol.ts"
 import { lazy } from "../../data/Lazy.ts"
-import { connectOptions } from "../../net/HostNames.ts"
 import { isWorkerd } from "../../net/Runtime.ts"
 import { make as makeVerifiedClient } from "../../net/ServerVerifyingHttpClient.ts"
 import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
@@ -31,7 +30,7 @@ import { longPollMillis } from "./ClientTransport.ts"
 import { unverifiableInWorkerd } from "./ConnectionErrorHints.ts"
 import { type Credentials, CurrentCredentials } from "./Credentials.ts"
 import { type HeadersError, withKey } from "./NodeUrl.ts"
-import { attemptMillis, dialVerified, resolveHost } from "./TlsDial.ts"
+import { dialVerified } from "./TlsDial.ts"
 
 // Nodes enforce their own limits, so the client enforces none.
 const unlimited = Object.fromEntries(
@@ -101,19 +100,12 @@ const verifiedHttp = (
   scope: Scope.Scope | undefined
 ): Layer.Layer<HttpClient.HttpClient> =>
   HttpClient.layerMergedContext(
-    makeVerifiedClient({
-      scope,
-      dial: (to) =>
-        Effect.flatMap(
-          ip === undefined ? resolveHost(to) : Effect.succeed({ ...to, addresses: [ip] }),
-          (node) => Effect.map(dialVerified(node, all, "1.2"), ({ tls }) => tls)
-        )
-    })
+    makeVerifiedClient({ scope, ip, dial: (to) => Effect.map(dialVerified(to, all, "1.2"), ({ tls }) => tls) })
   )
 
 /** An HTTP client that connects to one IP address, which `fetch` cannot do while keeping the URL's host name. */
 const httpVia = (ip: string, scope: Scope.Scope | undefined): Layer.Layer<HttpClient.HttpClient> =>
-  HttpClient.layerMergedContext(makeVerifiedClient({ scope, socket: connectOptions([ip], attemptMillis) }))
+  HttpClient.layerMergedContext(makeVerifiedClient({ scope, ip }))
 
 const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: HeadersOf) =>
   Effect.gen(function*() {

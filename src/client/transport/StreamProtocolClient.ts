@@ -13,9 +13,9 @@ import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Group, Outcome } from "../../api/rpc/StreamProtocol.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
 import { type BytePull, FrameReader, type FramingError } from "../../net/Framing.ts"
-import { causeOf, readSocket } from "../../net/SocketReader.ts"
-import { connectTimeoutMessage, describeConnectError } from "../ClientErrors.ts"
-import { dial, whenConnected } from "./Dial.ts"
+import { readSocket } from "../../net/SocketReader.ts"
+import { describeConnectError } from "../ClientErrors.ts"
+import { dial } from "./Dial.ts"
 
 /** A stream protocol connection to one node. Its effects fail with the reason why the connection ended. */
 export interface StreamProtocolClient {
@@ -41,7 +41,7 @@ interface State {
   readonly ready: Deferred.Deferred<void, string>
   readonly ended: Deferred.Deferred<never, string>
   /** The next thing that the connection expects from the node. */
-  phase: "connect" | "preamble" | "first-frame" | "next-frame"
+  phase: "preamble" | "first-frame" | "next-frame"
   /** The socket's `bytesRead` at the last keep-alive, or -1 before the first. */
   bytesRead: number
   /** Why the connection ended. */
@@ -60,15 +60,12 @@ export const open = Effect.fnUntraced(function*(
     net,
     ready: Deferred.makeUnsafe(),
     ended: Deferred.makeUnsafe(),
-    phase: "connect",
+    phase: "preamble",
     bytesRead: -1
   }
-  whenConnected(net, () => {
-    state.phase = "preamble"
-    net.write(Wire.streamPreamble(version))
-  })
+  net.write(Wire.streamPreamble(version))
   yield* receive(state, pull, onOutcomes).pipe(
-    Effect.catch((error) => Effect.sync(() => end(state, reasonFor(state, error)))),
+    Effect.catch((error) => Effect.sync(() => end(state, reasonFor(error)))),
     Effect.catchDefect(() => Effect.sync(() => end(state, incompatible))),
     Effect.ensuring(Effect.sync(() => end(state, disconnected))),
     Effect.forkScoped({ startImmediately: true })
@@ -114,16 +111,15 @@ const receive = Effect.fnUntraced(function*(
 
 type ReceiveError = EffectSocket.SocketError | Wire.ProtocolMismatch | FramingError | Schema.SchemaError | Cause.Done
 
-const reasonFor = ({ phase }: State, error: ReceiveError): string => {
+const reasonFor = (error: ReceiveError): string => {
   switch (error._tag) {
-    case "SocketError":
-      return phase === "connect" ? describeConnectError(causeOf(error)) : disconnected
     case "ProtocolMismatch":
       return error.message
     case "FramingError":
       return error.reason === "truncated" ? disconnected : incompatible
     case "SchemaError":
       return incompatible
+    case "SocketError":
     case "Done":
       return disconnected
   }
@@ -160,7 +156,6 @@ const drained = (net: Socket): Effect.Effect<void> =>
 const keepAlive = (state: State): Effect.Effect<void> =>
   Effect.sleep(keepAliveMillis).pipe(
     Effect.andThen(Effect.sync(() => {
-      if (state.phase === "connect") return end(state, connectTimeoutMessage)
       if (state.net.bytesRead === state.bytesRead) return end(state, "stopped responding")
       state.bytesRead = state.net.bytesRead
       state.net.write(Wire.keepAliveFrame)

@@ -5,33 +5,15 @@ import { Effect } from "effect"
 import { isIP } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
 import { pinOf } from "../../net/ClusterKeyFile.ts"
-import * as HostNames from "../../net/HostNames.ts"
-import { isWorkerd } from "../../net/Runtime.ts"
 import { anonymousContext, type MinVersion } from "../../net/SecureContexts.ts"
+import type { Target } from "../../net/Tcp.ts"
 import * as Tls from "../../net/Tls.ts"
 import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/TlsClientHelloHints.ts"
 import { codeOf, CredentialsError } from "../ClientErrors.ts"
 import { untrustedCertificate } from "./ConnectionErrorHints.ts"
 import type { Credentials } from "./Credentials.ts"
 
-/** A node and the IP addresses that its host name resolves to. */
-export interface ResolvedNode extends HostAndPort {
-  readonly addresses: ReadonlyArray<string>
-}
-
-/** Resolves a node's host name. Callers start their connection timeout after this step, so DNS time is excluded. */
-export const resolveHost = (node: HostAndPort): Effect.Effect<ResolvedNode, Error> =>
-  Effect.map(HostNames.find(node.host), (addresses) => ({ ...node, addresses }))
-
-/** The options for `net.connect`. workerd resolves the host name itself. */
-export const socketOptions = ({ addresses, host, port }: ResolvedNode) => ({
-  host,
-  port,
-  ...!isWorkerd && HostNames.connectOptions(addresses, attemptMillis)
-})
-
-/** How long to try one IP address before trying the next. Long enough for a connection to another continent. */
-export const attemptMillis = 250
+type ResolvedNode = HostAndPort & Target
 
 interface Dialed {
   readonly tls: Tls.TLSSocket
@@ -56,21 +38,23 @@ export const dialVerified = (
   })
 
 const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMinVersion: MinVersion) => {
-  const { name = to.host } = to
+  const { addresses, host, name = host, port } = to
   const minVersion = pin === null && own === null ? proxyMinVersion : "1.3"
-  const options: Tls.ConnectionOptions = {
-    ...socketOptions(to),
+  const options: Tls.DialOptions = {
     ...ca === undefined && own === null
       ? { secureContext: anonymousContext(minVersion) }
       : { minVersion: `TLSv${minVersion}` },
     // A pin replaces the validation of names, dates and chains.
     ...pin === null
-      ? identity(name, to.host, own !== null)
+      ? identity(name, host, own !== null)
       : { servername: serverNameOf(pin), rejectUnauthorized: false },
     // As in curl, trusting an intermediate CA is enough.
     ...ca !== undefined && { ca, allowPartialTrustChain: true },
     ...pin === null && own !== null && { ALPNProtocols: operatorProtocols },
-    ...own
+    ...own,
+    host,
+    port,
+    addresses
   }
   const verify = (tls: Tls.TLSSocket) => pin === null ? null : mismatch(tls, pin)
   return Tls.dial(options, verify).pipe(
@@ -98,7 +82,8 @@ const identity = (name: string, address: string, isOperator: boolean): Tls.Conne
 
 const mismatch = (tls: Tls.TLSSocket, expected: string): CredentialsError | null => {
   const certificate = tls.getPeerX509Certificate()
-  const actual = certificate === undefined ? "" : pinOf(certificate)
+  if (certificate === undefined) return new CredentialsError(noCertificate)
+  const actual = pinOf(certificate)
   return actual.startsWith(expected) ? null : new CredentialsError(
     `does not belong to this key's cluster: the key expects ${expected.slice(0, 4)}…, but it presented ${
       actual.slice(0, 4)
@@ -135,5 +120,8 @@ const namesLengthMax = 200
 
 const tooOld = "does not support TLS 1.3, so it is not a node: if a proxy terminates TLS there, " +
   "specify the CA in `ca` or HOLDFAST_CA_FILE"
+
+const noCertificate = "its certificate is not visible, so the key was not sent: if a library such as nock " +
+  "intercepts this process's sockets, disable it with `nock.restore()` or its equivalent"
 
 const notEncrypted = "does not use TLS, so the key was not sent: start it with --cluster-key-file"

@@ -13,6 +13,7 @@ import { getCACertificates } from "node:tls"
 import { pemOf } from "../../config/ConfigFile.ts"
 import type { Issuer } from "../../config/IdentitySettings.ts"
 import { describeReadError } from "../../config/KeyFileErrors.ts"
+import { resolveHost } from "../../net/HostNames.ts"
 import * as Tls from "../../net/Tls.ts"
 import { hostOf, proxyFor, tunnel } from "./HttpsProxy.ts"
 
@@ -129,10 +130,9 @@ const closedWithScope = (open: Effect.Effect<Socket, Error>) =>
 const dial = Effect.fnUntraced(function*(url: URL, { ca, usesProxy = false }: RequestOptions) {
   const host = hostOf(url)
   const proxy = usesProxy ? yield* proxyFor(url) : null
+  const to = { host, port: Number(url.port || 443) }
   return yield* closedWithScope(Tls.dial({
-    host,
-    port: Number(url.port || 443),
-    ...proxy !== null && { socket: yield* closedWithScope(tunnel(proxy, url)) },
+    ...proxy === null ? yield* resolveHost(to) : { ...to, socket: yield* closedWithScope(tunnel(proxy, url)) },
     // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
     rejectUnauthorized: true,
     ...isIP(host) === 0 && { servername: host },

@@ -8,12 +8,14 @@ import { type ClientOptions, WebSocket } from "@effect/platform-node/NodeWS"
 import { type Cause, Deferred, Effect, Option, Queue, Schema, type Scope, Stream } from "effect"
 import type { IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
-import { connectOptions } from "../../../net/HostNames.ts"
+import { resolveHost } from "../../../net/HostNames.ts"
+import * as Tcp from "../../../net/Tcp.ts"
+import { dialPublic } from "../../../net/Tls.ts"
 import { describeSocketError, describeStatus, isReset } from "../ConnectionErrorHints.ts"
 import { makeRotation, type Rotation } from "../Credentials.ts"
 import { accessTo, isRetryableStatus } from "../HttpOperations.ts"
 import { hostOf, type HttpTarget, keyIn } from "../NodeUrl.ts"
-import { attemptMillis, dialVerified, resolveHost } from "../TlsDial.ts"
+import { dialVerified } from "../TlsDial.ts"
 import { hasCustomFetch } from "./CustomFetch.ts"
 import { DialFailed, type MessageSocket } from "./MessageSocket.ts"
 
@@ -36,15 +38,15 @@ export const dialWebSocket = Effect.fnUntraced(function*(
   const { port, protocol } = new URL(url)
   const to = { host: hostOf(url), port: Number(port || (protocol === "https:" ? 443 : 80)) }
   const node = ip === undefined ? yield* Effect.mapError(resolveHost(to), unreachable) : { ...to, addresses: [ip] }
-  if (access.verifiers === null) {
-    return yield* upgrade(url, { ...options, ...connectOptions(node.addresses, attemptMillis) }, rotation)
-  }
-  const { tls } = yield* Effect.acquireRelease(
-    Effect.mapError(dialVerified(node, access.verifiers, "1.2"), connectionFailure),
-    ({ tls }) => Effect.sync(() => tls.destroy()),
+  const dialed: Effect.Effect<Socket, Error> = access.verifiers === null
+    ? (protocol === "https:" ? dialPublic : Tcp.dial)(node)
+    : Effect.map(dialVerified(node, access.verifiers, "1.2"), ({ tls }) => tls)
+  const socket = yield* Effect.acquireRelease(
+    Effect.mapError(dialed, connectionFailure),
+    (socket) => Effect.sync(() => socket.destroy()),
     { interruptible: true }
   )
-  return yield* upgrade(url, { ...options, createConnection: () => tls }, rotation)
+  return yield* upgrade(url, { ...options, createConnection: () => socket }, rotation)
 })
 
 const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions, rotation: Rotation) {
