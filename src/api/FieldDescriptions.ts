@@ -317,6 +317,7 @@ const descriptions: Readonly<Record<string, string>> = {
   "Loss.cause": causeOfLoss,
   "Loss.agoMs": "Milliseconds since the loss.",
   "LossReport.agoMs": "Milliseconds since the loss.",
+  unauthenticated: "Set if the credentials became invalid during the acquire, as when the account was revoked.",
   forceRelease: "Who force-released the session (`by`) and why (`reason`), if the node remembers that.",
 
   // Health.

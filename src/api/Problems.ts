@@ -150,7 +150,9 @@ export class ChangeRefused extends HttpApiError.Problem<ChangeRefused>()("Change
 export class SessionExpired extends HttpApiError.Problem<SessionExpired>()("SessionExpired", kind("session-expired"), {
   detail: detail("No living session has this id. All that it held or waited for ended with it."),
   /** Who force-released the session and why, if the node remembers that. */
-  forceRelease: Schema.optionalKey(Schema.Struct({ by: Schema.String, reason: Schema.optionalKey(Schema.String) }))
+  forceRelease: Schema.optionalKey(Schema.Struct({ by: Schema.String, reason: Schema.optionalKey(Schema.String) })),
+  /** Set if the caller's credentials became invalid during the acquire, as when its account was revoked. */
+  unauthenticated: Schema.optionalKey(Schema.Literal(true))
 }) {}
 
 /**

@@ -80,6 +80,7 @@ export const failureFrom = (problem: Problem, isRenewal: boolean): Failure | nul
   if (_tag === "NoLeader") return noLeader
   if (_tag === "Overloaded") return { kind: "slow", text: "overloaded" }
   if (_tag === "OutcomeUnknown") return { kind: "slow", text: "outcome-unknown" }
+  if (_tag === "SessionExpired" && problem.unauthenticated) return { kind: "credentials", text: "unauthenticated" }
   if (!isRenewal) return null
   if (_tag === "Unauthenticated" || _tag === "Forbidden") return { kind: "credentials", text: _tag.toLowerCase() }
   return isProxyRejection(problem) ? { kind: "unreachable", text: "rejected by a proxy" } : null

@@ -5,7 +5,7 @@
 import { Effect, FiberSet } from "effect"
 import type { Permissions } from "../../access/Permissions.ts"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
-import { Deadlock, isNotAllowed, type NotAllowed, Overloaded } from "../../api/Problems.ts"
+import { Deadlock, isNotAllowed, type NotAllowed, Overloaded, SessionExpired } from "../../api/Problems.ts"
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
 import type { LockChange, TransactStep } from "../../lock/LockCommand.ts"
@@ -118,8 +118,7 @@ const guardPerform = (
     start: (settle) => locks.perform(acquire, inSession, settle),
     watchPermissions,
     dequeue: () => dequeue(operation, context),
-    settle: (result) =>
-      settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
+    settle: (result) => settle(resultFor(guard, caller, lock, result))
   })
 }
 
@@ -252,6 +251,14 @@ const leaveQueue = Effect.fnUntraced(
     })
   }
 )
+
+/** Adapts the error of an acquire to its caller. The lock table reports a revoked account as an expired session. */
+const resultFor = (guard: Guard["Service"], caller: Caller, lock: string, result: Parameters<Settle>[0]) => {
+  if (result instanceof Deadlock) return redactDeadlock(guard.permissionsOf(caller), result)
+  const denial = result._tag === "SessionExpired" ? guard.authorize(caller, "Acquire", lock) : null
+  if (denial?._tag !== "Unauthenticated") return result
+  return new SessionExpired({ detail: denial.detail, unauthenticated: true })
+}
 
 const guardFree = (guard: Guard["Service"], locks: LockPrimitives): LockPrimitives["free"] => (name, request) =>
   Effect.flatMap(CurrentCaller, (caller) => {

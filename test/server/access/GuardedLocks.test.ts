@@ -70,6 +70,20 @@ describe("A port that chooses its session hashes", () => {
     }).pipe(Effect.provide(live)))
 })
 
+it.effect("a wait that ends because its account is revoked reports the revocation, unlike an expired session", () =>
+  Effect.gen(function*() {
+    const locks = yield* guarded
+    yield* accountWith("worker", "acquire:jobs/*")
+    yield* locks.acquire("jobs/a", { ...noWait, ttlMs: 60_000, label: "" })
+    const { implicitSession: _, ...withoutSession } = acquire
+    const expired = yield* ask(locks, worker, withoutSession)
+    assert.deepStrictEqual([expired._tag, "unauthenticated" in expired], ["SessionExpired", false])
+    const waiting = yield* Effect.forkChild(ask(locks, worker, { ...acquire, waitMs: 5_000 }))
+    yield* TestClock.adjust("1 second")
+    yield* change({ _tag: "Revoke", account: "worker", key: null })
+    assert.deepInclude<object>(yield* Fiber.join(waiting), { _tag: "SessionExpired", unauthenticated: true })
+  }).pipe(Effect.provide(live)))
+
 describe("A long poll that ends", () => {
   // A node resends pending requests to a new leader, when the client may already have the lock from another node.
   it.effect("a long poll that ends keeps its queue position, and leaves no pending request on its node", () =>
