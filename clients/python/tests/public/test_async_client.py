@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import weakref
 
 import pytest
 
@@ -152,3 +153,22 @@ def test_grant_that_arrives_after_a_shielded_timeout_stays_held_with_a_warning(
     eventually(has_warned)
     assert len(cluster.holders("orphan")) == 1
     assert not any("'released'" in message for message in warnings)
+
+
+def test_a_task_that_reschedules_itself_frees_its_finished_runs(cluster: FakeCluster) -> None:
+    client = cluster.async_client()
+    tasks: weakref.WeakSet[asyncio.Task[None]] = weakref.WeakSet()
+
+    async def job(runs: int, group: asyncio.TaskGroup) -> None:
+        async with client.lock("job"):
+            if runs > 0:
+                tasks.add(group.create_task(job(runs - 1, group)))
+            else:
+                gc.collect()
+                assert len(tasks) < 150  # The event loop may keep 100 cancelled timers.
+
+    async def main() -> None:
+        async with asyncio.TaskGroup() as group:
+            await job(300, group)
+
+    asyncio.run(main())
