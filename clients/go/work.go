@@ -36,9 +36,13 @@ func (c *Client) DoAll(
 	if err != nil {
 		return err
 	}
+	byName := make(map[string]*Lock, len(held))
+	for _, lock := range held {
+		byName[lock.Name()] = lock
+	}
 	locks := make([]*Lock, len(names))
 	for i, name := range names {
-		locks[i] = held.find(name)
+		locks[i] = byName[name]
 	}
 	_, err = held.run(ctx, func(ctx context.Context) error { return work(ctx, locks) })
 	return err
@@ -67,22 +71,27 @@ func (c *Client) acquireAll(ctx context.Context, names []string, options []Optio
 		return nil, invalidRequest("at least one lock name is required")
 	}
 	startedAt := c.cluster.now()
+	waiting, cancel := withCancelCause(ctx)
+	defer cancel(nil)
+	var reported lockSet // The held locks that an acquire names for deadlock detection.
 	for _, name := range inLockOrder(names) {
-		if held.find(name) != nil {
+		if len(held) > 0 && held[len(held)-1].Name() == name {
 			continue
 		}
 		claim := c.newClaim(name, options)
 		if claim.wait > 0 {
 			claim.wait = latest(claim.wait-(c.cluster.now()-startedAt), time.Millisecond)
 		}
-		if claim.hasHolding {
-			claim.holding = append(held[:len(held):len(held)], claim.holding...)
+		if !claim.hasHolding {
+			claim.holding, _ = ctx.Value(enclosingLocks{}).(lockSet)
 		}
-		waiting, cancel := held.context(ctx)
+		claim.holding, claim.hasHolding = append(reported[:len(reported):len(reported)], claim.holding...), true
 		lock, err := c.acquire(waiting, claim)
-		cancel(nil)
 		if err == nil {
-			held = append(held, lock)
+			if held = append(held, lock); len(held) <= maxHolding {
+				reported = held
+			}
+			go lock.cancelOnLoss(waiting, cancel)
 			continue
 		}
 		if lost := held.err(); lost != nil && !isClosed(c.closed) {
@@ -161,30 +170,24 @@ func (set lockSet) context(ctx context.Context) (context.Context, func(error)) {
 	}
 	ctx, cancel := withCancelCause(context.WithValue(ctx, enclosingLocks{}, all))
 	for _, lock := range set {
-		go func(lock *Lock) {
-			select {
-			case <-lock.session.ctx.Done():
-				cancel(lock.Err())
-			case <-ctx.Done():
-			}
-		}(lock)
+		go lock.cancelOnLoss(ctx, cancel)
 	}
 	return &leaseContext{Context: ctx, cancel: cancel, locks: set}, cancel
+}
+
+// cancelOnLoss calls cancel if the lock is lost before ctx is done.
+func (l *Lock) cancelOnLoss(ctx context.Context, cancel func(error)) {
+	select {
+	case <-l.session.ctx.Done():
+		cancel(l.Err())
+	case <-ctx.Done():
+	}
 }
 
 func (set lockSet) err() error {
 	for _, lock := range set {
 		if err := lock.Err(); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-func (set lockSet) find(name string) *Lock {
-	for _, lock := range set {
-		if lock.Name() == name {
-			return lock
 		}
 	}
 	return nil

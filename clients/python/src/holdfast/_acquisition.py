@@ -8,6 +8,7 @@ import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain, islice
 from typing import NamedTuple
 
 from ._claim import Claim
@@ -23,6 +24,7 @@ from ._errors import (
     Unavailable,
     WaitTimeout,
 )
+from ._latch import Latch
 from ._operation import Operation, Reply, Wait
 from ._renewer import Renewer
 from ._runtime import CANCEL_GRACE, now, unless
@@ -59,6 +61,8 @@ class Acquisition:
         self._claim = claim
         self._caller = caller
         self._held: list[Session] = []
+        self._any_stopped: Latch[bool] = Latch()
+        """Set when one of the locks that were acquired earlier is lost."""
         self._latest: Session | None = None
         """The session that may be in a lock's queue."""
         self._wait_until = now() + claim.wait
@@ -68,6 +72,8 @@ class Acquisition:
         messages = self._dispatcher.messages
         try:
             for name in self._claim.names:
+                if self._held:
+                    self._held[-1].stopped.subscribe(partial(self._any_stopped.set, True))
                 self._held.append(await self._acquire(name))
         except BaseException as error:
             for session in self._held:
@@ -108,7 +114,7 @@ class Acquisition:
 
     async def _acquire_in_session(self, name: str, deadline: float, idle: Lease | None) -> Session | None:
         """Returns None if the session, or a lock that was acquired before it, is lost before the lock is usable."""
-        claim, earlier = self._claim, [held.stopped for held in self._held]
+        claim, earlier = self._claim, [self._any_stopped] if self._held else []
         if (lease := idle or await unless(earlier, self._open(deadline))) is None:
             return None
         session = self._latest = Session(self._dispatcher, self._pool, name, lease)
@@ -122,7 +128,8 @@ class Acquisition:
                 if (grant := await unless([session.stopped, *earlier], wait)) is not None:
                     session.granted(grant, claim.at_least, claim.max_hold)
                     self._renewer.scan_by(session.deadline)
-                    if not any(held.loss for held in (session, *self._held)):
+                    checked = self._held if name == claim.names[-1] else []  # Each lease is read only once.
+                    if not any(held.loss for held in (session, *checked)):
                         return session
         except BaseException as error:
             session.end()
@@ -172,7 +179,8 @@ class Acquisition:
 
     @property
     def _holding(self) -> list[Session]:
-        return [held for held in (*self._caller.holding, *self._held) if held.loss is None][:_MAX_HOLDING]
+        valid = (held for held in chain(self._caller.holding, self._held) if held.loss is None)
+        return list(islice(valid, _MAX_HOLDING))
 
     def _is_imprecise(self, grant: Reply) -> bool:
         """`max_hold` counts from before the request. After a long wait, a repeated request gives a later bound."""

@@ -8,8 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import holdfast.testing.FakeCluster;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -21,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -50,6 +53,21 @@ class HoldfastClientTest {
         while (!condition.call()) {
             Thread.sleep(5);
         }
+    }
+
+    private long bytesPerLock(int count) throws InterruptedException {
+        var bean = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        var names = IntStream.range(0, count).mapToObj(i -> "lock-" + i).toList();
+        long before = bean.getCurrentThreadAllocatedBytes();
+        long after = client.withLocks(names, LONG, locks -> bean.getCurrentThreadAllocatedBytes());
+        return (after - before) / count;
+    }
+
+    @Test
+    void withLocksAllocatesInProportionToItsLocks() throws InterruptedException {
+        bytesPerLock(2); // Loads the classes.
+        long few = bytesPerLock(100);
+        assertThat(bytesPerLock(1_000)).isLessThan(3 * few);
     }
 
     @Test

@@ -13,7 +13,7 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
     /** After waiting this long, an acquire reports the caller's locks for deadlock detection. Most end sooner. */
     static final long DEADLOCK_CHECK_AFTER = 1_000;
 
-    private static final int MAX_HOLDING = 64;
+    static final int MAX_HOLDING = 64;
 
     Claim {
         Request.requireUnicode("name", name);

@@ -55,7 +55,7 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public HoldfastLock acquire(String name, LockOptions options) throws InterruptedException {
-        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
+        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER));
         lock.beat();
         return lock;
     }
@@ -63,7 +63,7 @@ public final class DefaultClient implements HoldfastClient {
     @Override
     public Optional<HoldfastLock> tryAcquire(String name, LockOptions options) throws InterruptedException {
         try {
-            DefaultLock lock = acquireBlocking(name, options, maxWait(options, 0), List.of());
+            DefaultLock lock = acquireBlocking(name, options, maxWait(options, 0));
             lock.beat();
             return Optional.of(lock);
         } catch (RejectedException e) {
@@ -74,12 +74,8 @@ public final class DefaultClient implements HoldfastClient {
         }
     }
 
-    /** Fails if one of the earlier locks of the same set is lost during the wait. */
-    private DefaultLock acquireBlocking(String name, LockOptions options, long maxWait, List<DefaultLock> earlier)
-            throws InterruptedException {
-        Operation<DefaultLock> acquire = prepareBlocking(name, options, maxWait, earlier);
-        earlier.forEach(lock -> lock.onLost(acquire.result::completeExceptionally));
-        return runOnThisThread(acquire);
+    private DefaultLock acquireBlocking(String name, LockOptions options, long maxWait) throws InterruptedException {
+        return runOnThisThread(prepareBlocking(name, options, maxWait, List.of()));
     }
 
     private Operation<DefaultLock> prepareBlocking(
@@ -87,9 +83,9 @@ public final class DefaultClient implements HoldfastClient {
         Futures.checkInterrupt();
         var holding = new ArrayList<Session>();
         if (options.holding().isPresent()) {
-            earlier.forEach(lock -> holding.add(lock.session));
+            earlier.stream().limit(Claim.MAX_HOLDING).forEach(lock -> holding.add(lock.session));
         } else if (maxWait > 0) {
-            holding.addAll(threadLocks.ofCurrentThread());
+            holding.addAll(threadLocks.newest(Claim.MAX_HOLDING));
         }
         return engine.acquire(claim(name, options, maxWait, holding));
     }
@@ -207,7 +203,7 @@ public final class DefaultClient implements HoldfastClient {
     @Override
     public <T extends @Nullable Object, E extends Exception> T withLock(
             String name, LockOptions options, Work<HoldfastLock, T, E> work) throws E, InterruptedException {
-        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
+        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER));
         try {
             return new CriticalSection(List.of(lock)).run(lock, work);
         } finally {
@@ -228,12 +224,19 @@ public final class DefaultClient implements HoldfastClient {
         // All clients sort by UTF-16 code units, which is the natural order of strings.
         List<String> sorted = List.copyOf(new TreeSet<>(requested));
         var held = new ArrayList<DefaultLock>(sorted.size());
+        // The loss of an earlier lock ends the wait for the next one.
+        var firstLoss = new CompletableFuture<LockLostException>();
         boolean hasAll = false;
         try {
             for (String name : sorted) {
                 boolean isTimed = maxWait > 0 && maxWait < Millis.FOREVER;
                 long left = isTimed ? Math.max(1, waitUntil - scheduler.now()) : maxWait;
-                held.add(acquireBlocking(name, options, left, held));
+                Operation<DefaultLock> acquire = prepareBlocking(name, options, left, held);
+                if (!held.isEmpty()) {
+                    held.get(held.size() - 1).onLost(firstLoss::complete);
+                    firstLoss.thenAccept(acquire.result::completeExceptionally);
+                }
+                held.add(runOnThisThread(acquire));
             }
             List<HoldfastLock> locks = requested.stream()
                     .<HoldfastLock>map(name -> held.get(Collections.binarySearch(sorted, name)))
@@ -368,7 +371,7 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public void close() {
-        engine.close(threadLocks.ofCurrentThread());
+        engine.close(threadLocks.newest(Integer.MAX_VALUE));
     }
 
     /** Closes the client without waiting for any work. */

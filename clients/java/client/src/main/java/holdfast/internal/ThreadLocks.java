@@ -2,9 +2,9 @@ package holdfast.internal;
 
 import java.lang.ref.WeakReference;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.Objects;
 
 /**
  * The locks that each thread has acquired with a blocking method. It is thread-safe. Any thread can release such a
@@ -15,23 +15,29 @@ final class ThreadLocks {
     private final ThreadLocal<Deque<WeakReference<Session>>> sessions = ThreadLocal.withInitial(ArrayDeque::new);
 
     void add(Session session) {
-        pruned().addFirst(new WeakReference<>(session));
-    }
-
-    /** Returns the sessions that were not released, newest first. They may have been lost. */
-    List<Session> ofCurrentThread() {
-        return pruned().stream()
-                .map(WeakReference::get)
-                .filter(Objects::nonNull)
-                .toList();
-    }
-
-    private Deque<WeakReference<Session>> pruned() {
         var own = sessions.get();
-        own.removeIf(entry -> {
-            Session session = entry.get();
-            return session == null || session.isReleased();
-        });
-        return own;
+        // A scan at each power of two keeps the cost of acquiring many locks linear.
+        if (Integer.bitCount(own.size()) == 1) {
+            own.removeIf(entry -> {
+                Session earlier = entry.get();
+                return earlier == null || earlier.isReleased();
+            });
+        }
+        own.addFirst(new WeakReference<>(session));
+    }
+
+    /** Returns the current thread's newest sessions that were not released, newest first. They may have been lost. */
+    List<Session> newest(int limit) {
+        var found = new ArrayList<Session>();
+        var entries = sessions.get().iterator();
+        while (found.size() < limit && entries.hasNext()) {
+            Session session = entries.next().get();
+            if (session == null || session.isReleased()) {
+                entries.remove();
+            } else {
+                found.add(session);
+            }
+        }
+        return found;
     }
 }
