@@ -9,9 +9,9 @@ import (
 const (
 	windowMin, windowInitial, windowMax = 8, 128, 4096
 
-	heldBackMin  = 500 * time.Millisecond // As in a node's queue, so that a short wait can obtain a free lock.
-	lateMax      = 2 * time.Second        // How long before its deadline an acquire can be late.
-	reportMaxAge = time.Second            // How long the response to a ping describes the node's load.
+	heldBackMin = 500 * time.Millisecond // As in a node's queue, so that a short wait can obtain a free lock.
+	lateMax     = 2 * time.Second        // How long before its deadline an acquire can be late.
+	resetAfter  = time.Second            // How long after the last ping a window without a backlog is reset.
 )
 
 // An acquireWindow is the flow control for new acquires, as docs/internals/connection-manager.md specifies. An acquire
@@ -29,9 +29,11 @@ type acquireWindow struct {
 	// Late tickets start last. Under sustained overload, strict FIFO would send only acquires that are about to expire.
 	heldBack, late list.List
 
-	pending                 *attempt      // The unanswered ping, or nil.
-	hasQueue                bool          // Whether the latest response reported a queue.
-	resetAt, congestedUntil time.Duration // On the lease clock.
+	pending     *attempt      // The unanswered ping, or nil.
+	hasQueue    bool          // Whether the latest response reported a queue.
+	isCongested bool          // Whether any has done so since the last reset.
+	respondedAt time.Duration // A reading of driver.uptime.
+	resetAt     time.Duration // On the lease clock.
 }
 
 // A ticket is the position of an acquire in the window or before it.
@@ -78,7 +80,7 @@ func (w *acquireWindow) enter(ctx context.Context, t *ticket, limit time.Duratio
 func (w *acquireWindow) add(ctx context.Context, t *ticket, limit time.Duration) {
 	now := w.driver.now()
 	if !w.isHoldingBack() && now >= w.resetAt {
-		w.size, w.hasQueue, w.resetAt = windowInitial, false, forever
+		w.size, w.hasQueue, w.isCongested, w.resetAt = windowInitial, false, false, forever
 	}
 	if w.hasRoom() {
 		t.moveTo(&w.unsent)
@@ -98,8 +100,8 @@ func (w *acquireWindow) expire(t *ticket, cause error) error {
 		return cause
 	}
 	s := w.driver.activeStream.Load()
-	isOverloaded := w.isCongested() && s != nil && s.state.Load().LeaderID != ""
-	if isOverloaded {
+	isResponsive := s != nil && w.driver.uptime()-w.respondedAt < warnAfter
+	if w.isCongested && isResponsive && s.state.Load().LeaderID != "" {
 		detail := "The node is still queueing this client's earlier acquires. Nothing was sent."
 		return alsoMatching(&RejectedError{Type: "overloaded", Detail: detail}, cause)
 	} else if cause != nil {
@@ -134,7 +136,6 @@ func (w *acquireWindow) setEnabled(isEnabled bool) {
 
 func (w *acquireWindow) hasRoom() bool       { return !w.isEnabled || w.unsent.Len()+w.sent.Len() < w.size }
 func (w *acquireWindow) isHoldingBack() bool { return w.heldBack.Len()+w.late.Len() > 0 }
-func (w *acquireWindow) isCongested() bool   { return w.driver.now() < w.congestedUntil }
 
 // advance starts the acquires that fit. If others remain, it pings at once, unless the node has reported a queue.
 func (w *acquireWindow) advance() {
@@ -151,11 +152,11 @@ func (w *acquireWindow) advance() {
 }
 
 func (w *acquireWindow) next() *ticket {
-	isCongested, now := w.isCongested(), w.driver.now()
-	for isCongested && w.heldBack.Len() > 0 && now > firstTicket(&w.heldBack).lateAt {
+	now := w.driver.now()
+	for w.isCongested && w.heldBack.Len() > 0 && now > firstTicket(&w.heldBack).lateAt {
 		firstTicket(&w.heldBack).moveTo(&w.late)
 	}
-	if w.heldBack.Len() == 0 || (!isCongested && w.late.Len() > 0) {
+	if w.heldBack.Len() == 0 || (!w.isCongested && w.late.Len() > 0) {
 		return firstTicket(&w.late)
 	}
 	return firstTicket(&w.heldBack)
@@ -179,10 +180,13 @@ func (w *acquireWindow) ping() {
 }
 
 func (w *acquireWindow) confirm(pingID int64, queued int) {
-	w.pending, w.hasQueue, w.resetAt = nil, queued > 0, w.driver.now()+reportMaxAge
+	w.pending, w.hasQueue, w.resetAt = nil, queued > 0, w.driver.now()+resetAfter
+	w.respondedAt = w.driver.uptime()
 	if w.hasQueue {
-		w.congestedUntil = w.resetAt
+		w.isCongested = true
 		w.size = clamp(w.size-(clamp(queued, 0, w.size)+1)/2, windowMin, windowMax)
+	} else if w.isCongested {
+		w.size = clamp(w.size+windowMin, windowMin, windowMax)
 	} else if 2*w.unsent.Len() <= w.size { // Otherwise a larger window would only open more sessions.
 		w.size = clamp(2*w.size, windowMin, windowMax)
 	}

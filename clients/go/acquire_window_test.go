@@ -88,8 +88,8 @@ func TestHeldBackAcquireProceedsAfterItsPingIsLostWithTheStream(t *testing.T) {
 
 func TestLateAcquiresStartLastOnlyUnderOverload(t *testing.T) {
 	d := &driver{cluster: &cluster{now: func() time.Duration { return 5 }}}
-	for congestedUntil, want := range map[time.Duration]string{0: "[1ns 9ns 2ns 8ns]", forever: "[9ns 8ns 1ns 2ns]"} {
-		w := &acquireWindow{driver: d, congestedUntil: congestedUntil}
+	for isCongested, want := range map[bool]string{false: "[1ns 9ns 2ns 8ns]", true: "[9ns 8ns 1ns 2ns]"} {
+		w := &acquireWindow{driver: d, isCongested: isCongested}
 		for _, lateAt := range []time.Duration{1, 9, 2, 8} {
 			(&ticket{lateAt: lateAt}).moveTo(&w.heldBack)
 		}

@@ -33,8 +33,8 @@ const heldBackMillisMin = 500
 /** An acquire is late in the second half of its time, but at most this long before its deadline. */
 const lateMillisMax = 2_000
 
-/** How long the response to a ping describes the node's load. */
-const reportMillis = 1_000
+/** If nothing is held back this long after the response to the last ping, the window is reset. */
+const resetMillis = 1_000
 
 /** The position of an acquire in the window or before it. */
 export class Ticket implements Linked<Ticket>, Due {
@@ -66,9 +66,9 @@ export class AcquireWindow {
   #isEnabled = false
   #isAdvancing = false
   #ping: Call | null = null
-  /** Whether the latest response reported a queue, and when any last did. */
+  /** Whether the latest response reported a queue, and whether any has done so since the last reset. */
   #hasQueue = false
-  #queueReportedAt = -Infinity
+  #isCongested = false
 
   constructor(dispatcher: Dispatcher) {
     this.#dispatcher = dispatcher
@@ -129,12 +129,14 @@ export class AcquireWindow {
   tick(isLeaderless: boolean): void {
     if (this.#heldBackCount === 0) return
     const { isResponsive, now } = this.#dispatcher
+    // Creating an error costs more than all the rest of a held-back acquire.
+    let error: Problem | undefined
     while (this.dueAt <= now) {
       const ticket = this.#deadlines.first!
       this.#remove(ticket)
       if (!isResponsive) ticket.acquire.timedOut(null)
-      else if (isLeaderless) ticket.acquire.timedOut(new NoLeader({}))
-      else if (this.#isCongested) ticket.acquire.timedOut(overloaded())
+      else if (isLeaderless) ticket.acquire.timedOut(error ??= new NoLeader({}))
+      else if (this.#isCongested) ticket.acquire.timedOut(error ??= overloaded())
       else this.#start(ticket)
     }
     if (this.#needsPing) this.#sendPing(this.#sent())
@@ -144,13 +146,9 @@ export class AcquireWindow {
     return this.#heldBackCount > 0 && this.#ping === null
   }
 
-  get #isCongested(): boolean {
-    return this.#hasQueue || this.#dispatcher.now < this.#queueReportedAt + reportMillis
-  }
-
   #reset(): void {
     this.#size = windowSize.initial
-    this.#hasQueue = false
+    this.#hasQueue = this.#isCongested = false
     this.#resetAt = Infinity
   }
 
@@ -204,11 +202,13 @@ export class AcquireWindow {
     const { now, options } = this.#dispatcher
     this.#ping = null
     this.#hasQueue = queued > 0
-    this.#resetAt = now + reportMillis
+    this.#resetAt = now + resetMillis
     if (queued > 0) {
-      this.#queueReportedAt = now
+      this.#isCongested = true
       this.#size = Math.max(windowSize.min, this.#size - Math.ceil(Math.min(queued, this.#size) / 2))
-    } else if (sent.length > 0) this.#size = Math.min(windowSize.max, 2 * this.#size)
+    } else if (sent.length > 0) {
+      this.#size = Math.min(windowSize.max, this.#size + (this.#isCongested ? windowSize.min : this.#size))
+    }
     const unfinished = sent.filter(({ list }) => list !== null)
     for (let index = 0; index < unfinished.length - queued; index++) this.#remove(unfinished[index]!)
     this.advance()

@@ -81,6 +81,18 @@ it.effect("while the node reports a queue, the window shrinks and the client pin
     assert.deepStrictEqual(sent, namesOf(1_000))
   }))
 
+it.effect("after a reported queue has emptied, the window grows in steps instead of doubling", () =>
+  Effect.gen(function*() {
+    const { nodes, start, state } = yield* setup(true)
+    yield* start(namesOf(initial + 9 * min))
+    yield* pass(500)
+    state.isCongested = false
+    nodes.peer.messages.length = 0
+    yield* Effect.andThen(pass(50), settle)
+    const counts = nodes.peer.messages.map((message) => message.filter(({ op }) => op === "acquire").length)
+    assert.deepStrictEqual(counts.filter(Boolean), [2 * min, 3 * min, 4 * min])
+  }))
+
 it.effect("a ping does not confirm the acquires that wait for their session", () =>
   Effect.gen(function*() {
     const { nodes, sent, start, state } = yield* setup(true)
