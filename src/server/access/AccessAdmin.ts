@@ -30,10 +30,12 @@ import { nodeBehind, nodeTooOld, orUnavailable, unavailable } from "../locks/Err
 import { wallTime } from "../TimestampFormat.ts"
 import { awaitAccess } from "./AccessTableCatchUp.ts"
 import { makeApplyAccounts } from "./ApplyAccounts.ts"
+import { audited } from "./Audit.ts"
 import { Guard } from "./AuthorizationGuard.ts"
 import { accountOf, type Caller, CurrentCaller } from "./Caller.ts"
 import { anonymousIsUnrestricted, confusableName, tooManyAccounts } from "./DenialMessages.ts"
 import { enableAuthentication } from "./EnableAuthentication.ts"
+import { replacingExpiredKey } from "./ExpiredKeys.ts"
 import type { UnauthenticatedCallers } from "./UnauthenticatedCallers.ts"
 
 export class AccessAdmin extends Context.Service<AccessAdmin, {
@@ -106,12 +108,22 @@ const make = Effect.gen(function*() {
     if (node.freshness.staleness !== null) yield* Effect.ignore(node.syncAccess)
     yield* awaitAccess(() => node.access().changes >= changes)
   })
+  const issueKey = yield* makeKeyIssuer(node, keys, (command) => withoutNotFound(change(command)))
+  const revokeExpired = (account: string, id: string) =>
+    audited(guard, "revoke", change({ _tag: "Revoke", account, key: id }), () => ({ account, id, expired: true })).pipe(
+      // A concurrent request has revoked it.
+      Effect.catchTag("NotFound", () => Effect.void)
+    )
 
   return AccessAdmin.of({
     whoAmI: Effect.map(CurrentCaller, (caller) => whoAmI(node.access(), caller)),
     applyAccounts: makeApplyAccounts(node, issuers.map(({ name }) => name), (step) => withoutNotFound(change(step))),
     accounts: Effect.sync(() => ({ accounts: node.access().state.accounts.map(viewWith(guard.lastUseOf)) })),
-    makeKey: yield* makeKeyIssuer(node, keys, (command) => withoutNotFound(change(command))),
+    makeKey: (key) =>
+      replacingExpiredKey(issueKey(key), {
+        keys: Effect.map(orUnavailable(node.syncAccess), () => node.access().account(key.account)?.keys ?? []),
+        revoke: (id) => revokeExpired(key.account, id)
+      }),
     // Restricting `anonymous` while authentication is disabled would break programs without a key.
     setRights: ({ account, limits, may }) =>
       account === anonymous && !node.access().requiresAuthentication

@@ -1,6 +1,6 @@
 /**
  * Tracks the expiry of the operator's certificates and of access keys. The metrics always show the dates, and the log
- * warns 30 days, 7 days and 1 day in advance.
+ * warns 30 days, 7 days and 1 day in advance. A monthly key skips the first warning, which would be due at once.
  */
 import { Clock, DateTime, Effect, Layer } from "effect"
 import type { AccessState } from "../../access/AccessState.ts"
@@ -10,9 +10,16 @@ import { type FileState, FileStates } from "../../transport/keys/WatchedKeyFiles
 export interface Expiry {
   readonly what: string
   readonly endsAtMillis: number
+  /** The lifetime of an access key. */
+  readonly lifetimeDays?: number
 }
 
 const dayMillis = 86_400_000
+
+/** The alert fires 7 days in advance, which is at least half the lifetime of such a key. */
+const shortLivedDaysMax = 14
+/** The longest month, and a margin for clock skew. */
+const monthlyDaysMax = 32
 
 /**
  * Lists the expiry times of certificates and accounts. An account expires when its last key does. The list omits
@@ -30,8 +37,9 @@ export const expiriesOf = (
   for (const { keys, name } of accounts) {
     const [last] = keys.toSorted((one, other) => (other.endsAt ?? Infinity) - (one.endsAt ?? Infinity))
     if (last === undefined || last.endsAt === null || last.endsAt <= nowMillis - 7 * dayMillis) continue
-    if (last.endsAt - last.madeAt > 30 * dayMillis) {
-      expiries.push({ what: `keys of ${name}`, endsAtMillis: last.endsAt })
+    const lifetimeDays = (last.endsAt - last.madeAt) / dayMillis
+    if (lifetimeDays > shortLivedDaysMax) {
+      expiries.push({ what: `keys of ${name}`, endsAtMillis: last.endsAt, lifetimeDays })
     }
   }
   return expiries
@@ -50,8 +58,9 @@ export const layer = Layer.effectDiscard(Effect.gen(function*() {
     const expiries = expiriesOf(files, access().state, now)
     const current = new Set(expiries.map(({ what }) => what))
     for (const what of logged.keys()) if (!current.has(what)) logged.delete(what)
-    return Effect.forEach(expiries, ({ endsAtMillis, what }) => {
-      const stage = stages.find((days) => endsAtMillis - now <= days * dayMillis)
+    return Effect.forEach(expiries, ({ endsAtMillis, lifetimeDays = Infinity, what }) => {
+      const applicable = lifetimeDays > monthlyDaysMax ? stages : stages.slice(0, -1)
+      const stage = applicable.find((days) => endsAtMillis - now <= days * dayMillis)
       const warning = `${endsAtMillis} ${stage}`
       if (stage === undefined || logged.get(what) === warning) return Effect.void
       logged.set(what, warning)

@@ -30,7 +30,9 @@ it.effect("The expiry of a certificate or an account is logged 30 days, 7 days a
       )
     yield* make("worker", "1", 5 * day)
     yield* make("worker", "2", 50 * day)
-    yield* make("of one job", "5", 5 * day)
+    yield* make("of one job", "5", 14 * day)
+    yield* make("fortnightly", "6", 14 * day + 1)
+    yield* make("monthly", "7", 30 * day)
     yield* make("lasting", "3", 5 * day)
     yield* make("lasting", "4", null)
     yield* Layer.build(ExpiryWarnings.layer)
@@ -41,7 +43,8 @@ it.effect("The expiry of a certificate or an account is logged 30 days, 7 days a
     const stages = [...Array(3).fill(expiresSoon), hasExpired]
     assert.deepStrictEqual(of("certificate"), stages)
     assert.deepStrictEqual(of("keys of worker"), stages)
-    assert.lengthOf(told, 8)
+    assert.deepStrictEqual([of("keys of fortnightly"), of("keys of monthly")], [stages.slice(1), stages.slice(1)])
+    assert.lengthOf(told, 14)
   }).pipe(
     Effect.provide(MemoryNode.layer),
     Effect.provideService(FileStates, files),
