@@ -6,6 +6,7 @@
 import { Duration, Effect, type Scope } from "effect"
 import { type Fence, makeFence } from "./InProcessFence.ts"
 import {
+  belowEvicted,
   invalid,
   malformed,
   missing,
@@ -124,7 +125,7 @@ const recheckMillis = 100
 
 const enter = (fence: Fence, lock: string, token: number, waitMillisMax: number) =>
   fence.enter(lock, token).pipe(
-    Effect.mapError(({ highest }) => stale(highest)),
+    Effect.mapError(({ evicted, highest }) => evicted ? belowEvicted(highest) : stale(highest)),
     Effect.timeoutOrElse({ duration: waitMillisMax, orElse: () => Effect.fail(unfinished) })
   )
 

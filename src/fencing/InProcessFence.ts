@@ -8,7 +8,8 @@
 import { Deferred, Effect, Schema, type Scope } from "effect"
 
 /**
- * The error for a fencing token that is lower than one already used. The holder of the token has lost the lock.
+ * The error for a fencing token that is lower than one already used. The holder of the token has lost the lock,
+ * unless `evicted` is set.
  *
  * @example
  * ```ts
@@ -28,14 +29,24 @@ export class StaleToken extends Schema.TaggedError<StaleToken>()("StaleToken", {
   /** The rejected token. */
   token: Schema.Int,
   /** The highest token seen so far. */
-  highest: Schema.Int
+  highest: Schema.Int,
+  /**
+   * Set if the fence has no token for the resource, and `highest` belongs to an evicted resource. The lock may still be
+   * held, but only a new token can pass.
+   */
+  evicted: Schema.optionalKey(Schema.Boolean)
 }) {
   // Redeclared for programs without `effect`, whose compiler cannot see the fields above.
   declare readonly resource: string
   declare readonly token: number
   declare readonly highest: number
+  declare readonly evicted?: boolean
 
   override get message() {
+    if (this.evicted) {
+      return `token ${this.token} of ${this.resource} cannot be verified: the fence has evicted tokens up to ` +
+        `${this.highest}. Release the lock and acquire it again, or raise resourcesMax`
+    }
     return `token ${this.token} of ${this.resource} is out of date: ${this.highest} has been seen`
   }
 }
@@ -70,12 +81,17 @@ export interface Fence {
  * ```
  */
 export interface FenceOptions {
-  /** How many resources the fence tracks. Default: 100,000. */
+  /**
+   * How many resources the fence tracks. Default: 100,000. Beyond that, it evicts the least recently used one, and an
+   * untracked resource needs a token at least as high as every evicted token.
+   */
   readonly resourcesMax?: number
 }
 
 interface ResourceState {
   highest: number
+  /** Whether `highest` comes from evicted resources, and not from a token of this one. */
+  isInherited: boolean
   /** The number of admitted callers that are still running. `older` counts those with a token below `highest`. */
   inside: number
   older: number
@@ -103,7 +119,10 @@ export const makeFence = ({ resourcesMax = 100_000 }: FenceOptions = {}): Fence 
   const pass = (resource: string, token: number, restore: Restore): Effect.Effect<void, StaleToken> =>
     Effect.suspend(() => {
       const state = cache.of(resource)
-      if (token < state.highest) return new StaleToken({ resource, token, highest: state.highest })
+      if (token < state.highest) {
+        return new StaleToken({ resource, token, highest: state.highest, ...state.isInherited && { evicted: true } })
+      }
+      state.isInherited = false
       if (token > state.highest) {
         state.highest = token
         state.older = state.inside
@@ -153,7 +172,7 @@ class ResourceCache {
 
   of(resource: string): ResourceState {
     const state = this.#resources.get(resource) ??
-      { highest: this.#highestEvicted, inside: 0, older: 0, waiting: new Set() }
+      { highest: this.#highestEvicted, isInherited: this.#highestEvicted > 0, inside: 0, older: 0, waiting: new Set() }
     this.#resources.delete(resource)
     this.#resources.set(resource, state)
     if (this.#resources.size > this.#resourcesMax) this.#evictOne(resource)

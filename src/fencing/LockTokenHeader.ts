@@ -51,6 +51,12 @@ export const stale = (highest: number): Rejection => ({
   highest
 })
 
+export const belowEvicted = (highest: number): Rejection => ({
+  ...stale(highest),
+  detail: "The fence has evicted newer tokens, so it cannot verify this one. Nothing was changed. Release the lock " +
+    "and acquire it again, or raise the fence's resourcesMax."
+})
+
 export const invalid: Rejection = {
   status: 412,
   title: "The lock token does not belong to a current holder",

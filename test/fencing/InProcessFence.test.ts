@@ -7,8 +7,8 @@ import { type Fence, makeFence, StaleToken } from "../../src/fencing/InProcessFe
 
 const use = (fence: Fence, resource: string, token: number) => Effect.exit(Effect.scoped(fence.enter(resource, token)))
 
-const staleness = (resource: string, token: number, highest: number) =>
-  Exit.fail(new StaleToken({ resource, token, highest }))
+const staleness = (resource: string, token: number, highest: number, fields = {}) =>
+  Exit.fail(new StaleToken({ resource, token, highest, ...fields }))
 
 /** A request that stays inside the fence until the test ends it. */
 const inside = Effect.fnUntraced(function*(fence: Fence, token: number) {
@@ -70,6 +70,18 @@ describe("A fence", () => {
       assert.deepStrictEqual(yield* use(fence, "a", 3), Exit.void)
     }))
 
+  it.effect("a fence blames eviction only until the resource has a token of its own", () =>
+    Effect.gen(function*() {
+      const fence = makeFence({ resourcesMax: 1 })
+      const rejection = Effect.flip(Effect.scoped(fence.enter("a", 1)))
+      yield* Effect.all([use(fence, "a", 1), use(fence, "b", 2), use(fence, "c", 3)])
+      for (const { message } of [yield* rejection, yield* rejection]) {
+        assert.match(message, /evicted tokens up to 2\. .*acquire it again, or raise resourcesMax/)
+      }
+      yield* use(fence, "a", 2)
+      assert.strictEqual((yield* rejection).message, "token 1 of a is out of date: 2 has been seen")
+    }))
+
   it.effect("a fence rejects old tokens for evicted resources, and never evicts a resource in use", () =>
     Effect.gen(function*() {
       const fence = makeFence({ resourcesMax: 2 })
@@ -79,7 +91,7 @@ describe("A fence", () => {
       yield* Effect.yieldNow
       yield* use(fence, "c", 5)
       // "a" has been evicted, so the fence requires at least token 7 for every unknown resource.
-      assert.deepStrictEqual(yield* use(fence, "a", 6), staleness("a", 6, 7))
+      assert.deepStrictEqual(yield* use(fence, "a", 6), staleness("a", 6, 7, { evicted: true }))
       assert.deepStrictEqual(yield* use(fence, "b", 8), staleness("b", 8, 9))
       assert.deepStrictEqual(yield* use(fence, "d", 7), Exit.void)
       yield* latch.open

@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, type Scope } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
-import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
+import { makeFence, requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
 import { untilResult } from "../support/Until.ts"
 import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
@@ -202,3 +202,13 @@ describe("The middleware for node:http", () => {
     assert.throws(() => requireLockToken({ lock: () => "a", mode: "shared" }), TypeError)
   })
 })
+
+it.live("the middleware does not call a lock lost if its token was rejected because of eviction", () =>
+  Effect.gen(function*() {
+    const middleware = requireLockToken({ lock: ({ url = "" }) => url, fence: makeFence({ resourcesMax: 1 }) })
+    const send = yield* listen((request, response) => middleware(request, response, () => response.end()))
+    for (const token of ["1", "2", "3"]) yield* send("PUT", `/${token}`, token)
+    const { body } = yield* send("PUT", "/1", "1")
+    assert.deepInclude(body, { status: 412, highest: 2 })
+    assert.match(JSON.stringify(body), /has evicted .* acquire it again/)
+  }))
