@@ -173,9 +173,25 @@ describe("A shutdown", () => {
       assert.notInclude(logs.lines.map(({ message }) => message).join(), "incomplete")
     }))
 
-  it.effect("waits 5 s for a repair that fails, and then logs an error", () =>
+  it.effect.each(
+    [
+      { subject: "a first repair that fails", after: 0, second: "not-rewritten", message: /may be incomplete/ },
+      { subject: "an immediate retry that fails", after: 1_500, second: "not-rewritten", message: /may be incomplete/ },
+      { subject: "an immediate retry that succeeds", after: 1_500, second: 0, message: /writes have resumed/ }
+    ] as const
+  )("ends promptly after $subject", ({ after, message, second }) =>
     Effect.gen(function*() {
-      const { files, logs, shutDown, stepsIn } = yield* setUp([0, "not-rewritten", "not-rewritten"])
+      const { files, logs, shutDown, stepsIn } = yield* setUp([0, "not-rewritten", second])
+      files.isLost = true
+      yield* stepsIn(after)
+      const shutdown = yield* shutDown
+      expect([(yield* stepsIn(100)).at(-1), shutdown.pollUnsafe()]).toEqual(["rewrite", Exit.void])
+      assert.match(logs.lines.at(-1)!.message, message)
+    }))
+
+  it.effect("waits 5 s for a slow repair, and then logs an error", () =>
+    Effect.gen(function*() {
+      const { files, logs, shutDown, stepsIn } = yield* setUp([0, 60_000])
       files.isLost = true
       const shutdown = yield* shutDown
       yield* stepsIn(4_999)

@@ -7,7 +7,7 @@
  * The node never exits for this reason. Its memory may have the last copy of the data, and nodes that all restart on
  * empty directories would form a new cluster, whose tokens start at 1.
  */
-import { Effect, Predicate, Schedule } from "effect"
+import { Effect, Latch, Predicate } from "effect"
 import type { LogStore, LogWrite } from "../../storage/LogStore.ts"
 import type { SnapshotStore, SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import type { Snapshotter } from "../snapshots/Snapshotter.ts"
@@ -30,8 +30,12 @@ const snapshotRetryMillis = 30_000
 const shutdownMillisMax = 5_000
 const shutdownPollMillis = 20
 
+const logIncomplete = Effect.logError("stopping with data files that may be incomplete")
+
 export class LostFiles {
   readonly #deps: Dependencies
+  readonly #retryNow = Latch.makeUnsafe()
+  #failedRepairs = 0
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -47,18 +51,23 @@ export class LostFiles {
     return Effect.forEach(checks, repeat, { concurrency: "unbounded", discard: true })
   }
 
-  /** Repairs a loss since the last check, which would otherwise keep the node from starting again. */
+  /**
+   * Repairs a loss, which would otherwise keep the node from starting again. It makes only one attempt, because the
+   * directory may be gone, and the node's ports stay open meanwhile.
+   */
   beforeShutdown(wakeWriter: () => void): Effect.Effect<void> {
     const { logStore, writes } = this.#deps
     if (logStore.findLostFile === undefined) return Effect.void
     return Effect.gen({ self: this }, function*() {
+      const failedBefore = this.#failedRepairs
+      yield* this.#retryNow.release
       if (yield* this.check()) wakeWriter()
-      while (writes.lossReason !== null) yield* Effect.sleep(shutdownPollMillis)
+      while (writes.lossReason !== null) {
+        if (this.#failedRepairs > failedBefore) return yield* logIncomplete
+        yield* Effect.sleep(shutdownPollMillis)
+      }
       yield* this.#repairSnapshot()
-    }).pipe(
-      Effect.timeout(shutdownMillisMax),
-      Effect.catch(() => Effect.logError("stopping with data files that may be incomplete"))
-    )
+    }).pipe(Effect.timeout(shutdownMillisMax), Effect.catch(() => logIncomplete))
   }
 
   /** Suspends writes if a file is lost. Returns whether they are suspended for that reason. */
@@ -96,6 +105,10 @@ export class LostFiles {
       reported = reason
       return Effect.annotateLogs(Effect.logError("failed to rewrite the lost files; writes stay suspended"), { reason })
     }
+    const awaitRetry = () => {
+      this.#failedRepairs++
+      return Effect.timeoutOption(this.#retryNow.await, retryMillis)
+    }
     return Effect.gen(function*() {
       // The log comes first, because its rewrite locks the directory.
       yield* logStore.write(wholeLog)
@@ -103,7 +116,7 @@ export class LostFiles {
       writes.lossReason = null
       corruptions.resolve("log")
       yield* Effect.logWarning("rewrote the lost files from memory; writes have resumed")
-    }).pipe(Effect.tapError(report), Effect.retry(Schedule.spaced(retryMillis)), Effect.orDie)
+    }).pipe(Effect.tapError(report), Effect.tapError(awaitRetry), Effect.eventually)
   }
 
   #repairSnapshot(): Effect.Effect<void, Error> {
