@@ -116,7 +116,10 @@ const load = async () => {
     // Several users may share NODE_COMPILE_CACHE.
     const name = `${process.argv[2]}-${process.version}-${process.arch}-${process.getuid?.() ?? 0}`
     const folder = privateCache(() => join(cache, name))
-    if (folder !== null) return (await import("./codeCache.js")).runWithCodeCache(fileURLToPath(built), folder)
+    if (folder !== null) {
+      const { runWithCodeCache } = await import("./codeCache.js")
+      return runWithCodeCache(fileURLToPath(built), folder, cache === NODE_COMPILE_CACHE)
+    }
   }
   if (cache !== null) module.enableCompileCache(cache)
   await import((isClone ? source : built).href).catch((error) => {

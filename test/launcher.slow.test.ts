@@ -7,6 +7,7 @@ import { Effect, type Scope } from "effect"
 import {
   chmodSync,
   cpSync,
+  existsSync,
   globSync,
   mkdirSync,
   mkdtempSync,
@@ -15,6 +16,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync
 } from "node:fs"
 import { tmpdir } from "node:os"
@@ -132,11 +134,50 @@ describe("the code cache of a short-lived command", () => {
     writeStub("dist/effect/own/chunk.cjs", `exports.run = () => require("node:console").log("one")`)
   })
 
-  it("is written by the first successful run, and reused by the next", () => {
-    assert.deepStrictEqual([start("status", "3"), files()], ["one\n", []])
+  it("is written by the first run without a usage error, and reused by the next", () => {
+    assert.deepStrictEqual([start("status", "64"), files()], ["one\n", []])
     assert.deepStrictEqual([start("status"), files().length], ["one\n", 2])
     const written = inodes()
     assert.deepStrictEqual([start("status"), inodes()], ["one\n", written])
+  })
+
+  it("of a skipped run is reused until a successful run replaces it", () => {
+    const areProvisional = () => files().map((file) => file.endsWith(".provisional"))
+    start("status", "75")
+    const written = inodes()
+    assert.deepStrictEqual([start("status", "75"), inodes(), areProvisional()], ["one\n", written, [true, true]])
+    start("status")
+    assert.deepStrictEqual([start("status", "75"), areProvisional()], ["one\n", [false, false]])
+  })
+
+  const age = (path: string, days: number) => utimesSync(path, new Date(), new Date(Date.now() - days * 86_400_000))
+  const plant = (name: string, days = 31) => {
+    writeStub(`cache/${name}`, "")
+    age(join(cache(), name), days)
+    return join(cache(), name)
+  }
+  const [ofCommand, ofNode] = [`run-v22.19.0-x64-${process.getuid!()}`, `v22.19.0-x64-0123abcd-${process.getuid!()}`]
+
+  it("is removed after 30 days, unlike other files in a shared directory", () => {
+    const old = [plant(`${ofCommand}/a1`), plant(`${ofCommand}/a1.provisional.77`)]
+    const kept = [plant(`${ofCommand}/b2`, 29), plant(`${ofCommand}/notes`), plant(`${ofNode}/a1`), plant("other/a1")]
+    symlinkSync("other", join(cache(), `linked-${ofCommand}`))
+    start("status")
+    assert.deepStrictEqual([...old, ...kept].filter(existsSync), kept)
+  })
+
+  it("is removed after 30 days even if no command writes a new one", () => {
+    start("status")
+    const old = plant(`${ofCommand}/a1`)
+    age(dirname(files()[0]!), 31)
+    assert.deepStrictEqual([start("status"), existsSync(old)], ["one\n", false])
+  })
+
+  it("is removed together with Node's compile cache in Holdfast's own directory", () => {
+    mkdirSync(join(cache(), "holdfast"), { recursive: true, mode: 0o700 })
+    const old = plant(`holdfast/${ofNode}/a1`)
+    runSync(process.execPath, [launcher, "status"], { env: { NODE_COMPILE_CACHE: "", XDG_CACHE_HOME: cache() } })
+    assert.isFalse(existsSync(old))
   })
 
   it("is not used for a changed source of the same length", () => {
