@@ -5,7 +5,7 @@ import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import type { LockView } from "../../api/LockEndpoints.ts"
 import type { AdminClient } from "../../client/AdminClient.ts"
-import { prefixArgument } from "../flags/LockFlags.ts"
+import { prefixArgument, warnOfWildcard } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration, expiry } from "../output/Format.ts"
@@ -37,6 +37,7 @@ export const locks = Command.make(
           const prefix = Option.getOrElse(given, () => "")
           const { locks, more } = yield* readPages(client, prefix, limit)
           yield* show(json, { locks, more }, textOf(locks, more, prefix, styleFor(process.stdout)))
+          if (locks.length === 0) yield* warnOfWildcard(prefix)
         }))
     )
 ).pipe(Command.withDescription("List the locks that have holders or waiters"))

@@ -82,6 +82,9 @@ const withoutKey = { HOLDFAST_KEY: undefined, HOLDFAST_KEY_FILE: undefined, HOLD
 
 const noCommand = "the command is missing: holdfast run NAME -- COMMAND"
 
+const minimumHoldWithoutWait = "warning: with --at-least but no --wait, a second invocation waits and then runs the " +
+  "command again. Add --wait 0 to skip it, or a longer --wait if this is intended"
+
 /** Extends a "not found" error with a hint: in `run NAME --lock OTHER -- COMMAND`, NAME is parsed as the command. */
 const withLockFlagHint = ({ code, message }: ExitWith) =>
   new ExitWith({
@@ -100,6 +103,9 @@ export const run = Command.make("run", flags, (given) =>
     const [names, [command, ...args]] = splitLocksAndCommand(given)
     if (command === undefined) {
       return yield* new UsageError({ message: noCommand })
+    }
+    if (given.atLeast > 0 && Option.isNone(given.wait)) {
+      yield* warn(minimumHoldWithoutWait)
     }
     const supervisor = yield* Supervisor.launch(descriptors)
     const { atLeast, nodes, noKey, noticeSignal, permits, progress, quiet, resize, shared, take, takeBack, ttl, wait } =

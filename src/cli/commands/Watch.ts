@@ -5,7 +5,7 @@
 import { Console, Effect, Option } from "effect"
 import { Command } from "effect/cli"
 import { watchEvents, type WatchUpdate } from "../../client/RpcWatch.ts"
-import { prefixArgument } from "../flags/LockFlags.ts"
+import { prefixArgument, warnOfWildcard } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { localTimeOf } from "../output/LocalTime.ts"
@@ -24,12 +24,14 @@ const flags = {
 export const watch = Command.make(
   "watch",
   flags,
-  ({ json, nodes, prefix }) =>
+  ({ json, nodes, prefix: given }) =>
     Effect.gen(function*() {
       const style = styleFor(process.stdout)
+      const prefix = Option.getOrElse(given, () => "")
+      yield* warnOfWildcard(prefix)
       const events = watchEvents({
         nodes: yield* resolveNodes(nodes, process.env),
-        prefix: Option.getOrElse(prefix, () => ""),
+        prefix,
         onUpdate: (update) => Effect.andThen(json ? printJson(update) : printText(update, style), awaitDrain)
       })
       return yield* Effect.raceFirst(events, failOnClosedPipe)

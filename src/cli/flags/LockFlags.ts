@@ -1,8 +1,11 @@
 /**
  * Flags and arguments that name a lock and describe how to hold it, shared by several commands.
  */
-import { Option } from "effect"
+import { Effect, Option } from "effect"
 import { Argument, Flag } from "effect/cli"
+import { warn } from "../output/Print.ts"
+import { quoteIfNeeded } from "../output/ShellQuoting.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { durationFlag } from "./DurationFlag.ts"
 
 export const nameArgument = Argument.String("name").pipe(Argument.withDescription("The lock name"))
@@ -11,6 +14,14 @@ export const prefixArgument = Argument.String("prefix").pipe(
   Argument.withDescription("Show only locks whose names start with this prefix"),
   Argument.optional
 )
+
+/** Permissions write a prefix as `jobs/*`, but a lock name may contain `*`, so the argument is taken literally. */
+export const warnOfWildcard = (prefix: string): Effect.Effect<void> => {
+  if (!prefix.includes("*")) return Effect.void
+  const start = prefix.slice(0, prefix.indexOf("*"))
+  const advice = start === "" ? "Omit the prefix to see all locks" : `Did you mean ${quoteIfNeeded(start)}?`
+  return warn(escapeForTerminal(`* is not a wildcard in a prefix. ${advice}`))
+}
 
 export const waitFlag = durationFlag("wait").pipe(
   Flag.withDescription("How long to wait for the lock; 0 does not wait (default: wait indefinitely)"),

@@ -21,7 +21,10 @@ export const separateCommand = (
   const own = parts.slice(0, at)
   const command = parts.slice(at).flat()
   const ownWords = [run, ...own.map(joined)]
-  if (command.length === 0 || command[0] === "--") return Effect.succeed([...ownWords, ...command])
+  if (command.length === 0 || command[0] === "--") {
+    const isNamed = own.some(([word]) => !isFlag(word) || namesLock(word, flags))
+    return Effect.as(isNamed ? Effect.void : warnOfMissingName(command.slice(1)), [...ownWords, ...command])
+  }
   const { left, taken } = splitAsReleased(command, released)
   // The value of a misspelled flag looks like the command. The parser rejects the flag and suggests a correction.
   const isMisspelled = own.some(([word]) => isFlag(word) && !flagsInWord(word).every((flag) => flags.has(flag)))
@@ -46,6 +49,13 @@ export const separateCommand = (
     [run, ...parts.map(joined)]
   )
 }
+
+/** An unset variable turns `run $NAME -- env job` into `run -- env job`. Only a name like `-x` needs that form. */
+const warnOfMissingName = ([name = "", program]: ReadonlyArray<string>): Effect.Effect<void> =>
+  program === undefined || isFlag(name) ? Effect.void : warn(escapeForTerminal(
+    `warning: no lock name precedes --, so the lock is ${quoteIfNeeded(name)} and the command is ` +
+      `${quoteIfNeeded(program)}. Write: holdfast run NAME -- COMMAND`
+  ))
 
 /** Returns the index at which the command starts: after the lock name, or after the flags if `--lock` is given. */
 const commandAt = (parts: ReadonlyArray<Part>, flags: Flags): number => {

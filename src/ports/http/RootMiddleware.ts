@@ -93,15 +93,24 @@ const stopped = new OutcomeUnknown({
 })
 
 const unrouted = (methods: ReadonlyArray<string>, method: string, url: string) => {
-  if (methods.length === 0) {
-    return HttpServerRespondable.toResponse(new NotFound(hasSplitName.test(url) ? { detail: splitNameDetail } : {}))
-  }
+  if (methods.length === 0) return HttpServerRespondable.toResponse(notFound(method, url))
   const allow = methods.join(", ")
   const response = method === "OPTIONS"
     ? Effect.succeed(HttpServerResponse.empty())
     : HttpServerRespondable.toResponse(new MethodNotAllowed({ detail: `This path accepts ${allow}. ${hint(url)}` }))
   return Effect.map(response, HttpServerResponse.setHeader("allow", allow))
 }
+
+const notFound = (method: string, url: string): NotFound => {
+  // In a GET, the last segment is more likely a part of the name.
+  if (method !== "GET" && renewsLock.test(url)) return new NotFound({ detail: renewalDetail })
+  return new NotFound(hasSplitName.test(url) ? { detail: splitNameDetail } : {})
+}
+
+const renewsLock = /^\/v1\/locks?\/[^?]*\/(renew|extend|refresh|keep-?alive|heartbeat)(\?|$)/
+
+const renewalDetail = "A lock is renewed through its session: send `POST /v1/sessions/renew` with the `session` from " +
+  "the acquire's response in the body."
 
 const hasSplitName = /^\/v1\/locks?\/[^?]*\/[^?]/
 

@@ -164,3 +164,17 @@ describe("The command of `run`", () => {
       assert.include(message, String.raw`holdfast run --shared 'my db' -- ./job 'it'\''s\u001b[2J'`)
     }))
 })
+
+it.effect.each(
+  [
+    ["-- env job", true],
+    ["--wait=0 -- env job", true],
+    ["db -- env job", false],
+    ["--lock=db -- env job", false],
+    ["-- -db job", false]
+  ] as const
+)("`run %s` keeps its meaning, and warns of a missing lock name: %s", ([call, warns]) =>
+  Effect.gen(function*() {
+    assert.strictEqual((yield* split(call)).join(" "), `run ${call}`)
+    assert.match((yield* TestConsole.errorLines).join(), warns ? /the lock is env and the command is job/ : /^$/)
+  }))

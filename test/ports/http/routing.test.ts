@@ -121,6 +121,10 @@ layer(server, live)("Methods", (it) => {
       const decoded = yield* detailOf(post("/v1/locks/jobs/a/acquire", good))
       assert.include(decoded, "a proxy in front of the node may have decoded it")
       assert.include(decoded, "`POST /v1/locks/acquire`")
+      for (const target of ["/v1/locks/a/renew", "/v1/locks/jobs/a/extend"]) {
+        assert.include(yield* detailOf(post(target, good)), "`POST /v1/sessions/renew`")
+      }
+      assert.strictEqual(yield* detailOf({ target: "/v1/locks/certificates/renew" }), decoded)
       const freed = yield* detailOf({ method: "DELETE", target: "/v1/locks/a?token=1" })
       assert.include(freed, "GET, HEAD, OPTIONS. Acquire a lock with a POST to its `/acquire`")
       const elsewhere = yield* detailOf({ method: "DELETE", target: "/v1/locks/a/release" })
