@@ -83,11 +83,19 @@ export interface LossFilter {
 }
 export type LossQuery = LossFilter & { readonly limit?: number }
 
-/** Nodes before release 0.6.0 send only `losses`. */
+/** How far back each source of losses is complete. */
+const LossCoverage = Schema.Struct({
+  reportsMs: Schema.optionalKey(Schema.Natural),
+  expiriesMs: Schema.NullOr(Schema.Natural)
+}).annotate({ identifier: "LossCoverage" })
+export type LossCoverage = typeof LossCoverage.Type
+
+/** Nodes before release 0.6.0 send only `losses`, and nodes before 0.7.0 send no `coverage`. */
 export const NodeLosses = Schema.Struct({
   losses: Schema.Array(Loss),
   expiries: Schema.optionalKey(Schema.Array(Loss)),
-  truncated: Schema.optionalKey(Schema.Boolean)
+  truncated: Schema.optionalKey(Schema.Boolean),
+  coverage: Schema.optionalKey(LossCoverage)
 }).annotate({ identifier: "NodeLosses" })
 export type NodeLosses = typeof NodeLosses.Type
 

@@ -79,7 +79,7 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
     example: { losses: [{ name, token: 1, cause: "paused", detail: "this process was paused for 16 s", agoMs: 0 }] }
   },
   "clients.losses": {
-    about: "The losses that clients reported, and the expiries that none reported. `limit` applies to each list.",
+    about: "The losses that clients reported, and the expiries without a report. `limit` applies to each list.",
     limitDefault: lossesListedDefault
   },
   "clients.viewLosses": {

@@ -17,7 +17,7 @@ import { describeAbsence, lagOf, leaderOf, type Member, type Members, type View,
 import { HealthBanner } from "./HealthBanner.ts"
 import { describeRole, Timeline } from "./LeaderTimeline.ts"
 import { LockTable } from "./LockTable.ts"
-import { RecentLosses } from "./Losses.ts"
+import { noLossesNote, RecentLosses, useRecentLosses } from "./Losses.ts"
 import { NodeList } from "./NodeList.ts"
 import { type Polled, usePolling } from "./Polling.ts"
 import { errorAlert, note } from "./SharedComponents.ts"
@@ -28,6 +28,7 @@ import { type TopLocks, topLocks } from "./TopLocks.ts"
 export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { readonly isLoggedIn: boolean }) => {
   const nodes = overview.data
   const waits = usePolling(topLocks(queries.locks, "waited"), 1000)
+  const losses = useRecentLosses()
   const banner = h(HealthBanner, { overview })
   if (nodes === undefined) return banner
   const views = viewsOf(nodes)
@@ -36,8 +37,9 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
   const isUsed = views.some(({ counts, lockCount, sessionCount }) => counts.grants + lockCount + sessionCount > 0)
   return html`
     ${banner}
-    ${h(RecentLosses, {})}
+    ${h(RecentLosses, { source: losses })}
     <div class="top">${h(LongestWaits, { newest, isLoggedIn, waits })}${h(NodeList, { nodes })}</div>
+    ${noLossesNote(losses)}
     ${isUsed && totals(newest, samples.at(-1)?.rates, waits.data)}
     ${isUsed && h(Charts, { samples })}
     ${h(Timeline, { nodes, samples })}

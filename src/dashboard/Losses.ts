@@ -8,10 +8,10 @@ import { type ComponentChildren, h } from "preact"
 import { useState } from "preact/hooks"
 import type { Loss, Losses, LossGroup } from "../api/ClientEndpoints.ts"
 import { queries } from "./Api.ts"
-import { clientName, count, enumerate, shortDuration } from "./Format.ts"
+import { clientName, count, shortDuration } from "./Format.ts"
 import { ClientNetwork, lockLink } from "./LockTable.ts"
 import { usePermissions } from "./Permissions.ts"
-import { usePolling } from "./Polling.ts"
+import { type Polled, usePolling } from "./Polling.ts"
 import { note } from "./SharedComponents.ts"
 import { Staleness } from "./Staleness.ts"
 import { type Column, Table } from "./Table.ts"
@@ -20,24 +20,35 @@ const periodMs = 3_600_000
 const limit = 32
 const intervalMs = 5000
 
-/** Renders nothing while no lock was lost, or if the user may not read all locks. */
-export const RecentLosses = () => {
+/** Has no data if the user may not read all locks. */
+export const useRecentLosses = (): Polled<Losses> => {
   const canRead = usePermissions().prefixes.includes("")
-  const source = usePolling(canRead ? queries.losses({ periodMs: String(periodMs) }) : null, intervalMs)
+  return usePolling(canRead ? queries.losses({ periodMs: String(periodMs) }) : null, intervalMs)
+}
+
+/** Keeps the absence of the card from implying that the whole hour had no loss. */
+export const noLossesNote = ({ data: list }: Polled<Losses>): ComponentChildren => {
+  if (list === undefined || list.causes?.length) return null
+  const covered = list.missingNodes.length > 0 ? 0 : coveredMillisOf(list)
+  return covered < periodMs && note(`No lost locks ${within(covered)}. The records do not cover the whole last hour.`)
+}
+
+/** Renders nothing while no loss is known. */
+export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) => {
   const [isOpen, setOpen] = useState(false)
   const { causes = [], ...list } = source.data ?? { losses: [], missingNodes: [] }
   if (causes.length === 0) return null
   const total = causes.reduce((sum, group) => sum + group.count, 0)
   const gaps = [
-    ...list.missingNodes.map(({ nodeId, reason }) =>
-      `${nodeId} ${reason === "too-old" ? "runs an older release" : "did not respond"}`
-    ),
-    ...list.truncated ? ["the last hour has more losses than the nodes keep"] : []
+    ...nodeGapsOf(list),
+    ...list.truncated ? ["the last hour has more losses than the nodes keep"] : [],
+    ...ifShort("reports", list.coverage?.reportsMs),
+    ...ifShort("expiries", list.coverage?.expiriesMs)
   ]
   return html`<section class=${`card losses ${causes.some(({ reported }) => reported) ? "reported" : ""}`}>
     <div class="title"><h2>Lost locks <small>${count(total)} in the last hour</small></h2>
       <button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>Details</button></div>
-    ${gaps.length > 0 && note(`The list is incomplete: ${enumerate(gaps)}.`)}
+    ${gaps.length > 0 && note(`The list may be incomplete: ${gaps.join("; ")}.`)}
     ${
     h(
       Staleness,
@@ -49,15 +60,38 @@ export const RecentLosses = () => {
 }
 
 export const LossesOfLock = ({ name }: { readonly name: string }) => {
-  const list = usePolling(queries.losses({ name }), intervalMs).data ?? { losses: [], missingNodes: [] }
-  const items = latestLosses(list)
-  const silent = list.missingNodes.filter(({ reason }) => reason !== "too-old").map(({ nodeId }) => nodeId)
-  if (items.length + silent.length === 0) return null
+  const list = usePolling(queries.losses({ name }), intervalMs).data
+  if (list === undefined) return null
+  const [items, covered, gaps] = [latestLosses(list), coveredMillisOf(list), nodeGapsOf(list)]
+  const notes = [
+    items.length === 0 && `No losses ${within(covered)}.`,
+    items.length > 0 && covered > 0 && `Losses older than ${shortDuration(covered)} may be missing.`,
+    gaps.length > 0 && `The list may be incomplete: ${gaps.join("; ")}.`,
+    list.coverage?.expiriesMs !== null && "For expiries that are not listed here, see the history below."
+  ]
   return html`<section class="card"><h2>Losses</h2>
     ${items.length > 0 && h(Table<Listed>, { id: "losses", columns: lossColumns, items })}
-    ${silent.length > 0 && note(`${enumerate(silent)} did not respond, so losses may be missing.`)}
+    ${note(notes.filter(Boolean).join(" "))}
   </section>`
 }
+
+/** How far back both reports and expiries are known to be complete. */
+const coveredMillisOf = ({ coverage }: Losses): number =>
+  Math.min(coverage?.reportsMs ?? 0, coverage?.expiriesMs ?? Infinity)
+
+const within = (millis: number): string => millis === 0 ? "on record" : `in the last ${shortDuration(millis)}`
+
+/** Why even the latest losses may be missing. */
+const nodeGapsOf = ({ coverage, missingNodes }: Losses): ReadonlyArray<string> => [
+  ...missingNodes.map(({ nodeId, reason }) =>
+    `${nodeId} ${reason === "too-old" ? "runs an older release" : "did not respond"}`
+  ),
+  ...coverage?.reportsMs === undefined ? ["a node of an older release does not state which period it covers"] : [],
+  ...coverage?.expiriesMs === 0 ? ["no node is known to have the latest expiries"] : []
+]
+
+const ifShort = (source: string, millis: number | null | undefined): ReadonlyArray<string> =>
+  millis && millis < periodMs ? [`${source} are complete only for the last ${shortDuration(millis)}`] : []
 
 type Listed = Loss & Pick<LossGroup, "reported">
 

@@ -48,7 +48,7 @@ export class Applier {
     this.#index = snapshot?.index ?? LogIndex.make(0)
     this.#term = snapshot?.term ?? Term.make(0)
     this.#time = snapshot?.time ?? 0
-    this.events = new EventLog(deps.env.config.eventsKept, this.#index)
+    this.events = new EventLog(deps.env.config.eventsKept, this.#index, deps.env.now)
   }
 
   /** The index of the last applied entry. */

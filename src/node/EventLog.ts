@@ -4,12 +4,11 @@
  * Each event has a position, `<log index>.<n>`, that is the same on every node. Each reader tracks its own position, so
  * a slow reader needs no extra memory, and adding an event never blocks. If a reader's next events have been evicted,
  * the reader is notified of a gap.
- *
- * The latest expiries are also kept separately, because other events would displace them within seconds.
  */
 import type { LockEvent } from "../lock/LockEvent.ts"
 import type { Term } from "../raft/Entry.ts"
 import type { NodeId } from "../raft/Membership.ts"
+import { ExpiryLog } from "./ExpiryLog.ts"
 
 export type ClusterEvent = LockEvent | {
   readonly kind: "leader"
@@ -40,15 +39,12 @@ export interface Read {
   readonly upTo: Position
 }
 
-export const expiriesKeptMax = 1_024
-
 export class EventLog {
+  readonly expiries: ExpiryLog
   // Parallel arrays, because the garbage collector would copy a wrapper object per event twice.
   readonly #events: Array<ClusterEvent> = []
   readonly #indexes: Array<number> = []
   readonly #ns: Array<number> = []
-  readonly #expiries: Array<LockEvent> = []
-  #expiryCount = 0
   readonly #countMax: number
   readonly #listeners = new Set<() => void>()
   /** The sequence numbers of the oldest event in the ring buffer and of the next event to be added. */
@@ -62,7 +58,9 @@ export class EventLog {
   #lastIndex: number
   #isSuspended = false
 
-  constructor(countMax: number, lastIndex: number) {
+  constructor(countMax: number, lastIndex: number, now: () => number = () => 0) {
+    this.expiries = new ExpiryLog(now)
+    if (lastIndex > 0) this.expiries.skip()
     this.#countMax = countMax
     this.#lastIndex = lastIndex
     // Before the first entry of a cluster there are no events that could be missing.
@@ -80,11 +78,6 @@ export class EventLog {
     return this.#isSuspended
   }
 
-  /** The latest grants that ended without a release before their holders had finished, in no particular order. */
-  get expiries(): ReadonlyArray<LockEvent> {
-    return this.#expiries
-  }
-
   suspend(): void {
     this.#isSuspended = true
     this.wake()
@@ -100,7 +93,7 @@ export class EventLog {
       if (this.#next - this.#first === this.#countMax) this.#completeAfter = this.#positionAt(this.#first++)
       const slot = this.#next++ % this.#countMax
       const event = events[at]!
-      if (event.kind === "expired" && !event.kept) this.#expiries[this.#expiryCount++ % expiriesKeptMax] = event
+      if (event.kind === "expired" && !event.kept) this.expiries.add(event)
       this.#events[slot] = event
       this.#indexes[slot] = index
       this.#ns[slot] = at + 1
@@ -110,6 +103,7 @@ export class EventLog {
 
   /** Skips to `index` after a snapshot is installed. The events of the skipped log entries are unknown. */
   jump(index: number): void {
+    this.expiries.skip()
     this.#first = this.#next
     this.#lastIndex = index
     this.#snapshotEnd = endOf(index)

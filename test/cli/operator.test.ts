@@ -162,6 +162,12 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       ])
     }))
 
+  it.effect("explain states the period without losses for a free lock that was held before", () =>
+    Effect.gen(function*() {
+      const nodes = `--nodes=127.0.0.1:${yield* portOf({ version: "0.7.0" })}`
+      assert.match((yield* holdfast("explain", "restored", nodes)).stdout, /\n\nNo losses in the last 2h\.$/)
+    }))
+
   it.effect("explain shows why a lock without holders is not granted", () =>
     Effect.gen(function*() {
       const restored = yield* call("explain", "restored")

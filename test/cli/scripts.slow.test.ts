@@ -219,6 +219,16 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.match((yield* call("explain", "gpus")).stdout, /^gpus: 6 of 8 permits are taken; no waiters$/m)
     }))
 
+  it.effect("a prefix with * is taken literally, and gets a hint if nothing matches", () =>
+    Effect.gen(function*() {
+      const stderr = "holdfast: * is not a wildcard in a prefix. Did you mean starred/?"
+      for (const command of ["locks", "losses"]) {
+        assert.deepInclude(yield* call(command, "starred/*"), { code: 0, stderr })
+      }
+      yield* json("acquire", "starred/*", "--ttl=1m")
+      assert.deepInclude(yield* call("locks", "starred/*"), { code: 0, stderr: "" })
+    }))
+
   it.effect("`explain` shows holders, waiters and revocation notices", () =>
     Effect.gen(function*() {
       assert.strictEqual((yield* call("explain", "unused")).stdout, "unused: free")

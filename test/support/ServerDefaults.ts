@@ -21,7 +21,7 @@ import { tlsDefaults } from "./TlsDefaults.ts"
 const noClients = Clients.of({
   clients: () => Effect.succeed({ total: 0, summary: [], missingNodes: [], clients: [], cursor: null }),
   viewConnections: () => Effect.succeed({ connections: [], cursor: null }),
-  losses: () => Effect.succeed({ losses: [], missingNodes: [] }),
+  losses: () => Effect.succeed({ losses: [], missingNodes: [], coverage: { reportsMs: 7_200_000, expiriesMs: null } }),
   viewLosses: () => Effect.succeed({ losses: [] }),
   reportLosses: () => Effect.void
 })

@@ -6,12 +6,13 @@ import { Command } from "effect/cli"
 import type { Losses } from "../../api/ClientEndpoints.ts"
 import type { Explanation } from "../../api/ExplainAndHistorySchemas.ts"
 import { deadlockMessage } from "../../client/LockErrorMessages.ts"
+import { rewordExpiries } from "../../older/api/ExpiryDetails.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration, expiry } from "../output/Format.ts"
 import { localTime } from "../output/LocalTime.ts"
-import { latestLosses } from "../output/LossList.ts"
+import { lossesOfLock } from "../output/LossList.ts"
 import { show } from "../output/Print.ts"
 import { type Style, styleFor } from "../output/Style.ts"
 import { accountColumn, clientName, table } from "../output/Table.ts"
@@ -34,14 +35,14 @@ export const explain = Command.make(
       withAdminClient(nodes, (client) =>
         Effect.gen(function*() {
           const lock = yield* client.explainLock(name)
-          const list: Partial<Losses> = client.listsClients ? yield* client.lockLosses(name) : {}
-          const explained = { ...lock, ...Struct.omit(list, ["causes", "truncated"]) }
-          yield* show(json, explained, textOf(explained, styleFor(process.stdout)))
+          const list = client.listsClients ? rewordExpiries(yield* client.lockLosses(name)) : null
+          const explained = { ...lock, ...list && Struct.omit(list, ["causes", "truncated"]) }
+          yield* show(json, explained, textOf(lock, list, styleFor(process.stdout)))
         }))
     )
 ).pipe(Command.withDescription("Show a lock's holders, waiters, estimated wait and latest losses"))
 
-const textOf = (explained: Explanation & Partial<Losses>, style: Style): string =>
+const textOf = (explained: Explanation, losses: Losses | null, style: Style): string =>
   [
     stateOf(explained, style),
     holdersOf(explained, style),
@@ -51,7 +52,7 @@ const textOf = (explained: Explanation & Partial<Losses>, style: Style): string 
     explained.circle === undefined
       ? estimateOf(explained)
       : escapeForTerminal(deadlockMessage(explained.name, explained.circle)),
-    lossesOf(explained, style)
+    losses === null ? "" : lossesOf(explained, losses, style)
   ].filter((part) => part !== "").join("\n\n")
 
 const stateOf = (explained: Explanation, style: Style): string => {
@@ -127,17 +128,12 @@ const queueOf = ({ queue }: Explanation, style: Style): string => {
   )
 }
 
-const lossesShownMax = 5
-
-const lossesOf = ({ missingNodes = [], ...list }: Partial<Losses>, style: Style): string => {
-  const lines = latestLosses(list, lossesShownMax).map(({ account, agoMs, cause, detail, label, token }) => {
-    const client = `${label || "a client"}${account === undefined ? "" : ` (account ${account})`}`
-    return escapeForTerminal(`  ${duration(agoMs)} ago, ${client} lost token ${token} (${cause}): ${detail}`)
-  })
-  if (lines.length > 0) lines.unshift(style("bold", "Latest losses:"))
-  const silent = missingNodes.filter(({ reason }) => reason !== "too-old").map(({ nodeId }) => nodeId)
-  if (silent.length > 0) lines.push(style("dim", `${silent.join(", ")} did not respond, so losses may be missing.`))
-  return lines.join("\n")
+/** Returns nothing for a lock that shows no sign of use, unless its losses may be missing. */
+const lossesOf = ({ estimate, lastToken, name }: Explanation, list: Losses, style: Style): string => {
+  const { coverage, expiries = [], losses, missingNodes } = list
+  const isEmpty = losses.length + expiries.length + missingNodes.length === 0
+  const isUnused = lastToken === null && estimate.holdsSeen === 0
+  return isUnused && isEmpty && coverage?.expiriesMs === null ? "" : lossesOfLock(name, list, style)
 }
 
 const estimateOf = ({ estimate, holders, queue }: Explanation): string => {

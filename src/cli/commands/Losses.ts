@@ -3,10 +3,11 @@
  */
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
+import { rewordExpiries } from "../../older/api/ExpiryDetails.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
-import { prefixArgument } from "../flags/LockFlags.ts"
+import { prefixArgument, warnOfWildcard } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { lossList } from "../output/LossList.ts"
@@ -48,8 +49,9 @@ export const losses = Command.make(
             return yield* new ExitWith({ code: failed, message })
           }
           const query = { prefix: Option.getOrElse(prefix, () => ""), periodMs, limit }
-          const list = yield* client.listLosses(query)
+          const list = rewordExpiries(yield* client.listLosses(query))
           yield* show(json, list, lossList(list, query, styleFor(process.stdout)))
+          if (!list.causes?.length) yield* warnOfWildcard(query.prefix)
         })
       )
     )

@@ -85,7 +85,15 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
   const { pageLengthMax } = limits
   const fields = makeFields(limits)
   const [isName, isPrefix] = [Schema.is(fields.name), Schema.is(fields.prefix)]
-  const noLosses = Effect.succeed({ causes: [], losses: [], expiries: [], truncated: false, missingNodes: [] })
+  const coverage = { reportsMs: Number.MAX_SAFE_INTEGER, expiriesMs: null }
+  const noLosses = Effect.succeed({
+    causes: [],
+    losses: [],
+    expiries: [],
+    truncated: false,
+    coverage,
+    missingNodes: []
+  })
   return ReadRpcs.of({
     explainLock: ({ consistency, name }) => locks.explain(name, consistency),
     lockHistory: ({ consistency, name }, request) => {

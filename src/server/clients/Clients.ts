@@ -17,12 +17,14 @@ import {
 import { lossesListedDefault, type LossReport } from "../../api/LossReport.ts"
 import { connectionCursor } from "../../api/Pagination.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
+import { rewordExpiries } from "../../older/api/ExpiryDetails.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { PeerHttp } from "../cluster/PeerHttp.ts"
 import { parseIdentity } from "./ClientIdentity.ts"
 import { ClientList } from "./ClientList.ts"
 import { CurrentClientRegistry } from "./ClientRegistry.ts"
 import { expiryOf, mergeLosses, selectLosses } from "./LossList.ts"
+import { makeSharedReads } from "./SharedReads.ts"
 
 export class Clients extends Context.Service<Clients, {
   readonly clients: (query: ClientQuery) => Effect.Effect<ClientPage>
@@ -37,14 +39,14 @@ export class Clients extends Context.Service<Clients, {
 
 const pageTimeoutMillis = 2_000
 
-/** `holdfast explain` waits this long for a frozen member. */
+/** `holdfast explain` waits this long for a frozen member, or twice as long behind an equal query. */
 const lossesTimeoutMillis = 800
 
 /** A longer list is reused for longer, so that collecting it takes a small share of each node's time. */
 const reuseMillisOf = (size: number, missingNodes: ReadonlyArray<MissingNode>): number =>
   Math.min(1_000 + 2 * size, missingNodes.some(({ reason }) => reason === "no-response") ? 5_000 : 60_000)
 
-/** A list of losses from fewer records is never reused, so that a new loss appears at once. */
+/** A list of losses from fewer records, or without a period, is never reused, so that a new loss appears at once. */
 const reusedRecordsMin = 1_000
 
 const reusedLossListsMax = 32
@@ -53,15 +55,20 @@ const encodeCursor = Schema.encodeSync(connectionCursor)
 
 const make = Effect.gen(function*() {
   const registry = (yield* CurrentClientRegistry) ?? (yield* Effect.die("Clients requires a client registry"))
-  const { events, status } = yield* RaftNode
+  const { events, freshness, status } = yield* RaftNode
   const forEachMember = yield* makeForEachMember
   const fork = yield* FiberSet.makeRuntime()
   const viewConnections = (cursor?: number) => Effect.map(status, ({ nodeId }) => registry.page(nodeId, cursor))
-  const viewLosses = (filter: LossFilter) =>
-    Effect.map(Clock.currentTimeMillis, (wallNow) => {
-      const expiries = events.expiries.map((event) => expiryOf(event, wallNow))
-      return selectLosses(registry.losses.list(registry.now()), expiries, filter)
-    })
+  const viewLosses = Effect.fnUntraced(function*(filter: LossFilter) {
+    const [{ isCaughtUp, upMillis }, wallNow, now] = [yield* status, yield* Clock.currentTimeMillis, registry.now()]
+    const expiries = events.expiries.latest.map((event) => expiryOf(event, wallNow))
+    const coverage = {
+      reportsMs: registry.losses.coveredMillis(now, upMillis),
+      // A node that is behind may lack the latest expiries.
+      expiriesMs: isCaughtUp && freshness.staleness === null ? events.expiries.coveredMillis(wallNow) : 0
+    }
+    return { ...selectLosses(registry.losses.list(now), expiries, filter), coverage }
+  })
 
   const collect = Effect.gen(function*() {
     const list = new ClientList()
@@ -80,8 +87,6 @@ const make = Effect.gen(function*() {
   })
   // All requests share this fiber, which continues if one of them is canceled.
   let collection: Fiber.Fiber<{ list: ClientList; missingNodes: ReadonlyArray<MissingNode> }> | undefined
-  // A list depends only on its query. The guard authorizes each caller before this service runs.
-  const reusedLosses = new Map<string, Losses>()
 
   return Clients.of({
     viewConnections,
@@ -90,26 +95,40 @@ const make = Effect.gen(function*() {
       const { list, missingNodes } = yield* Fiber.join(collection ??= fork(collect))
       return { ...yield* list.page(query), missingNodes }
     }),
-    losses: Effect.fnUntraced(function*({ limit = lossesListedDefault, periodMs = Number.MAX_SAFE_INTEGER, ...locks }) {
-      const filter = { ...locks, periodMs }
-      const key = JSON.stringify([filter.name, filter.prefix, periodMs, limit])
-      const reused = reusedLosses.get(key)
-      if (reused !== undefined) return reused
-      const views: Array<NodeLosses> = []
-      const missingNodes = yield* forEachMember((get) =>
-        Effect.map(get === null ? viewLosses(filter) : lossesOfPeer(get, filter), (view) => void views.push(view))
-      )
-      const list = { ...mergeLosses(views, filter, limit), missingNodes }
-      const records = views.reduce((sum, { expiries = [], losses }) => sum + losses.length + expiries.length, 0)
-      if (records >= reusedRecordsMin && reusedLosses.size < reusedLossListsMax && !reusedLosses.has(key)) {
-        reusedLosses.set(key, list)
-        fork(Effect.delay(Effect.sync(() => reusedLosses.delete(key)), reuseMillisOf(records, missingNodes)))
-      }
-      return list
-    }),
+    losses: yield* makeListLosses(viewLosses),
     reportLosses: (losses) =>
       Effect.map(CurrentCaller, (caller) => void registry.report(caller, parseIdentity(caller.agent).label, losses))
   })
+})
+
+const makeListLosses = Effect.fnUntraced(function*(viewLosses: (filter: LossFilter) => Effect.Effect<NodeLosses>) {
+  const forEachMember = yield* makeForEachMember
+  const fork = yield* FiberSet.makeRuntime()
+  const share = yield* makeSharedReads<Losses>()
+  const reused = new Map<string, Losses>()
+
+  const collect = Effect.fnUntraced(function*(key: string, { limit = lossesListedDefault, ...query }: LossQuery) {
+    if (reused.has(key)) return reused.get(key)!
+    // Without a period, a member would send only its latest records, but `causes` counts all of them.
+    const filter = { periodMs: Number.MAX_SAFE_INTEGER, ...query }
+    const views: Array<NodeLosses> = []
+    const missingNodes = yield* forEachMember((get) =>
+      Effect.map(get === null ? viewLosses(filter) : lossesOfPeer(get, filter), (view) => void views.push(view))
+    )
+    const list = { ...mergeLosses(views.map(rewordExpiries), filter, limit), missingNodes }
+    const records = views.reduce((sum, { expiries = [], losses }) => sum + losses.length + expiries.length, 0)
+    if (query.periodMs !== undefined && records >= reusedRecordsMin && reused.size < reusedLossListsMax) {
+      reused.set(key, list)
+      fork(Effect.delay(Effect.sync(() => reused.delete(key)), reuseMillisOf(records, missingNodes)))
+    }
+    return list
+  })
+
+  return (query: LossQuery) => {
+    // A list depends only on its query. The guard authorizes each caller before this service runs.
+    const key = JSON.stringify([query.name, query.prefix, query.periodMs, query.limit])
+    return share(key, collect(key, query))
+  }
 })
 
 type Get = <A>(

@@ -5,17 +5,18 @@
  * grant that is in both is listed once, as a report.
  */
 import { anonymous } from "../../access/AccessState.ts"
-import type { Loss, Losses, LossFilter, LossGroup, NodeLosses } from "../../api/ClientEndpoints.ts"
+import type { Loss, LossCoverage, Losses, LossFilter, LossGroup, NodeLosses } from "../../api/ClientEndpoints.ts"
 import { lossesListedDefault } from "../../api/LossReport.ts"
 import type { Loss as LossReason } from "../../lock/EndReason.ts"
 import type { LockEvent } from "../../lock/LockEvent.ts"
-import { expiriesKeptMax } from "../../node/EventLog.ts"
+import { expiriesKeptMax } from "../../node/ExpiryLog.ts"
 import { keyOf, lossesKeptMax } from "./LossLog.ts"
 
+/** A node may have forgotten the client's report, so no text claims that the client sent none. */
 const explanations: Readonly<Record<LossReason, Pick<Loss, "cause" | "detail">>> = {
-  "session-expired": { cause: "session-expired", detail: "its session expired, and the client reported nothing" },
-  "max-hold": { cause: "max-hold", detail: "it reached its maximum hold, and the client reported nothing" },
-  freed: { cause: "force-released", detail: "it was force-released, and the client reported nothing" }
+  "session-expired": { cause: "session-expired", detail: "its session expired, and no report is available" },
+  "max-hold": { cause: "max-hold", detail: "it reached its maximum hold, and no report is available" },
+  freed: { cause: "force-released", detail: "it was force-released, and no report is available" }
 }
 
 /** The age comes from the wall clock, because a restarted node applies old entries again. */
@@ -82,7 +83,18 @@ export const mergeLosses = (
     causes: [...groupByCause(losses, true), ...groupByCause(expiries, false)],
     losses: losses.slice(0, limit),
     expiries: expiries.slice(0, limit),
-    truncated: views.some((view) => view.truncated ?? isTruncated(view.losses, lossesListedDefault, filter))
+    truncated: views.some((view) => view.truncated ?? isTruncated(view.losses, lossesListedDefault, filter)),
+    coverage: mergeCoverage(views)
+  }
+}
+
+/** A report reaches one node, so the shortest period applies. Every node applies an expiry, so the longest does. */
+const mergeCoverage = (views: ReadonlyArray<NodeLosses>): LossCoverage => {
+  const reports = views.map(({ coverage }) => coverage?.reportsMs)
+  const expiries = views.map(({ coverage }) => coverage === undefined ? 0 : coverage.expiriesMs)
+  return {
+    ...reports.every((millis) => millis !== undefined) && { reportsMs: Math.min(...reports) },
+    expiriesMs: expiries.every((millis) => millis !== null) ? Math.max(...expiries) : null
   }
 }
 

@@ -13,6 +13,8 @@ export class LossLog {
   /** Every cause starts at 0, because Prometheus does not count the first sample of a series as an increase. */
   readonly counts = new Map<LossCause, number>(lossCauses.map((cause) => [cause, 0]))
   readonly #reports = new Map<string, { readonly loss: Loss; readonly receivedAt: number }>()
+  /** When the latest of the evicted losses occurred. */
+  #evictedAt = -Infinity
 
   /** Ignores a duplicate of a report that is still in the log. */
   add(reported: Loss, now: number): void {
@@ -21,7 +23,15 @@ export class LossLog {
     const cause = lossCauses.find((known) => known === reported.cause) ?? "unknown"
     this.counts.set(cause, this.counts.get(cause)! + 1)
     this.#reports.set(key, { loss: { ...reported, cause, detail: reported.detail.toWellFormed() }, receivedAt: now })
-    if (this.#reports.size > lossesKeptMax) this.#reports.delete(this.#reports.keys().next().value!)
+    if (this.#reports.size <= lossesKeptMax) return
+    const [oldest, { loss, receivedAt }] = this.#reports.entries().next().value!
+    this.#reports.delete(oldest)
+    this.#evictedAt = Math.max(this.#evictedAt, receivedAt - loss.agoMs)
+  }
+
+  /** How far back the log is complete. It is empty when the node starts. */
+  coveredMillis(now: number, upMillis: number): number {
+    return Math.min(upMillis, now - this.#evictedAt)
   }
 
   /** Returns all reports, in the order of their arrival. */

@@ -40,7 +40,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         assert.match(yield* outputOf("locks"), /web1 .* [\dhms]+, kept /)
         assert.match(
           yield* outputOf("explain"),
-          /\n\nMinimum hold until \S+ \S+: the holder of token \d+ has finished\.\n$/
+          /\n\nMinimum hold until \S+ \S+: the holder of token \d+ has finished\.\n\nNo losses in the last .*\n$/
         )
         assert.strictEqual(
           yield* outputOf("free"),
@@ -83,6 +83,7 @@ describe("holdfast run --at-least during a cluster outage", () => {
         yield* Scope.close(scope, Exit.void)
         writeFileSync(end, "")
         assert.strictEqual((yield* runs.ended).code, 5)
+        assert.match(runs.stderr(), /^holdfast: warning: with --at-least but no --wait, .* Add --wait 0/)
         assert.match(runs.stderr(), /^holdfast: the work under "lock" has finished, but .* may be released early$/m)
       }),
     slow

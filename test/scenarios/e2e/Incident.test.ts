@@ -44,7 +44,7 @@ const checkDashboard = Effect.fnUntraced(function*({ httpPort }: TestNode) {
   const { errors, page } = yield* Browser.open(`http://127.0.0.1:${httpPort}/`)
   yield* Browser.waitForText(page, "#causes tbody tr:first-child:has(.bad)", /paused<b>x<\/b>.*jobs\/paused/)
   yield* Browser.waitForText(page, "#causes tbody tr:not(:has(.bad))", /session-expired(?=.*backup)(?=.*jobs\/crashed)/)
-  yield* Browser.waitForText(page, ".losses", /incomplete: node3 did not respond/)
+  yield* Browser.waitForText(page, ".losses", /incomplete: node3 did not respond; reports are complete only for/)
   yield* Browser.waitForText(page, ".waits h2", /Longest waits 1 client waiting/)
   yield* Browser.waitForText(page, "#waits tbody tr:only-child", /printer/)
   yield* Effect.promise(() => page.getByRole("button", { name: "Details" }).click())
@@ -52,6 +52,8 @@ const checkDashboard = Effect.fnUntraced(function*({ httpPort }: TestNode) {
   assert.deepStrictEqual(yield* axeViolations(page), [])
   yield* Effect.promise(() => page.goto(`http://127.0.0.1:${httpPort}/#/locks`))
   yield* Browser.waitForText(page, "#locks td.longest", /\d+ (s|min)/)
+  yield* Effect.promise(() => page.getByRole("link", { name: "printer" }).first().click())
+  yield* Browser.waitForText(page, ".card", /No losses in the last \d+ (s|min)\..*node3 did not respond/)
   assert.deepStrictEqual(errors, [])
 })
 
@@ -61,12 +63,16 @@ describe.skipIf(!has(Browser.program))("A real cluster", () => {
       const { nodes } = yield* Cluster.start({ flags: longTimeouts })
       const [first, second, third] = [nodes[0], nodes[1]!, nodes[2]!]
       yield* third.kill("SIGTERM")
+      yield* Effect.scoped(Effect.flatMap(
+        Browser.open(`http://127.0.0.1:${first.httpPort}/`),
+        ({ page }) => Browser.waitForText(page, "p.quiet", /^No lost locks on record\. The records do not cover/)
+      ))
       yield* stage(first, second)
       // Under load, the node with the report might not respond to another node in time.
       const listed = yield* holdfast(second, "losses", "jobs/", "--since=10m")
       assert.match(
         listed,
-        /^2 lost locks with the prefix jobs\/ in the last 10m.\n.*incomplete: node3 did not respond/s
+        /^2 lost locks with the prefix jobs\/ in the last 10m.\n.*node3 did not respond\n {2}- reports are complete/s
       )
       assert.match(
         listed,

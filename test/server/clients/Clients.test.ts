@@ -1,8 +1,9 @@
 /** Collecting the clients and losses of all members. */
-import { assert, it } from "@effect/vitest"
+import { assert, it, vi } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { type HttpClientRequest, HttpClientResponse } from "effect/http"
 import { TestClock } from "effect/testing"
+import { EventLog } from "../../../src/node/EventLog.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { ClientRegistry, CurrentClientRegistry } from "../../../src/server/clients/ClientRegistry.ts"
@@ -12,10 +13,14 @@ import { stub } from "../../support/Stub.ts"
 
 const report = { name: "jobs/a", token: 1, cause: "paused", detail: "", agoMs: 5, label: "web" }
 
-/** The peer `old` responds with 404, `0.5.0` lists losses only by name, and any other peer never responds. */
+/** The peer `old` responds with 404, `0.5.0` and `0.6.0` as those releases do, and any other peer never. */
 const send = (http: string, request: HttpClientRequest.HttpClientRequest) => {
   const respond = (status: number, body = {}) =>
     Effect.succeed(HttpClientResponse.fromWeb(request, Response.json(body, { status })))
+  if (http === "0.6.0") {
+    const expiries = [{ ...report, detail: "its session expired, and the client reported nothing" }]
+    return respond(200, { losses: [], expiries, truncated: false })
+  }
   if (http !== "0.5.0") return http === "old" ? respond(404) : Effect.never
   return [...request.urlParams].every(([key]) => key === "name")
     ? respond(200, { losses: [report, { ...report, name: "other" }] })
@@ -25,15 +30,21 @@ const send = (http: string, request: HttpClientRequest.HttpClientRequest) => {
 const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
   const registry = new ClientRegistry(stub({ now: () => 0, accountOf: () => null }))
   const members = peers.map((nodeId) => ({ nodeId, http: nodeId }))
+  const status = { nodeId: "self", members, upMillis: 60_000, isCaughtUp: true }
+  const freshness = { staleness: null as "behind" | null }
+  const peerHttp = { send: vi.fn(send) }
   const context = yield* Layer.build(Layer.provide(Clients.layer, [
     Layer.succeed(CurrentClientRegistry, registry),
-    Layer.succeed(RaftNode, stub({ status: Effect.succeed({ nodeId: "self", members }), events: { expiries: [] } })),
-    Layer.succeed(PeerHttp, { send })
+    Layer.succeed(RaftNode, stub({ status: Effect.succeed(status), freshness, events: new EventLog(1, 0) })),
+    Layer.succeed(PeerHttp, peerHttp)
   ]))
   const { clients, losses } = Context.get(context, Clients)
   return {
     list: clients({ limit: 1 }),
     losses,
+    status,
+    freshness,
+    requests: peerHttp.send.mock.calls,
     connect: () => registry.add("rpc", { caller: noCredentials }),
     lose: (token: number) => registry.losses.add({ ...report, token }, 0)
   }
@@ -82,7 +93,8 @@ it.effect("a list of 1,000 clients is reused for three seconds", () =>
 it.effect("a list of 999 losses is not reused, and one of 1,000 is reused for three seconds by an equal query", () =>
   Effect.gen(function*() {
     const { lose, losses } = yield* setUp()
-    const count = (prefix: string) => Effect.map(losses({ prefix }), ({ causes }) => causes?.[0]?.count)
+    const count = (prefix: string) =>
+      Effect.map(losses({ prefix, periodMs: 60_000 }), ({ causes }) => causes?.[0]?.count)
     for (let token = 1; token <= 999; token++) lose(token)
     assert.strictEqual(yield* count("jobs/"), 999)
     lose(1_000)
@@ -92,4 +104,47 @@ it.effect("a list of 999 losses is not reused, and one of 1,000 is reused for th
     assert.deepStrictEqual([yield* count("jobs/"), yield* count("other/")], [1_000, undefined])
     yield* TestClock.adjust(1)
     assert.strictEqual(yield* count("jobs/"), 1_001)
+  }))
+
+it.effect("a list without a period is never reused, and counts the losses beyond its limit", () =>
+  Effect.gen(function*() {
+    const { lose, losses } = yield* setUp()
+    for (let token = 1; token <= 1_000; token++) lose(token)
+    yield* losses({ limit: 40 })
+    lose(1_001)
+    const list = yield* losses({ limit: 40 })
+    assert.deepStrictEqual([list.causes?.[0]?.count, list.losses.length], [1_001, 40])
+  }))
+
+it.effect("callers that arrive during a collection share the next one, even if one of them is canceled", () =>
+  Effect.gen(function*() {
+    const { lose, losses, requests } = yield* setUp("frozen")
+    const count = Effect.map(losses({}), (list) => list.losses.length)
+    const twice = Effect.forkChild(Effect.all([count, count], { concurrency: 2 }))
+    const early = yield* twice
+    yield* TestClock.adjust(100)
+    lose(1)
+    yield* Effect.forkChild(Effect.timeoutOption(count, 50))
+    yield* TestClock.adjust(100)
+    const late = yield* twice
+    yield* TestClock.adjust(1_400)
+    assert.deepStrictEqual([yield* Fiber.join(early), yield* Fiber.join(late), requests.length], [[0, 0], [1, 1], 2])
+  }))
+
+it.effect("the losses cover a node's uptime, and no expiries while it is stale or has not caught up", () =>
+  Effect.gen(function*() {
+    const { freshness, losses, status } = yield* setUp()
+    assert.deepStrictEqual((yield* losses({})).coverage, { reportsMs: 60_000, expiriesMs: null })
+    status.isCaughtUp = false
+    assert.strictEqual((yield* losses({})).coverage?.expiriesMs, 0)
+    status.isCaughtUp = true
+    freshness.staleness = "behind"
+    assert.strictEqual((yield* losses({})).coverage?.expiriesMs, 0)
+  }))
+
+it.effect("with a member of release 0.6.0, the period of the reports is unknown, and no client is blamed", () =>
+  Effect.gen(function*() {
+    const { coverage, expiries } = yield* (yield* setUp("0.6.0")).losses({})
+    assert.deepStrictEqual(coverage, { expiriesMs: null })
+    assert.strictEqual(expiries?.[0]?.detail, "its session expired, and no report is available")
   }))

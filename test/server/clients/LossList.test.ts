@@ -1,10 +1,11 @@
 /** Selecting and merging the reports and expiries of several nodes. */
 import { expect, it } from "@effect/vitest"
-import type { Loss, LossFilter } from "../../../src/api/ClientEndpoints.ts"
+import type { Loss, LossCoverage, LossFilter } from "../../../src/api/ClientEndpoints.ts"
 import type { LockEvent } from "../../../src/lock/LockEvent.ts"
-import { EventLog, expiriesKeptMax } from "../../../src/node/EventLog.ts"
+import { EventLog } from "../../../src/node/EventLog.ts"
+import { expiriesKeptMax } from "../../../src/node/ExpiryLog.ts"
 import { expiryOf, mergeLosses, selectLosses } from "../../../src/server/clients/LossList.ts"
-import { lossesKeptMax } from "../../../src/server/clients/LossLog.ts"
+import { lossesKeptMax, LossLog } from "../../../src/server/clients/LossLog.ts"
 
 const report = (token: number, fields: Partial<Loss> = {}): Loss => ({
   name: `jobs/${token}`,
@@ -114,7 +115,7 @@ it("a node keeps its latest expiries when other events displace them, but not th
   const log = new EventLog(1, 0)
   log.add(1, numbered(expiriesKeptMax + 1, event))
   log.add(2, [event(-1, { kept: true }), event(-2, { kind: "released" })])
-  expect(new Set(tokensOf(log.expiries))).toEqual(new Set(numbered(expiriesKeptMax, (token) => token + 1)))
+  expect(new Set(tokensOf(log.expiries.latest))).toEqual(new Set(numbered(expiriesKeptMax, (token) => token + 1)))
 })
 
 it("an expiry has the account of its holder, and no negative age if the leader's clock is ahead", () => {
@@ -124,4 +125,39 @@ it("an expiry has the account of its holder, and no negative age if the leader's
     agoMs: 500
   })
   expect(expiryOf(event(1), 999).agoMs).toBe(0)
+})
+
+it("a node's expiries are complete since the latest one that it evicted", () => {
+  const log = new EventLog(1, 0)
+  log.add(1, numbered(expiriesKeptMax, (token) => event(token, { wallMillis: token })))
+  expect(log.expiries.coveredMillis(5_000)).toBeNull()
+  log.add(2, [event(0), event(0)])
+  expect(log.expiries.coveredMillis(5_000)).toBe(4_998)
+})
+
+it("a node's expiries are complete since it started from a snapshot, or installed one", () => {
+  let now = 100
+  const log = new EventLog(1, 7, () => now)
+  now = 300
+  expect(log.expiries.coveredMillis(0)).toBe(200)
+  log.jump(9)
+  now = 350
+  expect(log.expiries.coveredMillis(0)).toBe(50)
+})
+
+it("a node's reports are complete since its start, or since the latest loss that it evicted", () => {
+  const log = new LossLog()
+  for (const loss of numbered(lossesKeptMax, report)) log.add(loss, 100)
+  expect(log.coveredMillis(200, 9_000)).toBe(9_000)
+  for (const token of [-1, -2]) log.add(report(token), 150)
+  expect(log.coveredMillis(200, 9_000)).toBe(101)
+})
+
+it.each<[LossCoverage | undefined, LossCoverage]>([
+  [{ reportsMs: 9, expiriesMs: 9 }, { reportsMs: 5, expiriesMs: 9 }],
+  [{ reportsMs: 1, expiriesMs: null }, { reportsMs: 1, expiriesMs: null }],
+  [undefined, { expiriesMs: 5 }]
+])("a node that covers 5 ms and a node with the coverage %j together cover %j", (coverage, expected) => {
+  const views = [{ losses: [], coverage: { reportsMs: 5, expiriesMs: 5 } }, { losses: [], ...coverage && { coverage } }]
+  expect(mergeLosses(views, period, 1).coverage).toStrictEqual(expected)
 })
