@@ -12,7 +12,17 @@ import { until } from "../../support/Until.ts"
 import type * as Gateway from "./Gateway.ts"
 import { forwardAll, type Response } from "./GatewayRule.ts"
 import * as Proxy from "./Proxy.ts"
-import { behindGateway, type Context, cycle, forVariants, hold, type Scenario, type Step } from "./Scenario.ts"
+import {
+  behindGateway,
+  type Context,
+  cycle,
+  enqueue,
+  forVariants,
+  hold,
+  renewedTtlMs,
+  type Scenario,
+  type Step
+} from "./Scenario.ts"
 
 /** Long enough that a stall of a busy machine is not diagnosed as a pause. */
 const ttlMs = 9_000
@@ -31,7 +41,7 @@ const problem = (slug: Slug, fields = {}, headers = {}): Effect.Effect<Response>
     body: JSON.stringify({ ...kind(slug), ...fields, detail: "Staged by the gateway." })
   })
 
-const noLeader = problem("no-leader", { retryAfterMs: 1_000 }, { "retry-after": "1" })
+export const noLeader = problem("no-leader", { retryAfterMs: 1_000 }, { "retry-after": "1" })
 
 const renewalsGet = (response: Effect.Effect<Response>, options?: Gateway.Options): Stage =>
   Effect.fnUntraced(function*(context) {
@@ -121,4 +131,20 @@ export const diagnosis: Scenario = {
       assert.match(loss.detail, sentence)
     })
   )
+}
+
+export const revokedAccount: Scenario = {
+  title: "diagnosis: a holder that is also waiting names the credentials when its account is revoked",
+  run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
+    const { version } = yield* cluster.send<{ version: string }>("GET", "/cluster/status")
+    const revoked = `${account.name}-revoked`
+    const adapter = yield* spawn({ HOLDFAST_KEY: (yield* cluster.createKey(revoked)).key })
+    const client = yield* adapter.open(cluster.urls())
+    const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
+    yield* enqueue(cluster, client, { name, ttlMs: renewedTtlMs })
+    yield* cluster.send("DELETE", `/access/accounts/${revoked}`)
+    const { cause, message } = yield* holder.events.next("lost")
+    // An older node does not report why the wait has ended.
+    if (!/^0\.[1-6]\./.test(version)) assert.equal(cause, "credentials", message)
+  })
 }

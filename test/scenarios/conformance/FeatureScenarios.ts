@@ -3,9 +3,12 @@
  */
 import { Effect, Option } from "effect"
 import assert from "node:assert/strict"
+import { noLeader } from "./DiagnosisScenarios.ts"
+import { forwardAll } from "./GatewayRule.ts"
 import {
   attempt,
   becomesFree,
+  behindGateway,
   enqueue,
   finish,
   granted,
@@ -67,6 +70,21 @@ export const observe: Scenario = {
     const second = yield* hold(client, { name, lead: true, value: "second" })
     assert.equal(yield* next, "second")
     yield* finish(second)
+  })
+}
+
+export const observedOutage: Scenario = {
+  title: "observe: a follower continues after an outage that outlasts the deadline of a read",
+  run: Effect.fnUntraced(function*(context) {
+    const { client, gateway, name } = yield* behindGateway(context)
+    const leader = yield* hold(context.client, { name, lead: true, value: "first" })
+    const leaders = yield* client.observe(name)
+    assert.equal((yield* leaders.next("leader")).value, "first")
+    yield* gateway.use(() => noLeader)
+    yield* finish(leader)
+    yield* Effect.sleep("12 seconds")
+    yield* gateway.use(forwardAll)
+    assert.deepEqual(yield* leaders.next("leader", "done"), { event: "leader", value: null })
   })
 }
 

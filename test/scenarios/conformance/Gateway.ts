@@ -6,7 +6,7 @@ import { WebSocket, WebSocketServer } from "@effect/platform-node/NodeWS"
 import { Effect, FiberSet, identity, Struct } from "effect"
 import * as Http from "node:http"
 import * as Https from "node:https"
-import type { Duplex } from "node:stream"
+import { type Duplex, pipeline } from "node:stream"
 import { text } from "node:stream/consumers"
 import { createSecureContext } from "node:tls"
 import type { Cluster } from "./Cluster.ts"
@@ -111,6 +111,7 @@ const serveRequests = Effect.fnUntraced(function*(server: Http.Server, node: Ups
     outgoing.writeHead(response.status, response.headers).end(response.body)
   })
   server.on("request", (message, outgoing) => {
+    if (message.url?.startsWith("/v1/events")) return node.pipe(message, outgoing)
     const fiber = fork(Effect.ignore(respond(message, outgoing)))
     if (state.aborts) outgoing.on("close", () => fiber.interruptUnsafe())
   })
@@ -177,6 +178,14 @@ export const upstream = Effect.fnUntraced(function*(scheme: "http" | "https", po
       return read((signal) =>
         new Promise((resolve, reject) => request({ ...options, signal }, resolve).on("error", reject).end(body))
       )
+    },
+    /** Forwards an event stream. Its response never ends, so no rule can apply to it. */
+    pipe: ({ headers, url: path }: Http.IncomingMessage, outgoing: Http.ServerResponse): void => {
+      const onward = request(
+        { agent, host: "127.0.0.1", port, path, headers: { ...headers, ...added } },
+        (response) => pipeline(response, outgoing.writeHead(response.statusCode!, response.headers), () => {})
+      )
+      onward.on("error", () => outgoing.destroy()).end()
     },
     dial: (path: string, given: Http.IncomingHttpHeaders) =>
       new WebSocket(`${scheme}://127.0.0.1:${port}${path}`, {

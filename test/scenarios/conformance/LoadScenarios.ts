@@ -73,7 +73,7 @@ export const manyWaiters = (count: number): Scenario => ({
 })
 
 const locksPerRound = 120
-const bytesPerLockMax = 3_000
+const bytesPerLockMax = 500
 
 export const flatMemory: Scenario = {
   title: "memory: a client that uses another TTL for each lock does not grow",
@@ -87,7 +87,7 @@ export const flatMemory: Scenario = {
       return ((yield* client.memory) - before) / locksPerRound
     })
     // Compiled code, caches and connections grow in some rounds. A leak grows in all of them.
-    const growth = yield* Effect.repeat(growthPerLock, { while: (bytes) => bytes > bytesPerLockMax, times: 9 })
+    const growth = yield* Effect.repeat(growthPerLock, { while: (bytes) => bytes > bytesPerLockMax, times: 59 })
     assert.ok(growth <= bytesPerLockMax, `the client keeps ${growth} bytes for each lock`)
   })
 }

@@ -5,6 +5,7 @@ import { Effect } from "effect"
 import assert from "node:assert/strict"
 import {
   becomesFree,
+  behindGateway,
   enqueue,
   failure,
   finish,
@@ -62,6 +63,22 @@ export const interruptedAcquires: Scenario = {
     }
     yield* finish(yield* hold(client, { name }))
     yield* becomesFree(cluster, name)
+  })
+}
+
+export const acquireAfterCancel: Scenario = {
+  title: "waits: after a cancellation at a distant node, the client's next acquire finds the lock free",
+  transport: "stream",
+  run: Effect.fnUntraced(function*(context) {
+    const { client, cluster, gateway, name } = yield* behindGateway(context)
+    // The grant never arrives, and the other responses are late.
+    yield* gateway.use(({ fields }, forward) =>
+      Effect.tap(forward, fields["waitMs"] ? Effect.never : Effect.sleep(300))
+    )
+    const canceled = yield* client.run({ name, ttlMs: 120_000 })
+    yield* cluster.waitFor(name, "the lock is granted", ({ holders }) => holders.length === 1)
+    assert.equal(yield* canceled.cancel, "cancelled")
+    yield* finish(yield* hold(client, { name, waitMs: 0 }))
   })
 }
 

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import * as Adapter from "../../support/adapters/Adapter.ts"
 import type { Prerequisite } from "../../support/Prerequisite.ts"
 import type { Cluster } from "./Cluster.ts"
-import { diagnosis } from "./DiagnosisScenarios.ts"
+import { diagnosis, revokedAccount } from "./DiagnosisScenarios.ts"
 import * as Errors from "./ErrorScenarios.ts"
 import * as Failover from "./FailoverScenarios.ts"
 import * as Faults from "./FaultScenarios.ts"
@@ -77,6 +77,8 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
   [Failover.deadPlaintextConnections],
   [Failover.staleConnections],
   [diagnosis],
+  [revokedAccount, Features.observedOutage],
+  [Locking.acquireAfterCancel],
   [Faults.wipedNode],
   [Failover.wipedBehindName],
   [Failover.orderedNodes],
