@@ -21,7 +21,11 @@ const smoke = ["test/scenarios/e2e/Cluster.test.ts"]
 const simulations = ["test/system/{explorer,mutants,mutation,sim}/*.test.ts"]
 
 /** These suites mostly wait, so their tests, and the checks of the client packages, run concurrently. */
-const clients = ["test/system/{conformance,random}/*.test.ts", "test/system/clients/Packages.test.ts"]
+const clients = [
+  "test/system/{conformance,random,recipes}/*.test.ts",
+  "test/system/clients/Packages.test.ts",
+  "test/system/manual/UseCases.test.ts"
+]
 
 /** Slow tests, most of which need the real clock. */
 const withRealTime = ["test/**/*.slow.test.ts"]

@@ -1,4 +1,4 @@
-/** The clusters that the tests of the Redis and etcd ports have in common. */
+/** The clusters that the system tests have in common. */
 import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -7,6 +7,7 @@ import { runIn } from "../support/Process.ts"
 import { launcher } from "../support/Program.ts"
 import type { Release } from "../support/Release.ts"
 import { tempDir } from "../support/TempDir.ts"
+import type { TestNode } from "../support/TestNode.ts"
 
 const timeouts = (millis: number) => [`--election-millis-min=${millis}`, `--election-millis-max=${millis + 1_000}`]
 
@@ -16,6 +17,14 @@ export const threeNodes = (release: Release, electionMillis = 8_000) =>
 
 export const oneNode = (release: Release, ...flags: ReadonlyArray<string>) =>
   Cluster.start({ releases: [release], flags: [...timeouts(2_000), ...flags] })
+
+/** Kills the only node, and restarts it when the effect has ended and more than the default TTL has passed. */
+export const whileDown = Effect.fnUntraced(function*<A, E, R>(node: TestNode, effect: Effect.Effect<A, E, R>) {
+  yield* node.kill("SIGKILL")
+  const [result] = yield* Effect.all([effect, Effect.sleep("16 seconds")], { concurrency: 2 })
+  yield* Effect.andThen(node.start, node.ready)
+  return result
+})
 
 /** Follows the manual's recipe for TLS and authentication. The returned access key has this permission. */
 export const secureNode = Effect.fnUntraced(function*(certificateFile: string, permission = "acquire:jobs/*") {

@@ -8,11 +8,13 @@ import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/
 import * as Toolchains from "../../support/adapters/Toolchains.ts"
 import type { Prerequisite } from "../../support/Prerequisite.ts"
 import { type Command, type CommandFailed, runIn } from "../../support/Process.ts"
+import { compileCache, launcher } from "../../support/Program.ts"
 import { tsc } from "../package/projects.ts"
 
 /** The page of each program. */
 export const pages = {
   Invoices: "develop/scheduled-job",
+  Statements: "develop/job-takeover",
   Scheduler: "develop/leader-election",
   Report: "develop/database-write",
   Export: "develop/limit-concurrency"
@@ -43,6 +45,8 @@ export interface Language {
   readonly needs: ReadonlyArray<Prerequisite>
   /** The exit code of a graceful shutdown after SIGTERM. */
   readonly stoppedCode: number
+  /** A statement that fails if the variable `customer` is "invalid". */
+  readonly validation: string
   /** Where a program reports its failure. The default is `stderr`. */
   readonly errorOutput?: "stdout"
   /** Returns the command that runs each program in the project's directory. */
@@ -61,6 +65,7 @@ const save = ({ directory, sourceOf }: Project, pathOf: (program: Program) => st
 
 const typescript: Language = {
   name: "TypeScript",
+  validation: `if (customer === "invalid") throw new Error("invalid customer")`,
   needs: [],
   stoppedCode: 0,
   build: (project) => Effect.as(save(project, (name) => `${name}.mts`), (name) => [process.execPath, `${name}.mts`])
@@ -68,6 +73,7 @@ const typescript: Language = {
 
 const effect: Language = {
   name: "Effect",
+  validation: typescript.validation,
   needs: [],
   stoppedCode: 130,
   errorOutput: "stdout",
@@ -83,6 +89,7 @@ const pythonModules = [...Toolchains.pythonDependencies, "psycopg"]
 
 const python: Language = {
   name: "Python",
+  validation: `assert customer != "invalid", "invalid customer"`,
   needs: [Toolchains.pythonWith(...pythonModules)],
   stoppedCode: 0,
   build: Effect.fnUntraced(function*(project) {
@@ -94,6 +101,7 @@ const python: Language = {
 
 const go: Language = {
   name: "Go",
+  validation: `if customer == "invalid" {\n\treturn fmt.Errorf("invalid customer")\n}`,
   // The PostgreSQL driver needs a later version than the client.
   needs: [Toolchains.goFrom(21)],
   stoppedCode: 0,
@@ -112,6 +120,7 @@ const go: Language = {
 
 const java: Language = {
   name: "Java",
+  validation: `if (customer.equals("invalid")) throw new IllegalArgumentException("invalid customer");`,
   needs: [Toolchains.java],
   stoppedCode: 143,
   build: Effect.fnUntraced(function*(project) {
@@ -123,6 +132,28 @@ const java: Language = {
     yield* runIn(directory)("javac", ...jvmOptions.map((option) => `-J${option}`), "-cp", classPath, ...sources)
     return (name) => ["java", ...jvmOptions, "-cp", classPath, name]
   })
+}
+
+/** Has only the program `Statements`. */
+export const commandLine: Language = {
+  name: "Command line",
+  validation: `[ "$customer" != invalid ] || { echo invalid customer >&2; exit 1; }`,
+  needs: [],
+  stoppedCode: 143,
+  build: ({ directory, sourceOf }) =>
+    Effect.sync(() => {
+      const bin = join(directory, "bin")
+      mkdirSync(bin)
+      const scripts = {
+        "bin/holdfast": `NODE_COMPILE_CACHE="${compileCache}" exec "${process.execPath}" "${launcher}" "$@"`,
+        "bin/Statements": sourceOf("Statements"),
+        "send-statements.sh": `for customer; do ${commandLine.validation}; echo "mailing $customer"; sleep 1; done`
+      }
+      for (const [path, script] of Object.entries(scripts)) {
+        writeFileSync(join(directory, path), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+      }
+      return (name) => ["env", `PATH=${bin}:${process.env["PATH"]}`, name]
+    })
 }
 
 export const languages = [typescript, effect, python, go, java]

@@ -1,9 +1,10 @@
 /**
- * Runs the programs of the use cases against one node, and checks what their pages say about contention, a lost lock
- * and SIGTERM. Only the nodes' addresses differ from the pages.
+ * Runs the programs of the use cases, and checks what their pages say about contention, a lost lock, SIGTERM, an
+ * exception and an outage. The languages run concurrently, each on its own node. The programs differ from the pages
+ * only in the nodes' addresses, and in that the scheduled jobs fail for the customer "invalid".
  */
 import { assert, describe, layer } from "@effect/vitest"
-import { Array, Context, Effect, Layer } from "effect"
+import { Array, Context, Effect, Layer, Semaphore } from "effect"
 import { connect } from "node:net"
 import { pipeline } from "node:stream"
 import { listenPaused } from "../../support/Listener.ts"
@@ -13,10 +14,10 @@ import { has } from "../../support/Prerequisite.ts"
 import { finish, type Process, runIn, start, untilPrints } from "../../support/Process.ts"
 import { isInstalled, PostgreSqlServer } from "../../support/servers/PostgreSqlServer.ts"
 import { until } from "../../support/Until.ts"
-import { oneNode } from "../Clusters.ts"
+import { oneNode, whileDown } from "../Clusters.ts"
 import { install } from "../package/projects.ts"
 import { packageFile } from "../PackageFile.ts"
-import { type Language, languages, npmPackages, pages, type Program } from "./Languages.ts"
+import { commandLine, type Language, languages, npmPackages, pages, type Program } from "./Languages.ts"
 import { blockOf, blockUnder } from "./Pages.ts"
 
 const makeServers = Effect.gen(function*() {
@@ -26,21 +27,25 @@ const makeServers = Effect.gen(function*() {
   const { port } = yield* listenPaused((socket) => pipeline(socket, connect(`${host}/.s.PGSQL.5432`), socket, () => {}))
   const variables = { DATABASE_URL: `postgresql://127.0.0.1:${port}/postgres?user=postgres&sslmode=disable` }
   yield* runIn(directory, variables)("bash", "-eo", "pipefail", "-c", blockOf(pages.Report))
-  const { nodes: [node] } = yield* oneNode("current")
-  return { directory, node, sql, variables }
+  // The languages take turns at building, which needs the CPU, and at using the database.
+  const [builds, database] = [yield* Semaphore.make(1), yield* Semaphore.make(1)]
+  return { builds, database, directory, sql, variables }
 })
 
 class Servers extends Context.Service<Servers, Effect.Success<typeof makeServers>>()("test/manual/Servers") {}
 
 const build = Effect.fnUntraced(function*(language: Language) {
-  const { directory, node, variables } = yield* Servers
+  const { builds, directory, variables } = yield* Servers
+  const { nodes: [node] } = yield* oneNode("current")
   const sourceOf = (program: Program) =>
     blockUnder(pages[program], language.name)
       .replace(/:7081".*:7083/, `:${node.rpcPort}`)
       .replace(/:8081".*:8083/, `:${node.httpPort}`)
-  const commandOf = yield* language.build({ directory, sourceOf })
-  const options = { cwd: directory, env: { ...process.env, ...variables }, timeoutMillis: 180_000 }
-  return { commandOf, options, errorOutput: language.errorOutput ?? "stderr" } as const
+      .replace(/^([ \t]*).*(?:invoicing|mailing).*/m, `${language.validation.replaceAll(/^/gm, "$$1")}\n$&`)
+  const commandOf = yield* builds.withPermit(language.build({ directory, sourceOf }))
+  const env = { ...process.env, ...variables, HOLDFAST_NODES: `127.0.0.1:${node.rpcPort}` }
+  const options = { cwd: directory, env, timeoutMillis: 400_000 }
+  return { commandOf, node, options, errorOutput: language.errorOutput ?? "stderr" } as const
 })
 
 class Built extends Context.Service<Built, Effect.Success<ReturnType<typeof build>>>()("test/manual/Built") {}
@@ -64,7 +69,7 @@ const longWork = Array.makeBy(600, String)
 const startWorking = (program: Program) =>
   Effect.tap(launch(program, ...longWork), (running) => untilPrints(running, /^\w+ing 0\n/))
 
-const stateOf = (lock: string) => Effect.flatMap(Servers, ({ node }) => show(node, lock))
+const stateOf = (lock: string) => Effect.flatMap(Built, ({ node }) => show(node, lock))
 
 const holdersOf = (lock: string) => Effect.map(stateOf(lock), tokensOf)
 
@@ -72,7 +77,7 @@ const untilQueued = (lock: string) =>
   until(`${lock} has a waiter`, Effect.map(stateOf(lock), ({ body }) => body["queueLength"] === 1 || null))
 
 const free = Effect.fnUntraced(function*(lock: string) {
-  const { node } = yield* Servers
+  const { node } = yield* Built
   for (const token of yield* holdersOf(lock)) {
     const { status } = yield* node.request("POST", `/v1/locks/${encodeURIComponent(lock)}/free`, { token, withinMs: 0 })
     assert.strictEqual(status, 200)
@@ -90,66 +95,132 @@ const assertFailsWith = Effect.fnUntraced(function*(running: Process, error: Reg
 
 const assertReportsLoss = (running: Process) => assertFailsWith(running, /LockLost|holdfast: lost /)
 
+const scheduledJob = Effect.fnUntraced(function*({ stoppedCode }: Language) {
+  const assertKeepsLock = Effect.gen(function*() {
+    assert.strictEqual(yield* outputOf("Invoices", "ann"), "another host runs the job\n")
+    yield* free("invoices")
+  })
+  const losing = yield* startWorking("Invoices")
+  yield* free("invoices")
+  yield* assertReportsLoss(losing)
+
+  assert.isOk(yield* terminate(yield* startWorking("Invoices")))
+  assert.strictEqual(yield* outputOf("Invoices", "ann"), "invoicing ann\n")
+  yield* assertKeepsLock
+
+  const short = yield* launch("Invoices", "ann", "bob", "eve", "joe", "sue")
+  yield* untilPrints(short, /^invoicing ann/)
+  assert.strictEqual(yield* terminate(short), stoppedCode)
+  assert.include(short.stdout(), "invoicing sue")
+  yield* assertKeepsLock
+
+  yield* assertFailsWith(yield* launch("Invoices", "invalid"), /invalid customer/)
+  yield* assertKeepsLock
+})
+
+const takeover = Effect.gen(function*() {
+  const { node } = yield* Built
+  const hour = "2026-01-31T03"
+  const standBy = (customers: ReadonlyArray<string>) =>
+    Effect.tap(launch("Statements", hour, ...customers), () => untilQueued("statements"))
+  yield* assertFailsWith(yield* launch("Statements", hour, "invalid"), /invalid customer/)
+
+  const stopped = yield* launch("Statements", hour, ...longWork)
+  yield* untilPrints(stopped, /^mailing 0/)
+  const killed = yield* standBy(longWork)
+  assert.notStrictEqual(yield* terminate(stopped), 0)
+  assert.nestedPropertyVal(yield* stateOf("statements"), "body.queueLength", 0)
+  yield* untilPrints(killed, /^mailing 0/)
+
+  const disconnected = yield* standBy(longWork)
+  yield* killed.kill("SIGKILL")
+  yield* untilPrints(disconnected, /^mailing 0/)
+
+  const waiting = yield* standBy(["ann"])
+  const [late, lost] = yield* whileDown(node, Effect.all([launch("Statements", hour, "ann"), disconnected.ended]))
+  assert.isOk(lost.code)
+  const results = [yield* finish(waiting), yield* finish(late)]
+  // Effect also logs its warnings about the outage to stdout.
+  const outcomes = results.map(({ code, stdout }) => `${code}: ${stdout.trim().split("\n").at(-1)}`)
+  assert.sameMembers(outcomes, ["0: mailing ann", "0: the run is complete"])
+  assert.strictEqual(yield* outputOf("Statements", "2026-01-31T04", "ann"), "mailing ann\n")
+})
+
+const election = Effect.fnUntraced(function*(language: Language) {
+  const lock = "elections/scheduler"
+  const first = yield* launch("Scheduler", "web1")
+  yield* untilPrints(first, /^elected with token \d+\n/)
+  const second = yield* launch("Scheduler", "web2")
+  yield* untilQueued(lock)
+  assert.strictEqual(second.stdout(), "")
+  yield* free(lock)
+  yield* untilPrints(second, /^elected/)
+  yield* untilQueued(lock)
+  assert.nestedPropertyVal(yield* stateOf(lock), "body.holders[0].value", "web2")
+  for (const running of [first, second]) {
+    assert.strictEqual(yield* terminate(running), language.stoppedCode, running.stderr())
+    assert.match(running.stdout(), /^elected with token \d+\nno longer the leader\n$/)
+  }
+  assert.isEmpty(yield* holdersOf(lock))
+})
+
+const databaseWrite = Effect.gen(function*() {
+  const { database, sql } = yield* Servers
+  yield* Effect.acquireRelease(database.take(1), () => database.release(1))
+  yield* sql("DELETE FROM holdfast_fences")
+  const output = yield* outputOf("Report", language.name)
+  assert.strictEqual(output, `saved with token ${(yield* sql("SELECT token FROM holdfast_fences")).stdout}`)
+  yield* sql("SELECT holdfast_fence('report', 1000000)")
+  yield* assertFailsWith(yield* launch("Report", "stale"), /is out of date/)
+  assert.strictEqual((yield* sql("SELECT body FROM report")).stdout, `${language.name}\n`)
+  assert.isEmpty(yield* holdersOf("report"))
+})
+
+const semaphore = Effect.gen(function*() {
+  const [first, second] = [yield* startWorking("Export"), yield* startWorking("Export")]
+  const third = yield* launch("Export", ...longWork)
+  yield* untilQueued("exports")
+  assert.strictEqual(third.stdout(), "")
+  assert.isOk(yield* terminate(first))
+  assert.nestedPropertyVal(yield* stateOf("exports"), "body.queueLength", 0)
+  yield* untilPrints(third, /^exporting 0/)
+  yield* free("exports")
+  yield* Effect.forEach([second, third], assertReportsLoss)
+})
+
+const outage = Effect.gen(function*() {
+  const { node } = yield* Built
+  const holders = [yield* startWorking("Invoices"), yield* startWorking("Export")]
+  const leader = yield* launch("Scheduler", "web1")
+  yield* untilPrints(leader, /^elected/)
+  yield* whileDown(node, Effect.forEach(holders, assertReportsLoss))
+  yield* untilPrints(leader, /^no longer the leader$[^]*^elected/m)
+})
+
+const takeoverTitle = "one host completes a run that an exception, SIGTERM, a crash and an outage have ended on others"
+
 const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"
 
 describe.runIf(has(postgresql, "psql", ...languages.flatMap(({ needs }) => needs)))("The use cases", () => {
   const servers = Layer.provide(Layer.effect(Servers, makeServers), PostgreSqlServer.layer)
-  layer(servers, { excludeTestServices: true })("on one node", (it) => {
+  layer(servers, { excludeTestServices: true, concurrent: true })("on one node", (it) => {
+    it.layer(Layer.effect(Built, build(commandLine)))("on the command line", (it) => {
+      it.effect(takeoverTitle, () => takeover)
+    })
+
     for (const language of languages) {
-      it.layer(Layer.effect(Built, build(language)))(`in ${language.name}`, (it) => {
-        it.effect("a scheduled job stops on a loss and on SIGTERM, and only a finished job is not repeated", () =>
-          Effect.gen(function*() {
-            const losing = yield* startWorking("Invoices")
-            yield* free("invoices")
-            yield* assertReportsLoss(losing)
-            assert.isOk(yield* terminate(yield* startWorking("Invoices")))
-            assert.strictEqual(yield* outputOf("Invoices", "ann"), "invoicing ann\n")
-            assert.strictEqual(yield* outputOf("Invoices", "ann"), "another host runs the job\n")
-          }).pipe(Effect.ensuring(Effect.orDie(free("invoices")))))
-
-        it.effect("a leader campaigns again after a loss, and resigns on SIGTERM", () =>
-          Effect.gen(function*() {
-            const lock = "elections/scheduler"
-            const first = yield* launch("Scheduler", "web1")
-            yield* untilPrints(first, /^elected with token \d+\n/)
-            const second = yield* launch("Scheduler", "web2")
-            yield* untilQueued(lock)
-            assert.strictEqual(second.stdout(), "")
-            yield* free(lock)
-            yield* untilPrints(second, /^elected/)
-            yield* untilQueued(lock)
-            assert.nestedPropertyVal(yield* stateOf(lock), "body.holders[0].value", "web2")
-            for (const running of [first, second]) {
-              assert.strictEqual(yield* terminate(running), language.stoppedCode, running.stderr())
-              assert.match(running.stdout(), /^elected with token \d+\nno longer the leader\n$/)
-            }
-            assert.isEmpty(yield* holdersOf(lock))
-          }))
-
-        it.effect("a database write commits, unless the fence has seen a higher token", () =>
-          Effect.gen(function*() {
-            const { sql } = yield* Servers
-            yield* sql("DELETE FROM holdfast_fences")
-            const output = yield* outputOf("Report", language.name)
-            assert.strictEqual(output, `saved with token ${(yield* sql("SELECT token FROM holdfast_fences")).stdout}`)
-            yield* sql("SELECT holdfast_fence('report', 1000000)")
-            yield* assertFailsWith(yield* launch("Report", "stale"), /is out of date/)
-            assert.strictEqual((yield* sql("SELECT body FROM report")).stdout, `${language.name}\n`)
-            assert.isEmpty(yield* holdersOf("report"))
-          }))
-
-        it.effect("a third export waits until one of two holders gets SIGTERM, and exports stop on a loss", () =>
-          Effect.gen(function*() {
-            const [first, second] = [yield* startWorking("Export"), yield* startWorking("Export")]
-            const third = yield* launch("Export", ...longWork)
-            yield* untilQueued("exports")
-            assert.strictEqual(third.stdout(), "")
-            assert.isOk(yield* terminate(first))
-            assert.nestedPropertyVal(yield* stateOf("exports"), "body.queueLength", 0)
-            yield* untilPrints(third, /^exporting 0/)
-            yield* free("exports")
-            yield* Effect.forEach([second, third], assertReportsLoss)
-          }))
+      // Without this outer suite, the sequential suites would also wait for each other.
+      describe(`in ${language.name}`, () => {
+        it.layer(Layer.effect(Built, build(language)), { concurrent: false })("one at a time", (it) => {
+          it.effect("a scheduled job stops on a loss, and has a limited time to finish after SIGTERM", () =>
+            scheduledJob(language))
+          it.effect(takeoverTitle, () => takeover)
+          it.effect("a leader campaigns again after a loss, and resigns on SIGTERM", () => election(language))
+          it.effect("a database write commits, unless the fence has seen a higher token", () => databaseWrite)
+          it.effect("a third export waits until one of two holders gets SIGTERM, and exports stop on a loss", () =>
+            semaphore)
+          it.effect("an outage stops a job and an export, and a leader is elected again afterward", () => outage)
+        })
       })
     }
   })

@@ -1,6 +1,6 @@
 /**
- * Installs and compiles the applications outside the checkout, with the packed `holdfast`. Only the schedule of the
- * jobs differs from the page: they run every second.
+ * Installs and compiles the applications outside the checkout, with the packed `holdfast`. Only the scheduled jobs
+ * differ from the page: their schedule is in `SCHEDULE`, and they have the default TTL.
  */
 import { Context, Effect, Layer } from "effect"
 import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs"
@@ -14,7 +14,8 @@ const make = Effect.gen(function*() {
   const root = yield* tempDir
   cpSync(join(import.meta.dirname, "applications"), root, { recursive: true })
   for (const file of globSync(join(root, "**/*.ts"))) {
-    writeFileSync(file, readFileSync(file, "utf8").replace(`"0 * * * *"`, `"* * * * * *"`))
+    const source = readFileSync(file, "utf8").replace(`"0 * * * *"`, `process.env["SCHEDULE"]!`)
+    writeFileSync(file, source.replace(`ttl: "1 minute", `, ""))
   }
   const variables = {
     PATH: [join(root, "node_modules/.bin"), dirname(process.execPath), process.env["PATH"]].join(delimiter),
@@ -27,6 +28,9 @@ const make = Effect.gen(function*() {
   yield* run("npm", "ci", ...npmOptions)
   yield* run("npm", "install", "--no-save", ...npmOptions, yield* packageFile)
   yield* run("node", tsc)
+  const compilerOptions = { paths: { "@/*": ["./*"] } }
+  writeFileSync(join(root, "out/next/jsconfig.json"), JSON.stringify({ compilerOptions }))
+  yield* run("next", "build", "out/next")
   return { directory: join(root, "out"), variables }
 })
 

@@ -7,6 +7,7 @@ import type { Command } from "../../support/Process.ts"
 import { until } from "../../support/Until.ts"
 import { type Deployment, untilAborted } from "./Deployment.ts"
 import { forceRelease, tokensOf, untilFree, untilQueued } from "./Locks.ts"
+import { duringOutage } from "./Node.ts"
 
 export const startServer = Effect.fnUntraced(function*({ launch }: Deployment, commandAt: (port: number) => Command) {
   const [port = 0] = yield* freePorts(1)
@@ -21,11 +22,21 @@ type Server = Effect.Success<ReturnType<typeof startServer>>
 const send = ({ url }: Server, customer: string) =>
   Effect.forkChild(Effect.map(request("POST", url, { customer }), ({ status }) => status))
 
-/** `lostStatus` is the response to a request that loses its lock. */
+const assertReportsFaults = Effect.fnUntraced(function*({ task }: Deployment, server: Server) {
+  const working = yield* send(server, "eve")
+  yield* task("eve", 1)
+  const statuses = yield* duringOutage(Effect.flatMap(send(server, "joe"), (late) => Fiber.joinAll([working, late])))
+  assert.deepStrictEqual(statuses, [503, 503])
+
+  const failing = yield* send(server, "sue")
+  yield* (yield* task("sue", 1)).fail
+  assert.strictEqual(yield* Fiber.join(failing), 500)
+  yield* untilFree("customers/sue")
+})
+
 export const assertSerializes = Effect.fnUntraced(function*(
   deployment: Deployment,
-  commandAt: (port: number) => Command,
-  lostStatus: number
+  commandAt: (port: number) => Command
 ) {
   const { task, tasksOf } = deployment
   const lock = "customers/ann"
@@ -44,23 +55,26 @@ export const assertSerializes = Effect.fnUntraced(function*(
   assert.lengthOf(tasksOf("ann"), 1)
   yield* forceRelease(lock)
   yield* untilAborted(first)
-  assert.strictEqual(yield* Fiber.join(losing), lostStatus)
+  assert.strictEqual(yield* Fiber.join(losing), 503)
 
   const second = yield* task("ann", 2)
-  const tokens = yield* tokensOf(lock)
+  const waiting = yield* send(other, "ann")
+  yield* untilQueued(lock, 1)
   yield* other.replica.kill("SIGTERM")
   yield* serveBob(2)
-  assert.deepStrictEqual(yield* tokensOf(lock), tokens)
+  assert.deepStrictEqual(yield* tokensOf(lock), [second.token])
   yield* second.finish
-  assert.strictEqual(yield* Fiber.join(draining), 200)
+  yield* (yield* task("ann", 3)).finish
+  assert.deepStrictEqual(yield* Fiber.joinAll([draining, waiting]), [200, 200])
   yield* other.replica.ended
   assert.isEmpty(yield* tokensOf(lock))
 
   const abandoned = yield* send(one, "ann")
-  const third = yield* task("ann", 3)
+  const last = yield* task("ann", 4)
   yield* Fiber.interrupt(abandoned)
   yield* serveBob(3)
-  assert.isFalse(third.isAborted(), "the work outlasts its caller")
-  yield* third.finish
+  assert.isFalse(last.isAborted(), "the work outlasts its caller")
+  yield* last.finish
   yield* untilFree(lock)
+  yield* assertReportsFaults(deployment, one)
 })

@@ -1,72 +1,29 @@
 /**
  * Runs the applications of `docs/develop/frameworks.md` with the real frameworks, in several processes, and checks what
- * the page says about contention, a lost lock and SIGTERM. `test/manual.test.ts` compares the page with their source.
+ * the page says about contention, a lost lock, SIGTERM, an exception and an outage. `test/frameworks.test.ts` compares
+ * the page with their source.
  */
 import { assert, describe, layer } from "@effect/vitest"
-import { Array, Context, Effect, Layer } from "effect"
-import { writeFileSync } from "node:fs"
-import { join } from "node:path"
-import { LockClient } from "../../../src/client/LockClient.ts"
+import { Effect, Layer, Semaphore } from "effect"
 import { request } from "../../support/Http.ts"
 import { has } from "../../support/Prerequisite.ts"
-import { finish, type Process, runIn } from "../../support/Process.ts"
+import { finish, type Process } from "../../support/Process.ts"
 import { isInstalled, PostgreSqlServer } from "../../support/servers/PostgreSqlServer.ts"
 import { redisPrograms, startRedis } from "../../support/servers/RedisServer.ts"
-import { untilResult, untilTrue } from "../../support/Until.ts"
+import { untilResult } from "../../support/Until.ts"
 import { oneNode } from "../Clusters.ts"
 import { blockOf } from "../manual/Pages.ts"
 import { Applications } from "./Applications.ts"
 import { deploy, outputOf, terminate, untilAborted, untilLogs } from "./Deployment.ts"
 import { assertSerializes, startServer } from "./HttpServers.ts"
-import { forceRelease, tokensOf, untilFree, untilKept, untilQueued } from "./Locks.ts"
+import { forceRelease, tokensOf, untilFree, untilQueued } from "./Locks.ts"
+import { duringOutage, Node } from "./Node.ts"
+import { assertShutsDown, assertSurvivesFaults, schedulers } from "./Schedulers.ts"
 import { Workerd } from "./Workerd.ts"
-
-/** A node that needs no access key. The layer also provides a client. */
-class OpenNode extends Context.Service<OpenNode, { readonly rpcPort: number }>()("test/recipes/OpenNode") {
-  static readonly layer = Layer.provideMerge(
-    Layer.unwrap(OpenNode.useSync(({ rpcPort }) => LockClient.layerRpc({ nodes: [`127.0.0.1:${rpcPort}`] }))),
-    Layer.effect(OpenNode, Effect.map(oneNode("current"), ({ nodes: [node] }) => node))
-  )
-}
-
-const deployWith = (variables: NodeJS.ProcessEnv = {}) =>
-  OpenNode.use(({ rpcPort }) => deploy({ HOLDFAST_NODES: `127.0.0.1:${rpcPort}`, ...variables }))
-
-const schedulers = [
-  { name: "node-cron", file: "cron.js", exit: { code: 0, signal: null } },
-  { name: "NestJS", file: "nest/main.js", exit: { code: null, signal: "SIGTERM" } },
-  { name: "Effect", file: "schedule.js", exit: { code: 130, signal: null } }
-] as const
-
-const scheduledJob = Effect.fnUntraced(function*({ exit, file }: typeof schedulers[number]) {
-  yield* Effect.addFinalizer(() => Effect.orDie(forceRelease("invoices")))
-  const { launch, task, tasksOf } = yield* deployWith()
-  const replicas = [yield* launch("node", file), yield* launch("node", file)]
-  const skipsOf = (replica: Process) => outputOf(replica).split("another replica runs the job").length - 1
-
-  const first = yield* task("invoices", 1)
-  yield* untilTrue(() => replicas.some((replica) => replica !== first.replica && skipsOf(replica) > 0))
-  assert.lengthOf(tasksOf("invoices"), 1)
-  yield* forceRelease("invoices")
-  yield* untilAborted(first)
-  yield* untilLogs(first.replica, /LockLost/)
-
-  const second = yield* task("invoices", 2)
-  const [token] = yield* tokensOf("invoices")
-  assert.deepStrictEqual(yield* terminate(second.replica), exit)
-  assert.notInclude(yield* tokensOf("invoices"), token)
-
-  const third = yield* task("invoices", 3)
-  yield* third.finish
-  yield* untilKept("invoices")
-  const skips = skipsOf(third.replica)
-  yield* untilTrue(() => skipsOf(third.replica) >= skips + 2)
-  assert.lengthOf(tasksOf("invoices"), 3)
-})
 
 const queueWorkers = Effect.gen(function*() {
   const redis = yield* startRedis()
-  const { launch, task, tasksOf } = yield* deployWith({ REDIS_URL: `redis://127.0.0.1:${redis.port}` })
+  const { launch, task, tasksOf } = yield* deploy({ REDIS_URL: `redis://127.0.0.1:${redis.port}` })
   const workers = [yield* launch("node", "bullmq/worker.js"), yield* launch("node", "bullmq/worker.js")]
   assert.strictEqual((yield* finish(yield* launch("node", "bullmq/producer.js", "ann", "ann", "bob"))).code, 0)
   const delayed = redis.command("ZRANGE", "bull:sync:delayed", "0", "-1", "WITHSCORES")
@@ -92,17 +49,38 @@ const queueWorkers = Effect.gen(function*() {
   yield* untilResult(redis.command("ZCARD", "bull:sync:completed"), (count) => count === "3")
 })
 
+const queueFaults = Effect.gen(function*() {
+  const redis = yield* startRedis()
+  const { launch, task } = yield* deploy({ REDIS_URL: `redis://127.0.0.1:${redis.port}` })
+  const add = (customer: string) => Effect.flatMap(launch("node", "bullmq/producer.js", customer), finish)
+  const untilAtLeast = (min: number, ...command: ReadonlyArray<string>) =>
+    untilResult(Effect.delay(redis.command(...command), "500 millis"), (count) => Number(count) >= min)
+  yield* launch("node", "bullmq/worker.js")
+
+  yield* add("ann")
+  const running = yield* task("ann", 1)
+  // The field `ats` counts the starts of the second job, which has two attempts.
+  yield* duringOutage(Effect.all([add("bob"), untilAborted(running), untilAtLeast(3, "HGET", "bull:sync:2", "ats")]))
+  yield* (yield* task("ann", 2)).finish
+  yield* (yield* task("bob", 1)).finish
+  yield* untilAtLeast(2, "ZCARD", "bull:sync:completed")
+
+  yield* add("eve")
+  for (const attempt of [1, 2]) yield* (yield* task("eve", attempt)).fail
+  yield* untilAtLeast(1, "ZCARD", "bull:sync:failed")
+  assert.strictEqual(yield* redis.command("ZRANGE", "bull:sync:failed", "0", "-1"), "3")
+})
+
 const nextRoute = Effect.gen(function*() {
-  const { directory, variables } = yield* Applications
-  const compilerOptions = { paths: { "@/*": ["./*"] } }
-  writeFileSync(join(directory, "next/jsconfig.json"), JSON.stringify({ compilerOptions }))
-  yield* runIn(directory, variables)("next", "build", "next")
-  const commandAt = (port: number) => ["next", "start", "next", "--hostname=127.0.0.1", `--port=${port}`]
-  yield* assertSerializes(yield* deployWith(), commandAt, 503)
+  yield* assertSerializes(yield* deploy(), (port) => ["next", "start", "next", "-H", "127.0.0.1", `--port=${port}`])
+})
+
+const nestController = Effect.gen(function*() {
+  yield* assertSerializes(yield* deploy({ SCHEDULE: "0 0 29 2 *" }), (port) => ["node", "nest/main.js", String(port)])
 })
 
 const lambdaHandler = Effect.gen(function*() {
-  const { launch, task } = yield* deployWith()
+  const { launch, task } = yield* deploy()
   const instance = launch("node", "lambda/runtime.js")
   const [idle, working, killed] = [yield* instance, yield* instance, yield* instance]
   const invoke = ({ write }: Process, customer: string, timeoutMillis = 300_000) =>
@@ -132,31 +110,50 @@ const lambdaHandler = Effect.gen(function*() {
   yield* invoke(idle, "ann", 3_000)
   yield* untilLogs(idle, /^TimeoutError/m)
   yield* untilFree("customers/ann")
+
+  yield* invoke(idle, "joe")
+  yield* task("joe", 1)
+  yield* duringOutage(Effect.all([
+    invoke(working, "joe", 3_000),
+    untilLogs(working, /^TimeoutError/m),
+    untilLogs(idle, /^LockLost/m)
+  ]))
+  yield* invoke(idle, "sue")
+  yield* (yield* task("sue", 1)).fail
+  yield* untilLogs(idle, /sue has failed/)
+  yield* untilFree("customers/sue")
 })
 
 const migrations = Effect.gen(function*() {
   const { host, sql } = yield* PostgreSqlServer
-  const { launch, task, tasksOf } = yield* deployWith({ DATABASE_URL: `postgresql://postgres@/postgres?host=${host}` })
+  const { launch, task, tasksOf } = yield* deploy({ DATABASE_URL: `postgresql://postgres@/postgres?host=${host}` })
   const migrate = launch("sh", "-c", `exec ${blockOf("develop/frameworks")}`)
-  const replicas = yield* Effect.replicateEffect(migrate, 4)
+  const replicas = yield* Effect.replicateEffect(migrate, 6)
 
   const first = yield* task("migration", 1)
-  yield* untilQueued("migrations", 3)
+  yield* untilQueued("migrations", 5)
   yield* forceRelease("migrations")
   const second = yield* task("migration", 2)
   assert.strictEqual((yield* first.replica.ended).code, 74)
   assert.notStrictEqual((yield* terminate(second.replica)).code, 0)
 
-  yield* (yield* task("migration", 3)).finish
-  for (const replica of Array.differenceWith<Process>(Object.is)(replicas, [first.replica, second.replica])) {
+  const third = yield* task("migration", 3)
+  yield* third.fail
+  assert.strictEqual((yield* third.replica.ended).code, 1)
+  const fourth = yield* task("migration", 4)
+  assert.strictEqual((yield* duringOutage(fourth.replica.ended)).code, 74)
+
+  yield* (yield* task("migration", 5)).finish
+  const failed = new Set([first, second, third, fourth].map(({ replica }) => replica))
+  for (const replica of replicas.filter((one) => !failed.has(one))) {
     assert.strictEqual((yield* replica.ended).code, 0, outputOf(replica))
   }
-  assert.lengthOf(tasksOf("migration"), 3)
+  assert.lengthOf(tasksOf("migration"), 5)
   assert.strictEqual((yield* sql("SELECT name FROM pgmigrations")).stdout, "1_create_customers\n")
 }).pipe(Effect.provide(PostgreSqlServer.layer))
 
 const rateLimit = Effect.gen(function*() {
-  const { launch, task, tasksOf } = yield* deployWith()
+  const { launch, task, tasksOf } = yield* deploy()
   const [stopped, other] = [yield* launch("node", "rate/main.js"), yield* launch("node", "rate/main.js")]
 
   yield* stopped.write("slow\n".repeat(5))
@@ -180,16 +177,43 @@ const rateLimit = Effect.gen(function*() {
     assert.isAtLeast(call.startedAt - sentAt, 1_000 * Math.floor(at / 5))
     yield* call.finish
   }
+
+  yield* other.write("lost\n")
+  yield* task("lost", 1)
+  yield* duringOutage(Effect.andThen(untilLogs(other, /^LockLost/m), other.write("late\n")))
+  yield* (yield* task("late", 1)).fail
+  yield* untilLogs(other, /late has failed/)
+  yield* untilFree("geocoder")
+})
+
+const telemetry = Effect.gen(function*() {
+  const { launch, task } = yield* deploy()
+  const replica = yield* launch("node", "telemetry/main.js")
+  yield* replica.write("ann\nbob\neve\njoe\n")
+  yield* (yield* task("ann", 1)).finish
+  yield* (yield* task("bob", 1)).fail
+  yield* task("eve", 1)
+  yield* duringOutage(untilLogs(replica, /^Unavailable/m))
+  yield* replica.write("sue\n")
+  yield* task("sue", 1)
+  assert.strictEqual((yield* terminate(replica)).code, 0)
+  assert.sameMembers(replica.stdout().trim().split("\n"), [
+    "lock.wait.duration,customers,true,4",
+    "lock.wait.duration,customers,false,1",
+    "lock.hold.duration,customers,4",
+    "lock.losses,customers,expired,1",
+    "lock.losses,customers,closed,1"
+  ])
 })
 
 const workerdWorker = Effect.gen(function*() {
   const { commandOf, key, proxyUrl } = yield* Workerd
-  yield* assertSerializes(yield* deploy({ HOLDFAST_URL: proxyUrl, HOLDFAST_KEY: key }), commandOf("worker"), 500)
+  yield* assertSerializes(yield* deploy({ HOLDFAST_URL: proxyUrl, HOLDFAST_KEY: key }), commandOf("worker"))
 })
 
 /** Starts the Worker of `probe.ts`. The returned function makes it acquire a lock, and returns the outcome. */
 const startProbe = Effect.gen(function*() {
-  const { url } = yield* startServer(yield* deploy({}), (yield* Workerd).commandOf("probe"))
+  const { url } = yield* startServer(yield* deploy(), (yield* Workerd).commandOf("probe"))
   return (options: object, more: { owner?: string; wait?: number } = {}) =>
     Effect.map(request("POST", url, { options, wait: 60_000, ...more }), ({ body }) => String(body["text"]))
 })
@@ -215,32 +239,51 @@ const workerdKeys = Effect.gen(function*() {
 
 const workerdSharing = Effect.gen(function*() {
   const probe = yield* startProbe
+  const { nodes: [open] } = yield* oneNode("current")
   // The name must be resolved by workerd, because its `node:dns` cannot reach a server.
-  const options = { nodes: [`localhost:${(yield* OpenNode).rpcPort}`] }
+  const options = { nodes: [`localhost:${open.rpcPort}`] }
   for (const owner of ["object", "object", "module"]) assert.strictEqual(yield* probe(options, { owner }), "held")
   assert.match(yield* probe(options, { owner: "module" }), /^InvalidRequest: .*create a client in each request/)
 })
 
 const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"
 
-describe.runIf(has(postgresql, "nginx", ...redisPrograms))("The recipes", () => {
-  layer(Layer.merge(Applications.layer, OpenNode.layer), { excludeTestServices: true })("on one node", (it) => {
-    for (const scheduler of schedulers) {
-      it.effect(
-        `${scheduler.name} runs a job on one replica, stops it on a loss and on SIGTERM, and keeps the minimum hold`,
-        () => scheduledJob(scheduler)
-      )
-    }
-    it.effect("BullMQ postpones a busy customer's job, retries after a loss, and drains on SIGTERM", () => queueWorkers)
-    it.effect("a Next.js route serializes requests, reports a loss with 503, and drains on SIGTERM", () => nextRoute)
-    it.effect("a Lambda handler recovers from an idle freeze, and reports a loss and a timeout", () => lambdaHandler)
-    it.effect("a migration is applied once, although replicas lose the lock or get SIGTERM", () => migrations)
-    it.effect("a rate limit passes on its permits after a loss and SIGTERM, and spaces the calls", () => rateLimit)
+/** The scenarios mostly wait, but starting all their processes at once would overload a small machine. */
+const slots = Semaphore.makeUnsafe(5)
 
-    it.layer(Workerd.layer)("in workerd", (it) => {
-      it.effect("a Worker with a key serializes requests, reports a loss, and drains on SIGTERM", () => workerdWorker)
-      it.effect("a key is sent only with the default trust store, and the error names the reason", () => workerdKeys)
-      it.effect("a client is rejected in a second request, except in a Durable Object", () => workerdSharing)
-    })
+const run = <E, R, S, F>(scenario: Effect.Effect<void, E, R>, servers: Layer.Layer<S, F, Applications>) =>
+  slots.withPermit(Effect.provide(Effect.scoped(scenario), Layer.fresh(servers)))
+
+describe.runIf(has(postgresql, "nginx", ...redisPrograms))("The recipes", () => {
+  layer(Applications.layer, { excludeTestServices: true, concurrent: true })("on one node", (it) => {
+    it.effect("a migration is applied once, despite a loss, SIGTERM, an exception and an outage", () =>
+      run(migrations, Node.layer))
+    it.effect("a Next.js route serializes requests, drains on SIGTERM, and returns 503 in an outage", () =>
+      run(nextRoute, Node.layer))
+    it.effect("a NestJS controller serializes requests, drains on SIGTERM, and returns 503 in an outage", () =>
+      run(nestController, Node.layer))
+    it.effect("a Lambda handler recovers from a freeze, and reports a timeout, an exception and an outage", () =>
+      run(lambdaHandler, Node.layer))
+    it.effect("a Worker serializes requests, drains on SIGTERM, and returns 503 in an outage", () =>
+      run(workerdWorker, Workerd.layer))
+    for (const scheduler of schedulers) {
+      const { name } = scheduler
+      it.effect(`${name} runs a job on one replica, and gives it 20 s to finish after SIGTERM`, () =>
+        run(assertShutsDown(scheduler), Node.layer))
+      it.effect(`${name} keeps its schedule after an exception, a loss and an outage`, () =>
+        run(assertSurvivesFaults(scheduler), Node.layer))
+    }
+    it.effect("BullMQ postpones jobs during an outage, and counts an exception as an attempt", () =>
+      run(queueFaults, Node.layer))
+    it.effect("OpenTelemetry records each wait, hold and loss once, whatever ends the work", () =>
+      run(telemetry, Node.layer))
+    it.effect("a rate limit spaces the calls, and passes on its permits whatever ends a call", () =>
+      run(rateLimit, Node.layer))
+    it.effect("BullMQ postpones a busy customer's job, retries after a loss, and drains on SIGTERM", () =>
+      run(queueWorkers, Node.layer))
+    it.effect("workerd sends a key only with the default trust store, and the error names the reason", () =>
+      run(workerdKeys, Workerd.layer))
+    it.effect("workerd rejects a client in a second request, except in a Durable Object", () =>
+      run(workerdSharing, Workerd.layer))
   })
 })

@@ -8,10 +8,11 @@ import { createRequire } from "node:module"
 import { join } from "node:path"
 import { build } from "rolldown"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
-import { LockClient } from "../../../src/client/LockClient.ts"
 import * as Nginx from "../../support/servers/Nginx.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { secureNode } from "../Clusters.ts"
 import { Applications } from "./Applications.ts"
+import { Node } from "./Node.ts"
 
 const configuration = (settings: string) =>
   `using Workerd = import "/workerd/workerd.capnp";
@@ -34,7 +35,8 @@ const settings = {
 }
 
 const make = Effect.gen(function*() {
-  const directory = join((yield* Applications).directory, "workerd")
+  const sources = join((yield* Applications).directory, "workerd")
+  const directory = yield* tempDir
   const { key, nodes: [node] } = yield* secureNode(join(directory, "cluster.pem"), "free:customers/*")
   const tls = newKey(["localhost"])
   const proxy = yield* Nginx.start({
@@ -45,15 +47,16 @@ const make = Effect.gen(function*() {
   writeFileSync(join(directory, "proxy.pem"), tls.certificate)
   for (const [name, own] of Object.entries(settings)) {
     const output = { file: join(directory, `${name}.bundle.js`), codeSplitting: false }
-    const input = join(directory, `${name}.js`)
+    const input = join(sources, `${name}.js`)
     yield* Effect.promise(() => build({ input, external: /^node:/, platform: "neutral", output }))
     const modules = `modules = [(name = "main.js", esModule = embed "${name}.bundle.js")]`
     writeFileSync(join(directory, `${name}.capnp`), configuration(`${modules}, ${own}`))
   }
   // The package's `bin` is a wrapper that does not forward signals.
-  const program: string = createRequire(join(directory, "main.js"))("workerd").default
+  const program: string = createRequire(join(sources, "main.js"))("workerd").default
   return {
     key,
+    node,
     rpcAddress: `127.0.0.1:${node.rpcPort}`,
     nodeUrl: `https://127.0.0.1:${node.httpPort}`,
     proxyUrl: `https://${proxy.replace("127.0.0.1", "localhost")}`,
@@ -70,7 +73,6 @@ const make = Effect.gen(function*() {
 
 /** The Workers, and a node that requires an access key. The layer also provides a client of that node. */
 export class Workerd extends Context.Service<Workerd, Effect.Success<typeof make>>()("test/recipes/Workerd") {
-  static readonly layer = Workerd.useSync(({ key, rpcAddress }) => LockClient.layerRpc({ nodes: [rpcAddress], key }))
-    // Otherwise Effect would reuse the `LockClient` of an enclosing layer.
-    .pipe(Layer.unwrap, Layer.fresh, Layer.provideMerge(Layer.effect(Workerd, make)))
+  static readonly layer = Workerd.useSync(({ key, node }) => Node.layerOf(node, { key }))
+    .pipe(Layer.unwrap, Layer.provideMerge(Layer.effect(Workerd, make)))
 }

@@ -4,17 +4,16 @@ import cron from "node-cron"
 import { locks } from "./locks.ts"
 import { sendInvoices } from "./work.ts"
 
-const task = cron.schedule("0 * * * *", async () => {
+cron.schedule("0 * * * *", async () => {
   try {
-    const options = { ttl: "1 minute", wait: 0, atLeast: "10 minutes" } as const
-    await locks.withLock("invoices", options, ({ signal }) => sendInvoices(signal))
+    await locks.withLock("invoices", { ttl: "1 minute", wait: 0, atLeast: "10 minutes" }, sendInvoices)
   } catch (error) {
     if (!(error instanceof LockHeld)) throw error
     console.log("another replica runs the job")
   }
-})
+}, { noOverlap: true })
 
 process.once("SIGTERM", async () => {
-  await task.stop()
+  await cron.shutdown(20_000) // Waits for a running job.
   await locks.close()
 })

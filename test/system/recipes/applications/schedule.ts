@@ -1,16 +1,27 @@
 /** A scheduled job in Effect. */
 import { NodeRuntime } from "@effect/platform-node"
-import { Effect, Layer, Schedule } from "effect"
+import { Effect, Fiber, Layer, Schedule } from "effect"
 import { CurrentLock, LockClient } from "holdfast"
 import { sendInvoices } from "./work.ts"
 
+const work = Effect.gen(function*() {
+  const token = yield* (yield* CurrentLock).token
+  yield* Effect.callback<void, Error>((resume, signal) => {
+    const done = sendInvoices({ signal, token }).then(() => resume(Effect.void), (error) => resume(Effect.fail(error)))
+    return Effect.promise(() => done) // An interruption aborts the signal, and then waits for the promise.
+  })
+})
+
 const InvoiceJob = Layer.effectDiscard(Effect.gen(function*() {
   const locks = yield* LockClient
-  yield* Effect.tryPromise(sendInvoices).pipe(
-    Effect.onInterrupt(() => CurrentLock.use((lock) => lock.release)), // Skips the minimum hold after SIGTERM.
+  const job = work.pipe(
     locks.withLock("invoices", { ttl: "1 minute", wait: 0, atLeast: "10 minutes" }),
     Effect.catchTag("LockHeld", () => Effect.log("another replica runs the job")),
-    Effect.catch((error) => Effect.logError(error)),
+    Effect.catchCause(Effect.logError)
+  )
+  // A child fiber is interrupted only when its parent ends, so a running job has 20 seconds to finish.
+  const letFinish = (fiber: Fiber.Fiber<void>) => Effect.timeoutOption(Fiber.await(fiber), "20 seconds")
+  yield* Effect.acquireUseRelease(Effect.forkChild(job), Fiber.await, letFinish).pipe(
     Effect.schedule(Schedule.cron("0 * * * *")),
     Effect.forkScoped
   )

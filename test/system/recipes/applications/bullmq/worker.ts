@@ -1,7 +1,7 @@
 /** A BullMQ worker that runs one job at a time per customer. */
 import { DelayedError, Worker } from "bullmq"
-import { LockHeld } from "holdfast/promise"
 import { locks } from "../locks.ts"
+import { isTransient } from "../transient.ts"
 import { syncCustomer } from "../work.ts"
 
 const worker = new Worker<{ customer: string }>("sync", async (job, jobToken) => {
@@ -9,7 +9,7 @@ const worker = new Worker<{ customer: string }>("sync", async (job, jobToken) =>
   try {
     return await locks.withLock(`customers/${customer}`, { wait: 0 }, (held) => syncCustomer(customer, held))
   } catch (error) {
-    if (!(error instanceof LockHeld)) throw error
+    if (!isTransient(error)) throw error
     await job.moveToDelayed(Date.now() + 1000, jobToken)
     throw new DelayedError()
   }

@@ -7,5 +7,5 @@ import { limited } from "./limit.ts"
 process.once("SIGTERM", () => void locks.close().then(() => process.exit()))
 
 for await (const name of createInterface({ input: process.stdin })) {
-  void limited(({ signal }) => work(name, signal)).catch(String).then(console.log)
+  void limited((held) => work(name, held)).catch(String).then(console.log)
 }

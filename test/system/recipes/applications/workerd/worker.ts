@@ -1,5 +1,6 @@
 /** A Cloudflare Worker that runs one request at a time per customer. */
-import { createClient } from "holdfast/promise"
+import { createClient, LockLost } from "holdfast/promise"
+import { isTransient } from "../transient.ts"
 import { syncCustomer } from "../work.ts"
 
 interface Env {
@@ -17,6 +18,11 @@ export default {
     const { customer } = await request.json()
     const result = sync(customer, env)
     context.waitUntil(result) // Finishes the work and releases the lock, even if the caller disconnects.
-    return Response.json(await result)
+    try {
+      return Response.json(await result)
+    } catch (error) {
+      if (!(isTransient(error) || error instanceof LockLost)) throw error
+      return new Response("Try again", { status: 503 })
+    }
   }
 }
