@@ -164,7 +164,7 @@ const election = Effect.fnUntraced(function*(language: Language) {
   assert.isEmpty(yield* holdersOf(lock))
 })
 
-const databaseWrite = Effect.gen(function*() {
+const databaseWrite = Effect.fnUntraced(function*(language: Language) {
   const { database, sql } = yield* Servers
   yield* Effect.acquireRelease(database.take(1), () => database.release(1))
   yield* sql("DELETE FROM holdfast_fences")
@@ -216,7 +216,7 @@ describe.runIf(has(postgresql, "psql", ...languages.flatMap(({ needs }) => needs
             scheduledJob(language))
           it.effect(takeoverTitle, () => takeover)
           it.effect("a leader campaigns again after a loss, and resigns on SIGTERM", () => election(language))
-          it.effect("a database write commits, unless the fence has seen a higher token", () => databaseWrite)
+          it.effect("a database write commits, unless the fence has seen a higher token", () => databaseWrite(language))
           it.effect("a third export waits until one of two holders gets SIGTERM, and exports stop on a loss", () =>
             semaphore)
           it.effect("an outage stops a job and an export, and a leader is elected again afterward", () => outage)
