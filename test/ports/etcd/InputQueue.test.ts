@@ -34,6 +34,18 @@ it.each([["open", 3], ["closed", 300]])("a renewal on a stream that is %s follow
   assert.strictEqual(framesIn(slices).findIndex(isUrgent), position)
 })
 
+it("a renewal directly follows an earlier one that could not overtake because it arrived in two parts", () => {
+  const queue = new InputQueue()
+  const [backlog, renewal] = [Buffer.concat(call(600)), frame(0, 0, urgentId, "renew")]
+  queue.prioritize(urgentId)
+  for (const chunk of [preface, backlog, renewal.subarray(0, 3), renewal.subarray(3), backlog, renewal]) {
+    queue.add(chunk)
+  }
+  const slices: Array<Uint8Array> = []
+  while (!queue.isEmpty) slices.push(queue.take())
+  assert.deepStrictEqual(framesIn(slices).flatMap((one, at) => isUrgent(one) ? [at] : []), [3, 4])
+})
+
 it("however the input is split, frames and header blocks stay whole, and each stream keeps its order", () => {
   let reordered = 0
   for (let seed = 1; seed <= 200; seed++) {

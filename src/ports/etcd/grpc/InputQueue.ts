@@ -55,13 +55,14 @@ class FrameCursor {
 
 export class InputQueue {
   readonly #urgentStreams = new Set<number>()
-  readonly #urgent: Array<Uint8Array> = []
+  readonly #urgent: Array<{ readonly frame: Uint8Array; readonly after: number }> = []
   readonly #ordinary: Array<Uint8Array> = []
   readonly #input = new FrameCursor()
   readonly #output = new FrameCursor()
-  #ordinaryBytes = 0
-  /** How many of the next ordinary bytes may contain a frame of an urgent stream. No frame overtakes them. */
-  #blockingBytes = 0
+  /** Positions in the ordinary input. An urgent stream may have frames before the barrier, which none overtakes. */
+  #added = 0
+  #taken = 0
+  #barrier = 0
 
   get isEmpty(): boolean {
     return this.#urgent.length + this.#ordinary.length === 0
@@ -74,7 +75,7 @@ export class InputQueue {
   /** Makes an open stream urgent. Returns a function to call when the stream closes. */
   prioritize(streamId: number): () => void {
     this.#urgentStreams.add(streamId)
-    this.#blockingBytes = this.#ordinaryBytes
+    this.#barrier = this.#added
     return () => void this.#urgentStreams.delete(streamId)
   }
 
@@ -86,25 +87,24 @@ export class InputQueue {
       end = cursor.advance(chunk, start)
       if (!cursor.isData || !this.#urgentStreams.has(cursor.streamId)) continue
       const isWhole = startsFrame && cursor.isAtBoundary && end - start <= sliceBytes
-      if (isWhole && this.#blockingBytes <= 0 && this.#urgent.length < urgentFramesMax) {
+      if (isWhole && this.#urgent.length < urgentFramesMax) {
         this.#append(chunk.subarray(from, start))
-        this.#urgent.push(chunk.subarray(start, end))
+        this.#urgent.push({ frame: chunk.subarray(start, end), after: this.#barrier })
         from = end
-      } else this.#blockingBytes = this.#ordinaryBytes + end - from
+      } else this.#barrier = this.#added + end - from
     }
     this.#append(from === 0 ? chunk : chunk.subarray(from))
   }
 
   /** Removes the next slice. The queue must not be empty. */
   take(): Uint8Array {
-    const isUrgentNext = () => this.#urgent.length > 0 && this.#output.isAtBoundary
-    if (isUrgentNext()) return this.#urgent.shift()!
+    let length = 0
+    const isUrgentNext = () => this.#taken + length >= (this.#urgent[0]?.after ?? Infinity) && this.#output.isAtBoundary
+    if (isUrgentNext()) return this.#urgent.shift()!.frame
     const first = this.#ordinary[0]!
     const slice = first.length > sliceBytes ? first.subarray(0, sliceBytes) : first
-    let length = 0
     while (length < slice.length && !isUrgentNext()) length = this.#output.advance(slice, length)
-    this.#ordinaryBytes -= length
-    this.#blockingBytes -= length
+    this.#taken += length
     if (length === first.length) return this.#ordinary.shift()!
     this.#ordinary[0] = first.subarray(length)
     return first.subarray(0, length)
@@ -112,6 +112,6 @@ export class InputQueue {
 
   #append(bytes: Uint8Array): void {
     if (bytes.length > 0) this.#ordinary.push(bytes)
-    this.#ordinaryBytes += bytes.length
+    this.#added += bytes.length
   }
 }
