@@ -138,6 +138,7 @@ export interface LockTable {
   readonly place: (name: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   /** Whether the client has acknowledged the outcome of this request, so that any further attempt is stale. */
   readonly isAcknowledged: (session: SessionHash, seq: number) => boolean
+  readonly sessionDeadline: (session: SessionHash) => number | undefined
   readonly hasClaim: (name: LockName, session: SessionHash, owner: Owner) => boolean
   /** The number of waiters that a new acquire would queue behind; 0 if the owner already holds or waits. */
   readonly waitersAhead: (name: LockName, session: SessionHash, owner: Owner) => number
@@ -272,6 +273,7 @@ const readsOf = (state: () => LockState) =>
     check: (name, token) => LockReader.check(state(), name, token),
     place: (name, session, owner, now) => LockReader.place(state(), name, session, owner, now),
     isAcknowledged: (session, seq) => state().sessions.get(session)?.memory?.isAcknowledged(seq) === true,
+    sessionDeadline: (session) => state().sessions.get(session)?.deadline,
     hasClaim: (name, session, owner) => LockReader.claim(state(), name, session, owner) !== null,
     waitersAhead: (name, session, owner) => LockReader.waitersAhead(state(), name, session, owner),
     keys: (names, now) => lockKeys(state(), names, now),

@@ -53,6 +53,7 @@ export class LockStore extends Context.Service<LockStore, {
   /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   readonly isAcknowledged: LockTable["isAcknowledged"]
+  readonly sessionDeadline: LockTable["sessionDeadline"]
   readonly hasClaim: LockTable["hasClaim"]
   readonly waitersAhead: LockTable["waitersAhead"]
   readonly readSize: LockTable["readSize"]
@@ -147,6 +148,7 @@ const figuresOf = (table: () => LockTable) => ({
   renewalSlack: (session: SessionHash) => table().renewalSlack(session),
   isAcknowledged: (session: SessionHash, seq: number) => table().isAcknowledged(session, seq),
   hasClaim: (lock: LockName, session: SessionHash, owner: Owner) => table().hasClaim(lock, session, owner),
+  sessionDeadline: (session: SessionHash) => table().sessionDeadline(session),
   hasSessions: () => table().hasSessions,
   heldBackMillis: () => table().heldBackMillis,
   totals: () => table().totals(),

@@ -32,6 +32,7 @@ import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { timeoutsFor } from "../transport/Timeouts.ts"
 import { Transport } from "../transport/Transport.ts"
 import type { Sender } from "./admission/Flow.ts"
+import { BusyMillis } from "./admission/SessionRefusal.ts"
 import { WindowSize } from "./admission/Window.ts"
 import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
@@ -75,7 +76,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly nextRequest: Effect.Effect<RequestId>
   /**
    * Proposes a command and waits for its reply. `waitMillis` extends the usual request timeout. Interruption ends the
-   * wait but not the command.
+   * wait, but not a command that has been admitted.
    */
   readonly submit: (command: Request, waitMillis?: number, sender?: Sender) => Effect.Effect<LockReply, RequestFailed>
   /**
@@ -304,8 +305,8 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
     versionStore: yield* PeerVersionStore
   }
   const limits = { memoryLimit: yield* MemoryLimit, unpacedMax: yield* UnpacedMax, windowSize: yield* WindowSize }
-  const startupCorruption = yield* StartupCorruption
-  return ReplicaAssembly.make({ env, inbox, ...stores, ...limits, startupCorruption }, state, snapshot)
+  const [busyMillis, startupCorruption] = [yield* BusyMillis, yield* StartupCorruption]
+  return ReplicaAssembly.make({ env, inbox, ...stores, ...limits, busyMillis, startupCorruption }, state, snapshot)
 })
 
 const openTransport = Effect.fnUntraced(
@@ -345,7 +346,8 @@ const handOver = (replica: ReplicaAssembly.Replica, request: string): Effect.Eff
     if (!isLeading(replica.state)) return Effect.void
     const startedAt = replica.env.now()
     const isDrained = Effect.sync(() =>
-      leaderOf(replica.state) !== replica.state.self && !replica.requests.hasUnsettledFrom(startedAt)
+      leaderOf(replica.state) !== replica.state.self && !replica.requests.hasUnsettledFrom(startedAt) &&
+      !replica.admissionControl.hasQueuedFrom(startedAt)
     )
     const drain = Effect.repeat(Effect.sleep(drainPollMillis), { until: () => isDrained })
     return replica.administration.submit(request, { _tag: "Transfer", to: null }).pipe(

@@ -57,6 +57,7 @@ export interface ReplicaOptions {
   readonly startupCorruption?: StartupCorruption | null
   /** The number of entries with only renewals that a leader appends before it paces them. */
   readonly unpacedMax?: number
+  readonly busyMillis?: () => number
   readonly windowSize?: WindowSize
 }
 
@@ -116,7 +117,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
   const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
-  const { admissionControl, requests } = makeRequests(options, leaderTracker, (): number => applier.time)
+  const { admissionControl, renewalPace, requests } = makeRequests(options, leaderTracker, (): number => applier.time)
   const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
   const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
@@ -153,8 +154,8 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     admissionControl,
     requests,
     router: new Router({ ...common, leaderTracker, memberVersions, memoryQuota, requests }),
-    renewalMerger: new RenewalMerger(requests, new RenewalPace(env.now, lockStore, options.unpacedMax)),
-    waiterBatcher: new WaiterBatcher({ env, lockStore, requests }),
+    renewalMerger: new RenewalMerger(requests, renewalPace),
+    waiterBatcher: new WaiterBatcher({ admissionControl, env, lockStore, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,
     comparison: new Comparison({ ...common, applier, repair }),
@@ -165,8 +166,9 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
 }
 
 const makeRequests = (options: ReplicaOptions, leaderTracker: LeaderTracker, replicatedTime: () => number) => {
-  const { env: { config, now }, lockStore, memoryLimit, windowSize = defaultWindowSize } = options
+  const { busyMillis = () => 0, env: { config, now }, lockStore, memoryLimit, windowSize = defaultWindowSize } = options
   const admissionControl = new AdmissionControl({
+    busyMillis,
     leaderTracker,
     leaderWaitMillis: config.timings.leaderWaitMillis,
     lockStore,
@@ -176,7 +178,8 @@ const makeRequests = (options: ReplicaOptions, leaderTracker: LeaderTracker, rep
     size: windowSize
   })
   const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax, progress: admissionControl })
-  return { admissionControl, requests }
+  const renewalPace = new RenewalPace(now, lockStore, options.unpacedMax, admissionControl.isFull)
+  return { admissionControl, renewalPace, requests }
 }
 
 /** The maximum number of pending requests, which only waiters can reach. Further requests fail with `overloaded`. */

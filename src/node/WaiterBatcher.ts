@@ -9,12 +9,14 @@
  */
 import type { LockName, Owner, SessionHash } from "../lock/Identifiers.ts"
 import { isLeading, type RaftState } from "../raft/RaftState.ts"
+import type { AdmissionControl } from "./admission/AdmissionControl.ts"
 import type { Command } from "./Command.ts"
 import type { Environment } from "./Environment.ts"
 import type { LockStore } from "./LockStore.ts"
 import type { Pending, Requests } from "./requests/PendingRequests.ts"
 
 interface Dependencies {
+  readonly admissionControl: Pick<AdmissionControl, "isFull">
   readonly env: Pick<Environment, "now">
   readonly lockStore: Pick<LockStore["Service"], "waitersAhead">
   readonly requests: Pick<Requests, "isUnsent">
@@ -52,6 +54,7 @@ export class WaiterBatcher {
     // The periodic retries include the deferred requests, which are still unsent.
     const all = [...new Set([...pending, ...requests])]
     const mayDefer = isLeading(state) && all.length <= deferredMax && this.#isBusy() &&
+      !this.#deps.admissionControl.isFull() &&
       all.every(({ operation }) => "query" in operation || this.#onlyJoinsQueue(operation.command))
     this.#deferred = mayDefer ? all.filter(({ operation }) => "command" in operation) : []
     return mayDefer ? all.filter(({ operation }) => "query" in operation) : all

@@ -2,8 +2,9 @@
  * Metrics of a node's process: memory, CPU and event loop lag.
  */
 import { Effect, Layer, type Scope } from "effect"
-import { monitorEventLoopDelay } from "node:perf_hooks"
+import { monitorEventLoopDelay, performance } from "node:perf_hooks"
 import { getHeapStatistics } from "node:v8"
+import { BusyMillis } from "../../node/admission/SessionRefusal.ts"
 import { CpuMillis } from "../../node/health/Measurements.ts"
 import { RuntimeProbe } from "../../server/metrics/RuntimeProbe.ts"
 
@@ -30,7 +31,11 @@ const cpuMillis = (): number => {
   return (system + user) / 1000
 }
 
-export const layer = Layer.merge(Layer.effect(RuntimeProbe, makeProbe), Layer.succeed(CpuMillis, cpuMillis))
+export const layer = Layer.mergeAll(
+  Layer.effect(RuntimeProbe, makeProbe),
+  Layer.succeed(CpuMillis, cpuMillis),
+  Layer.succeed(BusyMillis, () => performance.eventLoopUtilization().active)
+)
 
 /**
  * Event loop lag over the last one to two minutes. Reading the values does not reset them, so two Prometheus servers

@@ -8,10 +8,12 @@
 import { Effect, Latch } from "effect"
 import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { LockStore } from "../LockStore.ts"
-import { type Failure, type Pending, type Progress, waitMillisOf } from "../requests/PendingRequests.ts"
+import { type Failure, type Outcome, type Pending, type Progress, waitMillisOf } from "../requests/PendingRequests.ts"
+import { isRenewal } from "../requests/RenewalPace.ts"
 import { Backlog, type QueuedRequest } from "./Backlog.ts"
 import { Flow, type Sender } from "./Flow.ts"
-import { acquireIn, isDroppable, isNewWork, type Priority, priorityOf } from "./Priority.ts"
+import { acquireIn, isNewWork, mustComplete, opensSession, type Priority, priorityOf } from "./Priority.ts"
+import { lateRenewalMillis, SessionRefusal } from "./SessionRefusal.ts"
 import { Window, type WindowSize } from "./Window.ts"
 
 export interface AdmissionReadings {
@@ -38,10 +40,6 @@ export const waitQueueMillisMin = 500
 /** A full queue still accepts this many requests of each flow, so that only the senders of a backlog are rejected. */
 export const requestsPerFlowMin = 8
 
-/** A renewal that was queued this long stops the new sessions of its flow, or of all flows, for `refusalMillis`. */
-export const lateRenewalMillis = { flow: 250, node: 1_000 }
-export const refusalMillis = 2_000
-
 /** The number of requests that leave the queue before the node attends to Raft and its sockets again. */
 const batchSize = 256
 
@@ -56,13 +54,14 @@ export const queueBytesFor = (memoryLimit: number): number =>
   Math.min(256 * mebibyte, Math.max(64 * mebibyte, (memoryLimit || Infinity) / 2))
 
 interface Dependencies {
+  readonly busyMillis: () => number
   readonly leaderTracker: Pick<LeaderTracker, "leaderlessSince">
   readonly leaderWaitMillis: number
-  readonly lockStore: Pick<LockStore["Service"], "hasClaim" | "isAcknowledged">
+  readonly lockStore: Pick<LockStore["Service"], "hasClaim" | "isAcknowledged" | "sessionDeadline">
   readonly now: () => number
   readonly replicatedTime: () => number
   readonly size: WindowSize
-  /** The limit for new work. Requests that keep or free locks may use as much again. */
+  /** The limit for new work. Requests that keep or free locks may use twice as much, and quiet flows thrice. */
   readonly queueBytesMax: number
 }
 
@@ -71,15 +70,16 @@ export class AdmissionControl implements Progress {
   readonly #backlog = new Backlog()
   readonly #window: Window
   readonly #mayAdmit = Latch.makeUnsafe()
-  readonly #hasBacklog = Latch.makeUnsafe()
+  readonly #needsSweep = Latch.makeUnsafe()
   readonly #ownFlow = new Flow()
-  #lateRenewalAtMillis = -Infinity
+  readonly #refusal: SessionRefusal
   #rejected = 0
   #rejectedAtMillis = -Infinity
 
   constructor(deps: Dependencies) {
     this.#deps = deps
-    this.#window = new Window({ ...deps, hasBacklog: () => this.#backlog.hasNext })
+    this.#refusal = new SessionRefusal(deps.busyMillis)
+    this.#window = new Window({ ...deps, hasBacklog: () => this.#backlog.size > 0 })
   }
 
   get readings(): AdmissionReadings {
@@ -95,17 +95,31 @@ export class AdmissionControl implements Progress {
     }
   }
 
+  /** A batcher must not hold requests back in a full window, which would block the request that flushes it. */
+  readonly isFull = (): boolean => !this.#window.hasRoom
+
+  /** Whether a request that had arrived by the given time is still queued. */
+  hasQueuedFrom(millis: number): boolean {
+    const [oldest] = this.#backlog.receivedBy(millis)
+    return oldest !== undefined
+  }
+
   /** Returns true if the request may start now. Otherwise the request has been queued or rejected. */
   offer(pending: Pending, sender?: Sender): boolean {
     const flow = sender?.flow ?? this.#ownFlow
-    const isIdle = this.#window.hasRoom && !this.#backlog.hasNext
-    if (isIdle && !this.#refusesSessions(flow, pending.receivedAtMillis)) return true
+    if (this.#refusal.isActive) this.#needsSweep.openUnsafe()
+    if (!opensSession(pending.operation)) this.#refusal.received(flow, isRenewal(pending), pending.receivedAtMillis)
+    else if (this.#refusal.refuses(flow, pending.receivedAtMillis)) {
+      this.#fail({ flow, pending }, "overloaded")
+      return false
+    }
+    if (this.#backlog.size === 0 && this.#window.hasRoom) return true
     const priority = this.#priorityOf(pending)
     if (priority === null) return true
-    const request = { pending, flow, priority, sender }
+    const request = { pending, flow, priority, sender, sessionDeadline: this.#sessionDeadlineOf(pending, priority) }
     if (this.#isFullFor(request)) this.#fail(request, "overloaded")
     else this.#backlog.add(request, deadlineOf(request))?.pending.settle({ failure: "overloaded" })
-    this.#hasBacklog.openUnsafe()
+    this.#needsSweep.openUnsafe()
     this.#wake()
     return false
   }
@@ -113,7 +127,7 @@ export class AdmissionControl implements Progress {
   /** Called when a caller stops waiting. Returns true if its request was dropped from the queue. */
   cancel(pending: Pending, isDetached: boolean): boolean {
     const request = this.#backlog.get(pending)
-    if (request === undefined || !isDroppable(pending.operation, request.priority, isDetached)) return false
+    if (request === undefined || !isDroppable(request, isDetached)) return false
     this.#backlog.remove(request)
     return true
   }
@@ -132,7 +146,7 @@ export class AdmissionControl implements Progress {
     // Yielding first lets the main loop finish the turn that has made room.
     const admit = this.#mayAdmit.whenOpen(Effect.map(Effect.yieldNow, () => this.#admitBatch(start)))
     const pause = Effect.sleep(sweepMillis)
-    const expire = this.#hasBacklog.whenOpen(Effect.suspend(() => this.#expireBatch() ? Effect.void : pause))
+    const expire = this.#needsSweep.whenOpen(Effect.suspend(() => this.#expireBatch() ? Effect.void : pause))
     return Effect.raceFirst(Effect.forever(admit, { disableYield: true }), Effect.forever(expire))
   }
 
@@ -148,7 +162,8 @@ export class AdmissionControl implements Progress {
   /** Returns whether more requests may have expired. Without a leader, load is not the cause of their delay. */
   #expireBatch(): boolean {
     const { leaderTracker: { leaderlessSince }, leaderWaitMillis, now } = this.#deps
-    if (this.#backlog.size === 0) this.#hasBacklog.closeUnsafe()
+    this.#refusal.expire(now())
+    if (this.#backlog.size === 0 && !this.#refusal.isActive) this.#needsSweep.closeUnsafe()
     const cutoff = now() - leaderWaitMillis
     const hasLeader = leaderlessSince === null
     if (!hasLeader && leaderlessSince > cutoff) return false
@@ -162,7 +177,7 @@ export class AdmissionControl implements Progress {
   }
 
   get #canAdmit(): boolean {
-    return this.#backlog.hasNext && this.#window.hasRoom
+    return this.#backlog.size > 0 && this.#window.hasRoom
   }
 
   #wake(): void {
@@ -181,39 +196,43 @@ export class AdmissionControl implements Progress {
     return used >= (flow.queued < requestsPerFlowMin ? 3 : isNewWork(priority) ? 1 : 2)
   }
 
-  #refusesSessions(flow: Flow, nowMillis: number): boolean {
-    return nowMillis < Math.max(flow.lateRenewalAtMillis, this.#lateRenewalAtMillis) + refusalMillis
+  #sessionDeadlineOf({ operation }: Pending, priority: Priority): number | undefined {
+    if (priority !== "renewal" || "query" in operation || operation.command._tag !== "RenewSession") return undefined
+    return this.#deps.lockStore.sessionDeadline(operation.command.session)
   }
 
   /** Ends the wait of a request whose turn has come. Returns whether the request may start. */
   #leave(request: QueuedRequest, nowMillis: number): boolean {
     const { flow, pending, priority, sender } = request
     const delayMillis = Math.floor(nowMillis - pending.receivedAtMillis)
-    if (priority === "renewal") {
-      if (delayMillis >= lateRenewalMillis.flow) flow.lateRenewalAtMillis = nowMillis
-      if (delayMillis >= lateRenewalMillis.node) this.#lateRenewalAtMillis = nowMillis
-    } else if (priority === "open" && this.#refusesSessions(flow, nowMillis)) {
-      // After a prompt rejection, a client with a backlog would send its next open at once.
-      this.#backlog.refuse(request, pending.receivedAtMillis + refusalMillis)
-      return false
-    }
     this.#backlog.remove(request)
-    if (flow.state !== "open" && isDroppable(pending.operation, priority, flow.state === "detached")) {
-      pending.settle({ failure: "overloaded" })
-      return false
-    }
+    if (priority === "renewal") this.#refusal.renewalAdmitted(flow, delayMillis, nowMillis)
     if (sender?.mayProceed?.() === false) return false
-    const acquire = acquireIn(pending.operation)
-    // A client that has switched nodes leaves a duplicate of each of its acquires behind.
-    if (acquire?.seq !== undefined && this.#deps.lockStore.isAcknowledged(acquire.session, acquire.seq)) {
-      pending.settle({ reply: { _tag: "RequestStale" } })
-      return false
+    const outcome = this.#outcomeIfObsolete(request, delayMillis)
+    if (outcome !== null) pending.settle(outcome)
+    else if (opensSession(pending.operation) && this.#refusal.refuses(flow, nowMillis)) {
+      this.#fail(request, "overloaded")
+    } else {
+      shortenWait(pending, delayMillis)
+      return true
     }
-    shortenWait(pending, delayMillis)
-    return true
+    return false
   }
 
-  #fail({ flow, pending }: QueuedRequest, failure: Failure): void {
+  /** A client that switches nodes leaves a duplicate of each request behind, which need not be committed. */
+  #outcomeIfObsolete(request: QueuedRequest, delayMillis: number): Outcome | null {
+    const { flow, pending, priority, sessionDeadline = Infinity } = request
+    const acquire = acquireIn(pending.operation)
+    if (acquire?.seq !== undefined && this.#deps.lockStore.isAcknowledged(acquire.session, acquire.seq)) {
+      return { reply: { _tag: "RequestStale" } }
+    }
+    const isRenewed = flow.resends && delayMillis >= lateRenewalMillis.flow &&
+      (this.#sessionDeadlineOf(pending, priority) ?? 0) > sessionDeadline
+    const hasNoCaller = flow.state !== "open" && isDroppable(request, flow.state === "detached")
+    return isRenewed || hasNoCaller ? { failure: "overloaded" } : null
+  }
+
+  #fail({ flow, pending }: Pick<QueuedRequest, "flow" | "pending">, failure: Failure): void {
     if (failure === "overloaded") {
       flow.rejected += 1
       this.#rejected += 1
@@ -223,12 +242,16 @@ export class AdmissionControl implements Progress {
   }
 }
 
-const deadlineOf = ({ flow, pending: { operation, receivedAtMillis }, priority }: QueuedRequest): number => {
-  if (!isNewWork(priority)) return Infinity
-  const waitMillis = waitMillisOf(operation)
+const deadlineOf = ({ flow, pending: { operation, receivedAtMillis }, priority, sender }: QueuedRequest): number => {
+  if (mustComplete(operation, priority)) return Infinity
+  const waitMillis = Math.min(waitMillisOf(operation), sender?.queueMillisMax ?? Infinity)
   if (waitMillis > 0) return receivedAtMillis + Math.max(waitMillis, waitQueueMillisMin)
   return receivedAtMillis + (flow.resends ? resendingQueueMillisMax : queueMillisMax)
 }
+
+/** The client of a detached acquire may still come for the grant. */
+const isDroppable = ({ pending: { operation }, priority }: QueuedRequest, isDetached: boolean): boolean =>
+  !mustComplete(operation, priority) && !(isDetached && acquireIn(operation) !== undefined)
 
 /** Time in the queue counts against a wait, but not against the timeout for the leader's response. */
 const shortenWait = (pending: Pending, delayMillis: number): void => {

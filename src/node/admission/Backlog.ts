@@ -7,13 +7,15 @@ import { IntrusiveList, type Linked } from "../../data/IntrusiveList.ts"
 import { type Pending, valueBytesOf } from "../requests/PendingRequests.ts"
 import { FairQueue, type Item } from "./FairQueue.ts"
 import type { Flow, Sender } from "./Flow.ts"
-import { acquireIn, orderKeyOf, type Priority, weightOf } from "./Priority.ts"
+import { acquireIn, orderKeyOf, ownerOf, type Priority, weightOf } from "./Priority.ts"
 
 export interface QueuedRequest {
   readonly pending: Pending
   readonly flow: Flow
   readonly priority: Priority
   readonly sender: Sender | undefined
+  /** For a renewal, the deadline of its session when it was queued. */
+  readonly sessionDeadline: number | undefined
 }
 
 /** The approximate heap that a queued request retains, apart from its value. */
@@ -21,6 +23,9 @@ export const requestBytes = 1_024
 
 /** After this delay, the newest open of a flow is admitted first, because its caller is least likely to have left. */
 const newestFirstMillis = 100
+
+/** How many requests of other owners a request can overtake in its session and lock. This bounds the search. */
+const overtakenMax = 4_096
 
 /** A place in the queue. A retry can take over the place of its earlier attempt. */
 class Place implements Item<Place>, Due {
@@ -30,8 +35,8 @@ class Place implements Item<Place>, Due {
   readonly weight: number
   readonly order: number
   readonly key: string | undefined
+  readonly owner: string | undefined
   readonly link: Link = { place: this, older: undefined, newer: undefined }
-  isRefused = false
   older: Place | undefined = undefined
   newer: Place | undefined = undefined
   deadline = Infinity
@@ -43,6 +48,7 @@ class Place implements Item<Place>, Due {
     this.priority = request.priority
     this.weight = weightOf(request.pending.operation)
     this.key = key
+    this.owner = ownerOf(request.pending.operation)
     this.order = order
   }
 }
@@ -66,11 +72,6 @@ export class Backlog {
 
   get bytes(): number {
     return this.#bytes
-  }
-
-  /** Whether any request waits for its turn. */
-  get hasNext(): boolean {
-    return this.#turns.size > 0
   }
 
   get(pending: Pending): QueuedRequest | undefined {
@@ -99,22 +100,14 @@ export class Backlog {
   remove({ pending }: QueuedRequest): void {
     const place = this.#places.get(pending)!
     this.#vacate(place)
-    if (!place.isRefused) this.#turns.remove(place)
+    this.#turns.remove(place)
     if (place.key === undefined) return
     const related = this.#byOrderKey.get(place.key)!
     related.remove(place.link)
     if (related.first === undefined) this.#byOrderKey.delete(place.key)
   }
 
-  /** Gives a request no further turn, and moves its deadline forward. No other request may depend on it. */
-  refuse({ pending }: QueuedRequest, deadline: number): void {
-    const place = this.#places.get(pending)!
-    place.isRefused = true
-    this.#turns.remove(place)
-    this.#deadlines.schedule(place, Math.min(deadline, place.deadline))
-  }
-
-  /** Uses up a turn, and returns the request to admit. Requires `hasNext`. */
+  /** Uses up a turn, and returns the request to admit. The backlog must not be empty. */
   next(nowMillis: number): QueuedRequest {
     const { first, last } = this.#turns.takeTurn()
     if (first.priority === "open") {
@@ -122,8 +115,20 @@ export class Backlog {
     }
     // An earlier request of the flow may end the session, or free the lock in another session.
     const release = first.priority === "renewal" ? undefined : this.#turns.oldestOf(first.flow, "release")
-    const { key, request } = release !== undefined && release.order < first.order ? release : first
-    return key === undefined ? request : this.#byOrderKey.get(key)!.first!.place.request
+    return this.#earliestBefore(release !== undefined && release.order < first.order ? release : first).request
+  }
+
+  /** Returns a place that depends on no other: this place if possible, and otherwise one that must precede it. */
+  #earliestBefore(place: Place): Place {
+    if (place.key === undefined) return place
+    const first = this.#byOrderKey.get(place.key)!.first!
+    if (place.owner === undefined) return first.place
+    let link = first
+    for (let left = overtakenMax; left > 0 && link.place.owner !== undefined; left--) {
+      if (link.place.owner === place.owner) return link.place
+      link = link.newer!
+    }
+    return first.place
   }
 
   /** Yields the requests whose deadline has passed. The caller must remove each before it takes the next. */
@@ -155,7 +160,7 @@ export class Backlog {
   #count({ flow, pending, priority }: QueuedRequest, sign: 1 | -1): void {
     flow.queued += sign
     if (priority === "acquire" || priority === "open") flow.queuedAcquires += sign
-    this.#bytes += sign * (requestBytes + valueBytesOf(pending))
+    this.#bytes += sign * (requestBytes * weightOf(pending.operation) + valueBytesOf(pending))
   }
 }
 

@@ -16,8 +16,8 @@ export class Flow {
   queuedAcquires = 0
   /** The total number of requests that the queue has rejected. */
   rejected = 0
-  /** When a renewal last left the queue late, on the monotonic clock. */
-  lateRenewalAtMillis = -Infinity
+  /** The number of sessions that the current `SessionRefusal` has rejected; 0 outside of one. */
+  refusedSessions = 0
 
   constructor({ resends } = { resends: false }) {
     this.resends = resends
@@ -31,6 +31,8 @@ export class Flow {
 /** The origin of a request. The node's own requests have no flow. */
 export interface Sender {
   readonly flow?: Flow | undefined
+  /** Shortens the time for which a wait may be queued. */
+  readonly queueMillisMax?: number | undefined
   /** Called when the request leaves the queue. If the result is false, the request is dropped without an outcome. */
   mayProceed?(): boolean
 }

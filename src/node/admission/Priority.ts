@@ -1,9 +1,10 @@
 /**
  * Classifies requests for the admission queue, so that a node finishes work before it starts more.
  */
+import { ownToken } from "../../lock/Identifiers.ts"
 import type { KeyOperation, KeyTxn } from "../../lock/keys/EtcdTxnSchemas.ts"
 import { type Acquire, isPlainRenewal, type LockChange } from "../../lock/LockCommand.ts"
-import { type Command, isAccess } from "../Command.ts"
+import { type Command, isAccess, type Query } from "../Command.ts"
 import type { Operation } from "../requests/PendingRequests.ts"
 
 /**
@@ -14,14 +15,24 @@ export const shares = { renewal: 32, resumption: 32, release: 24, acquire: 8, re
 
 export type Priority = keyof typeof shares
 
+/** The Redis and etcd ports read in order to extend a lock, to release it, or to continue a wait. */
+const partsOfLockOperations: ReadonlySet<Query["_tag"]> = new Set([
+  "Keys",
+  "Holders",
+  "Claim",
+  "Session",
+  "KeyRead",
+  "KeyEvents",
+  "TouchedKeys"
+])
+
 /** Returns null for a request that bypasses the queue. An acquire is a resumption only in a given lock state. */
 export const priorityOf = (operation: Operation): Exclude<Priority, "resumption"> | null => {
   if ("query" in operation) {
     const { _tag } = operation.query
     // Renewals may be waiting for this query.
     if (_tag === "AccessChanges") return null
-    // The Redis port reads a lock in order to extend or release it.
-    return _tag === "Keys" || _tag === "Holders" ? "release" : "read"
+    return partsOfLockOperations.has(_tag) ? "release" : "read"
   }
   const { command } = operation
   if (isAccess(command)) return null
@@ -51,24 +62,29 @@ export const acquireIn = (operation: Operation): Acquire | undefined =>
 export const weightOf = (operation: Operation): number =>
   "command" in operation && operation.command._tag === "TransactBatch" ? operation.command.steps.length : 1
 
+export const opensSession = (operation: Operation): boolean =>
+  "command" in operation &&
+  (operation.command._tag === "OpenSession" || acquireIn(operation)?.implicitSession !== undefined)
+
+/**
+ * Whether a request stays queued for as long as it takes, even without a caller. That excludes a command that does not
+ * identify the grant to end: its client may have retried elsewhere and acquired the lock again.
+ */
+export const mustComplete = (operation: Operation, priority: Priority): boolean => {
+  if ("query" in operation) return false
+  const { command } = operation
+  if (isNewWork(priority)) return !changesOf(command).every(isTake)
+  if (command._tag === "Release") return command.token !== ownToken || command.seq !== undefined
+  return command._tag !== "KeyTxn" && command._tag !== "Free"
+}
+
 export const isNewWork = (priority: Priority | null): boolean =>
   priority === "acquire" || priority === "read" || priority === "open"
 
 /**
- * Whether a queued request may be dropped when its caller has stopped waiting. A command that keeps or frees a lock
- * stays, and so does a detached acquire, whose client may still come for the grant.
- */
-export const isDroppable = (operation: Operation, priority: Priority, isDetached: boolean): boolean => {
-  // A force-release is also canceled when its caller loses the permission.
-  if ("query" in operation || operation.command._tag === "Free") return true
-  const { command } = operation
-  return isNewWork(priority) && (command._tag === "Acquire" ? !isDetached : changesOf(command).every(isTake))
-}
-
-/**
  * Requests with the same key keep their order, whatever their priorities and connections. A withdrawal that overtook
  * its acquire would leak a grant, and an acquire that overtook a release would return a grant that is about to end.
- * The key omits the owner, because a release may omit it.
+ * Only requests that name different owners are independent.
  */
 export const orderKeyOf = (operation: Operation): string | undefined => {
   if ("query" in operation) return undefined
@@ -76,6 +92,9 @@ export const orderKeyOf = (operation: Operation): string | undefined => {
   if ("session" in command && "lock" in command) return command.session + command.lock
   return command._tag === "KeyTxn" ? writeOf(command.txn)?.range.start : undefined
 }
+
+export const ownerOf = (operation: Operation): string | undefined =>
+  "command" in operation && "owner" in operation.command ? operation.command.owner : undefined
 
 const isTake = ({ _tag }: LockChange): boolean => _tag === "Take"
 

@@ -16,7 +16,7 @@ export interface WindowSize {
   readonly max: number
 }
 
-/** The initial size exceeds what the batchers hold back, so that the request that flushes them is admitted. */
+/** The initial size exceeds what the batchers hold back, including those of the leader. */
 export const defaultWindowSize: WindowSize = { initial: 256, max: 8_192 }
 
 /** Only tests override the size. */

@@ -139,7 +139,7 @@ export class Requests {
   }
 
   settle(request: string, reply: Reply | Answer): void {
-    this.#take(request, true)?.settle({ reply })
+    this.#take(request, !repliesWithoutQuorum.has(reply._tag))?.settle({ reply })
   }
 
   /** Marks a request as waiting in a lock's queue. A later log entry will settle the request. */
@@ -273,5 +273,8 @@ const valueOf = (command: Command): string | undefined => {
   if (command._tag === "SetValue") return command.value
   return command._tag === "Acquire" ? command.params.value : undefined
 }
+
+/** A node may give these replies by itself, so their latency says nothing about commits. */
+const repliesWithoutQuorum: ReadonlySet<string> = new Set(["NodeTooOld", "LimitReached", "AccessChanges"])
 
 const expiryBatchSize = 256

@@ -12,10 +12,11 @@ type Submit = (pending: Pending) => void
 /** Delays a renewal until its batch is due. Passes each request to `submit` exactly once, and in order. */
 export const make = Effect.fnUntraced(function*(
   leases: Leases,
-  submit: Submit
+  submit: Submit,
+  isWindowFull?: () => boolean
 ): Effect.fn.Return<Submit, never, Scope.Scope> {
   const clock = yield* Clock.Clock
-  const pace = new RenewalPace(() => Timer.monotonicMillis(clock), leases, yield* UnpacedMax)
+  const pace = new RenewalPace(() => Timer.monotonicMillis(clock), leases, yield* UnpacedMax, isWindowFull)
   let waiting: Array<Pending> = []
 
   const flush = (): void => {

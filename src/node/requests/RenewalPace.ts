@@ -33,12 +33,14 @@ export type Leases = Pick<LockStore["Service"], "renewalSlack">
 export class RenewalPace {
   readonly #now: () => number
   readonly #leases: Leases
+  readonly #isWindowFull: () => boolean
   readonly #prompt: TokenBucket
   readonly #routine: TokenBucket
   #dueAtMillis = Infinity
   #size = 0
 
-  constructor(now: () => number, leases: Leases, tokensMax = unpacedMax) {
+  constructor(now: () => number, leases: Leases, tokensMax = unpacedMax, isWindowFull = () => false) {
+    this.#isWindowFull = isWindowFull
     this.#now = now
     this.#leases = leases
     this.#prompt = new TokenBucket(paceMillis, tokensMax)
@@ -58,7 +60,8 @@ export class RenewalPace {
   add(pending: Pending): void {
     const bucket = this.#isRoutine(pending) ? this.#routine : this.#prompt
     this.#size += 1
-    this.#dueAtMillis = Math.min(this.#dueAtMillis, this.#size < batchSizeMax ? bucket.nextAtMillis : this.#now())
+    const isFull = this.#size >= batchSizeMax || this.#isWindowFull()
+    this.#dueAtMillis = Math.min(this.#dueAtMillis, isFull ? this.#now() : bucket.nextAtMillis)
   }
 
   /** Ends a batch that has a log entry of its own. */

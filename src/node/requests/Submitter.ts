@@ -35,7 +35,7 @@ export interface Submitter {
     parent?: Tracer.AnySpan,
     sender?: Sender
   ) => StopWaiting
-  /** Waits for the outcome. Interruption ends the wait but not the request. */
+  /** Waits for the outcome. Interruption detaches the request, like `StopWaiting`. */
   readonly run: <A extends Reply | Answer>(
     request: string,
     operation: Operation,
@@ -62,7 +62,7 @@ export const make = Effect.fnUntraced(function*(
     if (Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
     requests.remove(pending.request)
     pending.settle({ failure: "overloaded" })
-  })
+  }, admissionControl.isFull)
   const submit = (pending: Pending) =>
     requests.add(pending) ? submitInBatch(pending) : pending.settle({ failure: "overloaded" })
   yield* fibers.forkScoped(admissionControl.run(submit))

@@ -47,8 +47,6 @@ export interface LockPrimitives extends AcquirePrimitives {
    * immediately, because the renewal's reply carries the notices. Returns a function that removes the listener.
    */
   readonly onNotice: (listener: (session: SessionHash) => void) => () => void
-  /** Whether the session exists in this node's state, which may be stale. */
-  readonly hasSession: (session: SessionHash) => boolean
   /** Force-releases a lock. */
   readonly free: (
     name: string,
@@ -115,7 +113,7 @@ export class Locks extends Context.Service<
   LockPrimitives & {
     /**
      * Runs a session operation for the current caller. `E` narrows its possible errors.
-     * Interruption stops the wait for the reply, but does not withdraw the operation.
+     * Interruption stops the wait for the reply, but does not withdraw an operation that has been admitted.
      */
     readonly execute: <Tag extends OperationTag, E extends Problem = Problem>(
       operation: OperationOf<Tag>,

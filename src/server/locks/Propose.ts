@@ -1,7 +1,7 @@
 /**
  * Proposes one command, and reports its reply or the reason for its failure.
  *
- * The command proceeds even if the caller stops waiting. If the node shuts down first, the outcome is unknown.
+ * An admitted command proceeds even if the caller stops waiting. If the node shuts down first, the outcome is unknown.
  */
 import { Effect, type Tracer } from "effect"
 import type { NotAllowed, Unavailable } from "../../api/Problems.ts"

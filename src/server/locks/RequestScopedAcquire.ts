@@ -38,6 +38,8 @@ export interface AcquirePrimitives {
   readonly perform: Perform
   /** Generates a session ID for the caller, without opening the session. */
   readonly newSession: NewSession
+  /** Whether the session exists in this node's state, which may be stale. */
+  readonly hasSession: (session: SessionHash) => boolean
   /** The hashes under which the cluster may store a session of this caller. */
   readonly sessionOf: SessionOf
   /**
@@ -49,7 +51,7 @@ export interface AcquirePrimitives {
 
 export type AcquireError = Deadlock | LockHeld | ModeConflict | NodeTooOld | RequestStale | SessionExpired | WaitTimeout
 
-export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: AcquirePrimitives) =>
+export const makeAcquire = ({ hasSession, newSession, perform, queuePosition, sessionOf }: AcquirePrimitives) =>
   Effect.fnUntraced(function*(name: string, request: Acquire) {
     const { owner, pollMs, seqDone, waitMs } = request
     const caller = yield* CurrentCaller
@@ -66,13 +68,16 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
     let cancel: Cancel | undefined
     const cancelAs = (reason: CancelReason) => () => Effect.sync(() => cancel?.(reason))
     const reply = awaitReply<"Acquire", AcquireError>((settle, parent) => {
-      cancel = perform(operation, { parent, ...context }, settle)
+      cancel = perform(operation, { parent, queueMillisMax: pollMs, ...context }, settle)
       // The reason for an interruption is known only below.
       return () => {}
     })
     const needsRenewals = waitMs > 0 && (isImplicit || pollMs !== undefined)
     const renewed = needsRenewals
-      ? Effect.raceFirst(reply, keepAlive(perform, context, isImplicit ? request.ttlMs : null, position))
+      ? Effect.raceFirst(
+        reply,
+        keepAlive({ hasSession, perform }, context, isImplicit ? request.ttlMs : null, position)
+      )
       : reply
     const polled = poll.respondInMillis === null ? renewed : Effect.raceFirst(
       renewed,
@@ -120,7 +125,7 @@ const awaitPosition = (position: Position): Effect.Effect<Place> =>
  * session. That session was not renewed between the two requests, so it is renewed immediately.
  */
 const keepAlive = (
-  perform: Perform,
+  { hasSession, perform }: Pick<AcquirePrimitives, "hasSession" | "perform">,
   context: SessionContext,
   ttlMillis: number | null,
   position: Position
@@ -129,7 +134,10 @@ const keepAlive = (
     const cancel = perform({ _tag: "RenewSession" }, context, settle)
     return () => cancel("detached")
   }))
-  const renewEvery = (ttlMs: number) => Effect.forever(Effect.andThen(Effect.sleep(Math.floor(ttlMs / 3)), renew))
+  // The session does not exist while its acquire waits for admission.
+  const isQueued = () => (context.caller?.flow?.queuedAcquires ?? 0) > 0 && !hasSession(context.session)
+  const renewEvery = (ttlMs: number) =>
+    Effect.forever(Effect.andThen(Effect.sleep(Math.floor(ttlMs / 3)), () => isQueued() ? Effect.void : renew))
   return ttlMillis === null
     ? Effect.flatMap(
       awaitPosition(position),

@@ -103,6 +103,7 @@ export interface SessionContext extends SessionHashes {
   readonly agent?: string | undefined
   /** If set, the acquire is never withdrawn. For clients that can find out whether they got the lock. */
   readonly keepsGrant?: true
+  readonly queueMillisMax?: Sender["queueMillisMax"]
   /** Checks the permissions again, if the operation has waited for admission. */
   readonly reauthorize?: () => NotAllowed | Overloaded | null
   /** The parent of the spans that the node records. */
@@ -179,6 +180,10 @@ class StartedOperation implements Sender {
 
   get flow(): Flow | undefined {
     return this.#inSession.caller?.flow
+  }
+
+  get queueMillisMax(): number | undefined {
+    return this.#inSession.queueMillisMax
   }
 
   mayProceed(): boolean {

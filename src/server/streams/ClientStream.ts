@@ -167,7 +167,9 @@ export class ClientStream<Item> {
   }
 
   #pong({ _tag }: Tagged<"Ping" | "Report">): StreamResult {
-    const queued = this.#options.caller.flow?.queuedAcquires ?? 0
+    const { flow } = this.#options.caller
+    // A refused session counts too, or the client would send its whole backlog to be rejected.
+    const queued = flow === undefined ? 0 : flow.queuedAcquires + flow.refusedSessions
     return _tag === "Ping" && queued > 0 ? { _tag: "Pong", queued } : { _tag: "Pong" }
   }
 

@@ -86,6 +86,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   renewalSlack: (session) => machine().table.renewalSlack(session),
   latestKeyChanges: () => machine().table.latestKeyChanges(),
   hasClaim: () => false,
+  sessionDeadline: () => undefined,
   isAcknowledged: () => false,
   waitersAhead: (lock, session, owner) => machine().table.waitersAhead(lock, session, owner),
   heldBackMillis: () => machine().table.heldBackMillis,

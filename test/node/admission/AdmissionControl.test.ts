@@ -4,9 +4,7 @@ import { Array as Arr, Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import {
   AdmissionControl,
-  lateRenewalMillis,
   queueMillisMax,
-  refusalMillis,
   requestsPerFlowMin,
   resendingQueueMillisMax,
   sweepMillis,
@@ -15,22 +13,31 @@ import {
 import { requestBytes } from "../../../src/node/admission/Backlog.ts"
 import { Flow } from "../../../src/node/admission/Flow.ts"
 import { shares } from "../../../src/node/admission/Priority.ts"
+import { lateRenewalMillis } from "../../../src/node/admission/SessionRefusal.ts"
 import type { Command, Query } from "../../../src/node/Command.ts"
 import { makePending, type Outcome, type Pending, waitMillisOf } from "../../../src/node/requests/PendingRequests.ts"
 import { monotonicMillis } from "../../../src/time/Timer.ts"
-import { acquire, end, name, open, queue, release, renew } from "../../lock/support/commands.ts"
+import { acquire, acquireImplicit, end, name, open, queue, release, renew } from "../../lock/support/commands.ts"
 
 const leaderWaitMillis = 3_000
 
-/** The window starts full. The session `resumed` has a claim, and every session has acknowledged `seq` 1. */
+/**
+ * The window starts full. The session `resumed` has a claim, `renewed` is being renewed through another node, and every
+ * session has acknowledged `seq` 1.
+ */
 const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
   const clock = yield* Clock.Clock
   const now = () => monotonicMillis(clock)
   const leaderTracker = { leaderlessSince: null as number | null }
   const control = new AdmissionControl({
+    busyMillis: () => 0,
     leaderTracker,
     leaderWaitMillis,
-    lockStore: { hasClaim: (_, session) => session === "resumed", isAcknowledged: (_, seq) => seq <= 1 },
+    lockStore: {
+      hasClaim: (_, session) => session === "resumed",
+      isAcknowledged: (_, seq) => seq <= 1,
+      sessionDeadline: (session) => session === "renewed" ? now() : 0
+    },
     now,
     queueBytesMax: requestsMax * requestBytes,
     replicatedTime: () => 0,
@@ -153,6 +160,14 @@ describe("The order of admission", () => {
       assert.deepStrictEqual((yield* drain()).filter((request) => request !== "unrelated"), ["earlier", "later"])
     }))
 
+  it.effect("a release overtakes the acquires of other owners, but not that of its own", () =>
+    Effect.gen(function*() {
+      const { drain, offer } = yield* setUp()
+      for (const owner of ["a", "b", "c"]) offer(queue(owner, "s", { owner }))
+      offer(release("release", "s", 1, { owner: "b" }))
+      assert.deepStrictEqual(yield* drain(), ["b", "release", "a", "c"])
+    }))
+
   it.effect("a resent acquire takes the place of its queued attempt, which is rejected", () =>
     Effect.gen(function*() {
       const { drain, offer, outcomes } = yield* setUp()
@@ -183,6 +198,8 @@ describe("A request whose caller has left", () => {
     ["an open", "detached", false, open("s", 1_000, "r")],
     ["a resumed wait", "gone", true, queue("r", "resumed")],
     ["a release", "gone", true, release("r", "s", 1)],
+    ["a release without a token", "gone", false, release("r", "s", 0)],
+    ["the deletion of an etcd key", "detached", false, etcd("r", "Delete")],
     ["the end of a session", "gone", true, end("s", "r")],
     ["a Redis acquire", "detached", false, redis("Take")],
     ["a Redis pipeline with a release", "gone", true, redis("Take", "Release")]
@@ -206,6 +223,15 @@ describe("A request whose caller has left", () => {
         assert.deepStrictEqual<unknown>([yield* drain(), outcomes], proceeds ? [["r"], {}] : [[], { r: "overloaded" }])
       })
   )
+
+  it.effect("a late renewal on a stream is not committed if its session has been renewed meanwhile", () =>
+    Effect.gen(function*() {
+      const { drain, offer, outcomes } = yield* setUp()
+      for (const session of ["renewed", "s"]) offer(renew(session, session), new Flow({ resends: true }))
+      offer(renew("renewed", "http"))
+      yield* TestClock.adjust(lateRenewalMillis.flow)
+      assert.deepStrictEqual([yield* drain(), outcomes], [["s", "http"], { renewed: "overloaded" }])
+    }))
 
   it.effect("an acquire that its client has acknowledged, or that its sender vetoes, is not started", () =>
     Effect.gen(function*() {
@@ -274,26 +300,30 @@ describe("The limits of the queue", () => {
 
   it.effect.each(
     [
-      [lateRenewalMillis.flow - 1, []],
-      [lateRenewalMillis.flow, ["own"]],
-      [lateRenewalMillis.node, ["own", "other"]]
+      [2, lateRenewalMillis.flow - 1, []],
+      [2, lateRenewalMillis.flow, ["own", "implicit"]],
+      [1, lateRenewalMillis.node, ["own", "implicit"]],
+      [2, lateRenewalMillis.node, ["own", "implicit", "other"]]
     ] as const
   )(
-    "a renewal that was queued for %d ms stops the sessions of %j for a while",
-    ([millis, refused]) =>
+    "renewals of %d flows that were queued for %d ms stop the sessions %j as long",
+    ([count, millis, refused]) =>
       Effect.gen(function*() {
         const { drain, offer, outcomes } = yield* setUp()
-        offer(renew("s"))
+        const flows = Arr.makeBy(count, () => new Flow())
+        for (const flow of flows) offer(renew("s"), flow)
         yield* TestClock.adjust(millis)
         yield* drain()
-        offer(open("a", 1_000, "own"))
-        offer(open("b", 1_000, "other"), new Flow())
+        yield* TestClock.adjust(millis - 1)
+        for (const sent of [open("a", 1_000, "own"), acquireImplicit("implicit", "b"), acquire("existing", "s")]) {
+          offer(sent, flows[0])
+        }
+        offer(open("c", 1_000, "other"), new Flow())
+        yield* TestClock.adjust(1)
+        offer(open("d", 1_000, "later"), flows[0])
         yield* drain()
-        yield* TestClock.adjust(refusalMillis + sweepMillis)
-        offer(open("c", 1_000, "later"))
-        yield* drain()
-        yield* TestClock.adjust(queueMillisMax)
-        assert.deepStrictEqual(Object.keys(outcomes), [...refused])
+        yield* TestClock.adjust(sweepMillis)
+        assert.deepStrictEqual([Object.keys(outcomes), flows[0].refusedSessions], [[...refused], 0])
       })
   )
 })

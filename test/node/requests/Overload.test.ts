@@ -82,3 +82,17 @@ it.effect("one batch of acquires with large values does not use up the reserve o
     assert.deepStrictEqual(route(600, large("a"), large("b"), large("c"), renew("s", "d")), ["a", "b", "d"])
     assert.deepStrictEqual(route(600, large("e")), ["e"])
   }))
+
+it.each([["Released", true], ["LimitReached", false], ["NodeTooOld", false]])(
+  "the reply %s counts as a measurement of the commit latency: %s",
+  (_tag, expected) => {
+    const decided: Array<boolean> = []
+    const progress = { started: () => {}, finished: (_: Pending, isDecided: boolean) => decided.push(isDecided) }
+    const requests = new Requests({ countMax: 8, bytesMax: 1, progress })
+    requests.add(
+      { request: "r", origin: null, operation: { command: renew("s") }, settle: () => {} } as unknown as Pending
+    )
+    requests.settle("r", { _tag } as never)
+    assert.deepStrictEqual(decided, [expected])
+  }
+)

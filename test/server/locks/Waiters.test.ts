@@ -21,6 +21,7 @@ const random = SecureRandom.make((size) => new Uint8Array(size))
 const primitives = {
   newSession: makeNewSession({ access: () => new AccessTable() }, random),
   sessionOf: () => ({ session }),
+  hasSession: () => true,
   queuePosition: () => Effect.succeed(null)
 }
 

@@ -1,9 +1,9 @@
 /** The cluster that all random runs share, direct access to it, and the probes that measure its pauses. */
 import { Array, Effect, Schedule, Semaphore } from "effect"
 import assert from "node:assert/strict"
-import { fileURLToPath } from "node:url"
 import type { LockView } from "../../../../src/api/LockEndpoints.ts"
 import { loopback, make as makeNodes, settled } from "../../../support/Cluster.ts"
+import { sourceLauncher } from "../../../support/Program.ts"
 import { longTimeouts } from "../../../support/TestCluster.ts"
 import { upstream } from "../Gateway.ts"
 import { type Fields, fieldsOf } from "../GatewayRule.ts"
@@ -16,7 +16,7 @@ const probeIntervalMillis = 150
 /** The preloaded module changes the source, so this node must not run from a bundle. */
 const withTinyWindow = {
   ...loopback,
-  launcher: fileURLToPath(new URL("../../../../bin/holdfast.js", import.meta.url)),
+  launcher: sourceLauncher,
   within: ["env", `NODE_OPTIONS=--import=${new URL("../../../support/tinyWindow/main.ts", import.meta.url).href}`]
 }
 
