@@ -11,6 +11,7 @@ import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { formatAddress } from "../../../src/config/PeerList.ts"
 import { noTls } from "../../../src/config/TlsSettings.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
+import { defaultWindowSize, WindowSize } from "../../../src/node/admission/Window.ts"
 import { CpuMillis } from "../../../src/node/health/Measurements.ts"
 import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { isRemovalCommitted } from "../../../src/node/peers/DialedPeers.ts"
@@ -298,6 +299,7 @@ export class NodeHost implements ObservedNode {
         turnObserver.layer(this, transport),
         Layer.succeed(RaftSettings, scenario.settings),
         Layer.succeed(MemoryLimit, scenario.memoryBytesMax),
+        Layer.succeed(WindowSize, scenario.hasTinyWindow ? { initial: 2, max: 2 } : defaultWindowSize),
         Layer.succeed(CpuMillis, () => this.cpuMillis),
         Layer.succeed(RenewalPace.UnpacedMax, scenario.unpacedMax)
       ]),

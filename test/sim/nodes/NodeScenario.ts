@@ -52,10 +52,16 @@ export interface NodeScenario extends Omit<Scenario, "faults"> {
   readonly oldVersions: ReadonlyArray<number>
   /** The memory limit for lock state; 0 means unlimited. */
   readonly memoryBytesMax: number
+  /** Whether admission control admits only two requests at a time, so that a few clients cause a backlog. */
+  readonly hasTinyWindow?: boolean
 }
 
 export const drawNodeScenario = (seed: number): NodeScenario => {
   const rng = new Rng(~seed)
+  return { ...withAnyScope(seed, rng), hasTinyWindow: rng.chance(0.25) }
+}
+
+const withAnyScope = (seed: number, rng: Rng): NodeScenario => {
   const share = rng.next()
   if (share < 0.6) return withAllFaulty(seed, rng)
   if (share < 0.85) return withFaultyMinority(seed, rng)
