@@ -12,6 +12,7 @@ import { type SystemKey, systems } from "../gray/Systems.ts"
 import { figuresOf } from "../gray/Targets.ts"
 import { times } from "../lib/Flags.ts"
 import { lineServer } from "../peers/System.ts"
+import { launcherOf } from "../standing/Systems.ts"
 import * as LeaderFault from "./LeaderFault.ts"
 import * as Members from "./Members.ts"
 import * as Topology from "./Topology.ts"
@@ -103,8 +104,8 @@ const noiseRatio = 1.2
 
 const loopback = Effect.fnUntraced(function*(count: number) {
   const clusters = yield* Effect.forEach(
-    ["current", "previous"] as const,
-    (release) => Cluster.make(LeaderFault.kill.sites.map((site) => ({ ...site, release })))
+    [yield* launcherOf("current"), yield* launcherOf("previous")],
+    (launcher) => Cluster.make(LeaderFault.kill.sites.map((site) => ({ ...site, launcher })))
   )
   const rounds = yield* times(count, () => Effect.forEach(clusters, (nodes) => Trial.run(nodes, LeaderFault.kill)))
   const medianOf = (at: number) => distribution(rounds.map((round) => round[at]!.firstMillis)).p50
