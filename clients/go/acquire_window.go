@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	windowMin, windowInitial, windowMax = 8, 128, 4096
+	windowMin, windowInitial, windowMax = 8, 16, 4096
 
 	heldBackMin = 500 * time.Millisecond // As in a node's queue, so that a short wait can obtain a free lock.
 	lateMax     = 2 * time.Second        // How long before its deadline an acquire can be late.
@@ -128,6 +128,13 @@ func (w *acquireWindow) recordSend(t *ticket) {
 	}
 }
 
+// recordOpens lets a small window grow without waiting for the commit of its opens, which may be slow.
+func (w *acquireWindow) recordOpens(inFlight int) {
+	if !w.isCongested && w.size < streamOpensMax && inFlight >= w.size {
+		w.ping()
+	}
+}
+
 // setEnabled is called for each new active connection. A disabled window lets all acquires proceed.
 func (w *acquireWindow) setEnabled(isEnabled bool) {
 	w.isEnabled, w.pending = isEnabled, nil
@@ -187,7 +194,7 @@ func (w *acquireWindow) confirm(pingID int64, queued int) {
 		w.size = clamp(w.size-(clamp(queued, 0, w.size)+1)/2, windowMin, windowMax)
 	} else if w.isCongested {
 		w.size = clamp(w.size+windowMin, windowMin, windowMax)
-	} else if 2*w.unsent.Len() <= w.size { // Otherwise a larger window would only open more sessions.
+	} else if w.size < streamOpensMax || 2*w.unsent.Len() <= w.size { // More opens would only wait in the stream.
 		w.size = clamp(2*w.size, windowMin, windowMax)
 	}
 	admitted := -queued

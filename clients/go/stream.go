@@ -146,6 +146,7 @@ func (s *stream) dequeue(batch []*attempt) []*attempt {
 	batch = s.renewals.take(batch, math.MaxInt)
 	batch = s.requests.take(batch, math.MaxInt)
 	batch = append(batch, s.opens.takeSlots(streamOpensMax)...)
+	s.driver.window.recordOpens(s.opens.running)
 	others := len(batch)
 	batch = s.acquires.take(batch, unreadWaitsMax-s.unreadAcquires)
 	s.unreadAcquires += len(batch) - others
