@@ -3,6 +3,7 @@ package holdfast
 import (
 	"container/list"
 	"context"
+	"strings"
 	"time"
 )
 
@@ -132,6 +133,14 @@ func (w *acquireWindow) recordSend(t *ticket) {
 func (w *acquireWindow) recordOpens(inFlight int) {
 	if !w.isCongested && w.size < streamOpensMax && inFlight >= w.size {
 		w.ping()
+	}
+}
+
+// recordOverload handles a 429 for an open or acquire. Only its detail distinguishes a node's load from other limits.
+func (w *acquireWindow) recordOverload(resp *response) {
+	if strings.HasPrefix(resp.Detail, "There is more to do") {
+		w.size, w.hasQueue, w.isCongested = windowMin, true, true
+		w.respondedAt, w.resetAt = w.driver.uptime(), w.driver.now()+resetAfter
 	}
 }
 

@@ -86,6 +86,15 @@ func TestHeldBackAcquireProceedsAfterItsPingIsLostWithTheStream(t *testing.T) {
 	wantError(t, <-done, nil)
 }
 
+func TestOpenThatAnOverloadedNodeRejectsShrinksTheWindow(t *testing.T) {
+	c := &congestion{script: newScript(t).start("a")}
+	c.once("open", func(r *received) {
+		r.respond(429, fields{"type": "/problems/overloaded", "detail": "There is more to do than the limits allow."})
+	})
+	c.wait(background, "free")
+	c.until("the window shrinks", func(w *acquireWindow) bool { return w.size == windowMin && w.isCongested })
+}
+
 func TestLateAcquiresStartLastOnlyUnderOverload(t *testing.T) {
 	d := &driver{cluster: &cluster{now: func() time.Duration { return 5 }}}
 	for isCongested, want := range map[bool]string{false: "[1ns 9ns 2ns 8ns]", true: "[9ns 8ns 1ns 2ns]"} {

@@ -55,7 +55,9 @@ func (c *call) recordFailure(a *attempt, resp *response, err error) {
 	}
 	if c.overloaded = nil; resp != nil {
 		if err = (statusError{resp}); resp.status == http.StatusTooManyRequests && resp.isProblem() {
-			c.overloaded = resp
+			if c.overloaded = resp; c.is(opOpen) || c.is(opAcquire) {
+				c.driver.window.recordOverload(resp)
+			}
 		}
 	}
 	a.conn.recordFailure(err)
