@@ -321,6 +321,7 @@ const descriptions: Readonly<Record<string, string>> = {
   "Loss.cause": causeOfLoss,
   "Loss.agoMs": "Milliseconds since the loss.",
   "LossReport.agoMs": "Milliseconds since the loss.",
+  keyKnown: "Set if the node knows the access key, which is revoked or expired. Another node would reject it too.",
   unauthenticated: "Set if the credentials became invalid during the acquire, as when the account was revoked.",
   forceRelease: "Who force-released the session (`by`) and why (`reason`), if the node remembers that.",
 
