@@ -10,8 +10,11 @@ import (
 const (
 	windowMin, windowInitial, windowMax = 8, 16, 4096
 
+	congestionBacklog, manyWaits = 2500, 64
+
 	heldBackMin = 500 * time.Millisecond // As in a node's queue, so that a short wait can obtain a free lock.
 	lateMax     = 2 * time.Second        // How long before its deadline an acquire can be late.
+	slowPing    = 300 * time.Millisecond // At the minimum size. The pings of many clients would add to the load.
 	resetAfter  = time.Second            // How long after the last ping a window without a backlog is reset.
 )
 
@@ -33,7 +36,9 @@ type acquireWindow struct {
 	pending     *attempt      // The unanswered ping, or nil.
 	hasQueue    bool          // Whether the latest response reported a queue.
 	isCongested bool          // Whether any has done so since the last reset.
-	respondedAt time.Duration // A reading of driver.uptime.
+	isRefused   bool          // Whether the node has rejected a request because of its load since the last reset.
+	pingedAt    time.Duration // A reading of driver.uptime.
+	respondedAt time.Duration // Likewise.
 	resetAt     time.Duration // On the lease clock.
 }
 
@@ -81,9 +86,9 @@ func (w *acquireWindow) enter(ctx context.Context, t *ticket, limit time.Duratio
 func (w *acquireWindow) add(ctx context.Context, t *ticket, limit time.Duration) {
 	now := w.driver.now()
 	if !w.isHoldingBack() && now >= w.resetAt {
-		w.size, w.hasQueue, w.isCongested, w.resetAt = windowInitial, false, false, forever
+		w.size, w.hasQueue, w.isCongested, w.isRefused, w.resetAt = windowInitial, false, false, false, forever
 	}
-	if w.hasRoom() {
+	if w.hasRoom() || (w.mayReuse() && !w.isHoldingBack() && !w.driver.idle.isEmpty()) {
 		t.moveTo(&w.unsent)
 		return
 	}
@@ -139,7 +144,7 @@ func (w *acquireWindow) recordOpens(inFlight int) {
 // recordOverload handles a 429 for an open or acquire. Only its detail distinguishes a node's load from other limits.
 func (w *acquireWindow) recordOverload(resp *response) {
 	if strings.HasPrefix(resp.Detail, "There is more to do") {
-		w.size, w.hasQueue, w.isCongested = windowMin, true, true
+		w.size, w.hasQueue, w.isCongested, w.isRefused = windowMin, true, true, true
 		w.respondedAt, w.resetAt = w.driver.uptime(), w.driver.now()+resetAfter
 	}
 }
@@ -153,18 +158,46 @@ func (w *acquireWindow) setEnabled(isEnabled bool) {
 func (w *acquireWindow) hasRoom() bool       { return !w.isEnabled || w.unsent.Len()+w.sent.Len() < w.size }
 func (w *acquireWindow) isHoldingBack() bool { return w.heldBack.Len()+w.late.Len() > 0 }
 
+// backlog is added to the waits of a tick, each of which extends the manager's timeout by a millisecond. A node that
+// keeps reporting a queue is working, and a switch would only add duplicates to its load.
+func (w *acquireWindow) backlog() int {
+	count := w.heldBack.Len() + w.late.Len()
+	if waits := len(w.driver.waits); waits >= manyWaits {
+		count += 4 * waits // Moving a wait also costs a renewal, and an error for its old attempt.
+	}
+	if w.isCongested && w.driver.uptime()-w.respondedAt < resetAfter && w.driver.pending() > 0 {
+		return count + congestionBacklog
+	}
+	return count
+}
+
 // advance starts the acquires that fit. If others remain, it pings at once, unless the node has reported a queue.
 func (w *acquireWindow) advance() {
 	for w.isHoldingBack() && w.hasRoom() {
-		t := w.next()
-		t.moveTo(&w.unsent)
-		close(t.started)
+		w.startNext()
 	}
 	if !w.hasQueue && w.sent.Len() > 0 {
 		w.ping()
 	} else if d := w.driver; w.isHoldingBack() {
 		d.tickWithin(d.manager.RequestTickMillis())
 	}
+}
+
+// mayReuse reports whether an acquire may exceed the window to use an idle session. Refused opens keep the window full,
+// and must not stop the locks that need no new session.
+func (w *acquireWindow) mayReuse() bool { return w.isRefused && w.sent.Len() < w.size }
+
+// recordIdleSession is called after a session has entered the pool.
+func (w *acquireWindow) recordIdleSession() {
+	if w.mayReuse() && w.isHoldingBack() {
+		w.startNext()
+	}
+}
+
+func (w *acquireWindow) startNext() {
+	t := w.next()
+	t.moveTo(&w.unsent)
+	close(t.started)
 }
 
 func (w *acquireWindow) next() *ticket {
@@ -184,13 +217,16 @@ func (w *acquireWindow) ping() {
 	if s == nil || w.pending != nil || !w.isHoldingBack() {
 		return
 	}
+	if w.hasQueue && w.size == windowMin && w.driver.uptime()-w.pingedAt < slowPing {
+		return
+	}
 	ping := &attempt{request: request{method: opPing}, conn: s.connection}
 	ping.onEnd = func(resp *response) {
 		if w.pending == ping && resp != nil {
 			w.confirm(ping.id, resp.Queued)
 		}
 	}
-	w.pending = ping
+	w.pending, w.pingedAt = ping, w.driver.uptime()
 	s.acquires.push(ping)
 	s.flush()
 }

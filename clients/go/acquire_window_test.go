@@ -57,6 +57,39 @@ func TestHeldBackAcquiresHaveNoSessionUntilTheQueueIsEmpty(t *testing.T) {
 	c.until("all acquires wait", func(w *acquireWindow) bool { return len(w.driver.waits) == windowInitial+200 })
 }
 
+func TestReportedQueueExtendsTheTimeoutUntilTheReportsEnd(t *testing.T) {
+	c := newCongestion(t)
+	ctx, cancel := context.WithCancel(background)
+	c.wait(ctx, "held back")
+	c.until("the timeout is extended", func(w *acquireWindow) bool {
+		return w.driver.load().Waits == windowInitial+1+congestionBacklog
+	})
+	cancel()
+	c.until("the timeout is normal", func(w *acquireWindow) bool { return w.driver.load().Waits == windowInitial })
+}
+
+func TestHeldBackAcquireReusesASessionWhileOpensAreRefused(t *testing.T) {
+	c := &congestion{script: newScript(t)}
+	var opens atomic.Int32
+	c.start("a").on(func(r *received) bool {
+		if r.Op == "ping" {
+			r.respond(204, fields{"queued": windowMax})
+		} else if r.Op == "open" && opens.Add(1) > 1 {
+			r.respond(429, fields{"type": "/problems/overloaded", "detail": "There is more to do than the limits allow."})
+			return true
+		}
+		return r.Op == "ping"
+	})
+	lock, err := c.Acquire(background, "first")
+	wantError(t, err, nil)
+	for i := 0; i < 2*windowInitial; i++ {
+		c.wait(background, "later")
+	}
+	c.until("opens are refused", func(w *acquireWindow) bool { return w.isRefused && w.isHoldingBack() })
+	wantError(t, lock.Release(background), nil)
+	c.eventually("a second acquire is sent", func() bool { return len(c.all("acquire")) > 1 })
+}
+
 func TestHeldBackAcquireFailsWhenItsWaitContextOrClientEnds(t *testing.T) {
 	c := newCongestion(t)
 	ctx, cancel := context.WithCancel(background)

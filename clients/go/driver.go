@@ -171,7 +171,8 @@ func (d *driver) tick() {
 // load does not visit the waits of a connected client, of which there may be thousands.
 func (d *driver) load() manager.Load {
 	const never = time.Duration(manager.Never) * time.Millisecond
-	load := manager.Load{Waits: int64(len(d.waits)), HasProgress: d.hasProgress, HasNewWait: d.hasNewWait}
+	load := manager.Load{HasProgress: d.hasProgress, HasNewWait: d.hasNewWait}
+	load.Waits = int64(len(d.waits) + d.window.backlog())
 	sessions, ttl := d.renewer.summary()
 	firstSentAt, expiresAt := forever, forever
 	for c := range d.requests {

@@ -428,6 +428,7 @@ func (s *session) releaseForReuse(deadline time.Duration) bool {
 	if s.isSingleUse.Load() { // A notice has arrived just before the session entered the pool.
 		s.idle.sweepWith(map[string]bool{s.id: true})
 	}
+	s.driver.locked(s.driver.window.recordIdleSession)
 	return true
 }
 
