@@ -105,7 +105,7 @@ export class Pacer {
 const streamRequestSteps = 50
 
 /** A stream that starts more requests in one slice counts as bulk work. */
-const lightRequestsMax = 16
+const lightRequestsMax = 4
 
 /**
  * One stream's use of the time slices. Reading slows down but never stops, because the renewals of a client can

@@ -114,9 +114,10 @@ export class AdmissionControl implements Progress {
       return false
     }
     if (this.#backlog.size === 0 && this.#window.hasRoom) return true
-    const priority = this.#priorityOf(pending)
+    const priority = this.#priorityOf(pending, flow)
     if (priority === null) return true
-    const request = { pending, flow, priority, sender, sessionDeadline: this.#sessionDeadlineOf(pending, priority) }
+    const sessionDeadline = this.#sessionDeadlineOf(pending, priority)
+    const request = { pending, flow, priority, sender, sessionDeadline, wasAlone: flow.queued === 0 }
     if (this.#isFullFor(request)) this.#fail(request, "overloaded")
     else this.#backlog.add(request, deadlineOf(request))?.pending.settle({ failure: "overloaded" })
     this.#needsSweep.openUnsafe()
@@ -184,7 +185,9 @@ export class AdmissionControl implements Progress {
     if (this.#canAdmit) this.#mayAdmit.openUnsafe()
   }
 
-  #priorityOf({ operation }: Pending): Priority | null {
+  #priorityOf({ operation }: Pending, flow: Flow): Priority | null {
+    // In most clients, a single acquire starts with an open.
+    if (flow.queued === 0 && opensSession(operation)) return "acquire"
     const acquire = acquireIn(operation)
     const isResumed = acquire !== undefined &&
       this.#deps.lockStore.hasClaim(acquire.lock, acquire.session, acquire.owner)
@@ -206,7 +209,7 @@ export class AdmissionControl implements Progress {
     const { flow, pending, priority, sender } = request
     const delayMillis = Math.floor(nowMillis - pending.receivedAtMillis)
     this.#backlog.remove(request)
-    if (priority === "renewal") this.#refusal.renewalAdmitted(flow, delayMillis, nowMillis)
+    if (priority === "renewal") this.#refusal.renewalAdmitted(request, delayMillis, nowMillis)
     if (sender?.mayProceed?.() === false) return false
     const outcome = this.#outcomeIfObsolete(request, delayMillis)
     if (outcome !== null) pending.settle(outcome)

@@ -14,6 +14,8 @@ export interface QueuedRequest {
   readonly flow: Flow
   readonly priority: Priority
   readonly sender: Sender | undefined
+  /** Whether the flow had no other request in the queue when this one arrived. */
+  readonly wasAlone: boolean
   /** For a renewal, the deadline of its session when it was queued. */
   readonly sessionDeadline: number | undefined
 }

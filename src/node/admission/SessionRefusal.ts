@@ -4,6 +4,7 @@
  * one slow moment would make all clients switch nodes and renew everything at once.
  */
 import { Context } from "effect"
+import type { QueuedRequest } from "./Backlog.ts"
 import type { Flow } from "./Flow.ts"
 
 /** The total time for which the event loop has been busy. Only a node that owns its process can measure it. */
@@ -12,7 +13,7 @@ export const BusyMillis = Context.Reference<() => number>("node/admission/BusyMi
 export const sampleMillis = 1_000
 
 /** Renewals saturate a node in a sample that reaches all these values. Fewer renewals cannot be what keeps it busy. */
-const saturation = { utilization: 2 / 3, shareOfRequests: 3 / 4, renewals: 2_000 }
+const saturation = { utilization: 1 / 2, shareOfRequests: 3 / 4, renewals: 2_000 }
 
 /** A saturated node still opens sessions for a flow that has fewer renewals in a sample. */
 const heavyFlowRenewalsMin = 10
@@ -26,8 +27,6 @@ export class SessionRefusal {
   /** When the refusal of each flow ends. */
   readonly #flows = new Map<Flow, number>()
   #allUntilMillis = -Infinity
-  /** The latest renewal that was late enough to stop all flows. */
-  #veryLate: { readonly flow: Flow; readonly untilMillis: number } | null = null
 
   constructor(busyMillis: () => number) {
     this.#busyMillis = busyMillis
@@ -48,16 +47,12 @@ export class SessionRefusal {
   }
 
   /** The refusal lasts as long as the delay, so waves of renewals make it continuous once they take half the time. */
-  renewalAdmitted(flow: Flow, delayMillis: number, nowMillis: number): void {
+  renewalAdmitted({ flow, wasAlone }: QueuedRequest, delayMillis: number, nowMillis: number): void {
     if (delayMillis < lateRenewalMillis.flow) return
     const untilMillis = nowMillis + delayMillis
     this.#refuse(flow, untilMillis)
-    if (delayMillis < lateRenewalMillis.node) return
-    // The renewals of a single flow may have waited only for each other.
-    if (this.#veryLate !== null && this.#veryLate.flow !== flow) {
-      this.#allUntilMillis = Math.min(untilMillis, this.#veryLate.untilMillis)
-    }
-    this.#veryLate = { flow, untilMillis }
+    // The renewals of a flow with a backlog may have waited only for each other.
+    if (wasAlone && delayMillis >= lateRenewalMillis.node) this.#allUntilMillis = untilMillis
   }
 
   /** Returns whether a new session of the flow is refused, and counts it if so. */

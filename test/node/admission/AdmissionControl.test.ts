@@ -86,26 +86,29 @@ const redis = (...tags: ReadonlyArray<string>) =>
   other("TransactBatch", "r", { steps: tags.map((_tag) => ({ changes: [{ _tag }] })) })
 
 const oneOfEach = (at = 0) => [
-  open(`o${at}`, 1_000, "open"),
   read,
+  open(`o${at}`, 1_000, "open"),
   acquire("acquire", `a${at}`),
   release("release", `r${at}`, 1),
   queue("resumption", "resumed", { lock: `l${at}` }),
   renew("s", "renewal")
 ]
 
+/** Opens share the default flow with the reads, because the open of an idle flow has a higher priority. */
+const flowOf = ({ _tag }: Command | Query) => _tag === "Lock" || _tag === "OpenSession" ? undefined : new Flow()
+
 describe("The order of admission", () => {
   it.effect("requests that keep or free a lock precede acquires, reads and opens", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
-      for (const sent of oneOfEach()) offer(sent, new Flow())
+      for (const sent of oneOfEach()) offer(sent, flowOf(sent))
       assert.deepStrictEqual(yield* drain(), ["renewal", "resumption", "release", "acquire", "Lock", "open"])
     }))
 
   it.effect("every priority gets its share while all have a backlog", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
-      for (let at = 0; at < 100; at++) for (const sent of oneOfEach(at)) offer(sent, new Flow())
+      for (let at = 0; at < 100; at++) for (const sent of oneOfEach(at)) offer(sent, flowOf(sent))
       const admitted = yield* drain(2 * Object.values(shares).reduce((sum, share) => sum + share, 0))
       const counts = Object.values(Arr.groupBy(admitted, String)).map(({ length }) => length / 2)
       assert.deepStrictEqual(counts, Object.values(shares))
@@ -122,6 +125,14 @@ describe("The order of admission", () => {
       offer(acquire("single", "d"), new Flow())
       admitted.push(...yield* drain())
       assert.deepStrictEqual(admitted, ["a0", "a1", "b0", "a2", "c0", "b1", "single", "c1", "b2", "c2"])
+    }))
+
+  it.effect("the open of an idle flow does not wait for the share of opens", () =>
+    Effect.gen(function*() {
+      const { drain, offer } = yield* setUp()
+      for (let at = 0; at < 2 * shares.acquire; at++) offer(acquire("backlog", `s${at}`))
+      offer(open("t", 1_000, "open"), new Flow())
+      assert.strictEqual((yield* drain()).indexOf("open"), 2)
     }))
 
   it.effect("queries and changes of accounts bypass a full window", () =>
@@ -179,12 +190,12 @@ describe("The order of admission", () => {
       assert.include(flow, { queued: 0, queuedAcquires: 0 })
     }))
 
-  it.effect.each([[99, ["a", "b"]], [100, ["b", "a"]]] as const)(
+  it.effect.each([[99, ["a", "b", "c"]], [100, ["a", "c", "b"]]] as const)(
     "opens that have waited %d ms are admitted in the order %j",
     ([millis, expected]) =>
       Effect.gen(function*() {
         const { drain, offer } = yield* setUp()
-        for (const session of ["a", "b"]) offer(open(session, 1_000, session))
+        for (const session of ["a", "b", "c"]) offer(open(session, 1_000, session))
         yield* TestClock.adjust(millis)
         assert.deepStrictEqual(yield* drain(), [...expected])
       })
@@ -300,30 +311,31 @@ describe("The limits of the queue", () => {
 
   it.effect.each(
     [
-      [2, lateRenewalMillis.flow - 1, []],
-      [2, lateRenewalMillis.flow, ["own", "implicit"]],
+      [0, lateRenewalMillis.flow - 1, []],
+      [0, lateRenewalMillis.flow, ["own", "implicit"]],
       [1, lateRenewalMillis.node, ["own", "implicit"]],
-      [2, lateRenewalMillis.node, ["own", "implicit", "other"]]
+      [0, lateRenewalMillis.node, ["own", "implicit", "other"]]
     ] as const
   )(
-    "renewals of %d flows that were queued for %d ms stop the sessions %j as long",
+    "a renewal behind %d requests of its flow that was queued for %d ms stops the sessions %j as long",
     ([count, millis, refused]) =>
       Effect.gen(function*() {
         const { drain, offer, outcomes } = yield* setUp()
-        const flows = Arr.makeBy(count, () => new Flow())
-        for (const flow of flows) offer(renew("s"), flow)
+        const flow = new Flow()
+        if (count > 0) offer(end("t"), flow)
+        offer(renew("s"), flow)
         yield* TestClock.adjust(millis)
         yield* drain()
         yield* TestClock.adjust(millis - 1)
         for (const sent of [open("a", 1_000, "own"), acquireImplicit("implicit", "b"), acquire("existing", "s")]) {
-          offer(sent, flows[0])
+          offer(sent, flow)
         }
         offer(open("c", 1_000, "other"), new Flow())
         yield* TestClock.adjust(1)
-        offer(open("d", 1_000, "later"), flows[0])
+        offer(open("d", 1_000, "later"), flow)
         yield* drain()
         yield* TestClock.adjust(sweepMillis)
-        assert.deepStrictEqual([Object.keys(outcomes), flows[0].refusedSessions], [[...refused], 0])
+        assert.deepStrictEqual([Object.keys(outcomes), flow.refusedSessions], [[...refused], 0])
       })
   )
 })

@@ -5,7 +5,7 @@ import { sampleMillis, SessionRefusal } from "../../../src/node/admission/Sessio
 
 it.each([
   [0.7, 3_000, 900, true],
-  [0.6, 3_000, 900, false],
+  [0.45, 3_000, 900, false],
   [0.7, 3_000, 1_100, false],
   [1, 1_900, 0, false]
 ])(
