@@ -67,15 +67,25 @@ export const opensSession = (operation: Operation): boolean =>
   (operation.command._tag === "OpenSession" || acquireIn(operation)?.implicitSession !== undefined)
 
 /**
- * Whether a request stays queued for as long as it takes, even without a caller. That excludes a command that does not
- * identify the grant to end: its client may have retried elsewhere and acquired the lock again.
+ * Whether a request stays queued for as long as it takes, even without a caller. That excludes a command that could end
+ * or shorten a newer lease, which its client may have obtained through another node.
  */
 export const mustComplete = (operation: Operation, priority: Priority): boolean => {
   if ("query" in operation) return false
   const { command } = operation
-  if (isNewWork(priority)) return !changesOf(command).every(isTake)
-  if (command._tag === "Release") return command.token !== ownToken || command.seq !== undefined
-  return command._tag !== "KeyTxn" && command._tag !== "Free"
+  switch (command._tag) {
+    case "Acquire":
+      return priority === "resumption"
+    case "RenewSession":
+      return isPlainRenewal(command) || command.seq !== undefined || command.leaves === true
+    case "Release":
+      return command.token !== ownToken || command.seq !== undefined
+    case "EndSession":
+    case "Abandon":
+      return true
+    default:
+      return changesOf(command).some(({ _tag }) => _tag === "Release")
+  }
 }
 
 export const isNewWork = (priority: Priority | null): boolean =>

@@ -211,6 +211,9 @@ describe("A request whose caller has left", () => {
     ["a release", "gone", true, release("r", "s", 1)],
     ["a release without a token", "gone", false, release("r", "s", 0)],
     ["the deletion of an etcd key", "detached", false, etcd("r", "Delete")],
+    ["a renewal", "gone", true, renew("s", "r")],
+    ["a new TTL without a seq", "detached", false, renew("s", "r", 1_000)],
+    ["a new TTL of a Redis key", "detached", false, redis("Update")],
     ["the end of a session", "gone", true, end("s", "r")],
     ["a Redis acquire", "detached", false, redis("Take")],
     ["a Redis pipeline with a release", "gone", true, redis("Take", "Release")]
