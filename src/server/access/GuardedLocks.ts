@@ -97,6 +97,9 @@ const guardPerform = (
     ...context
   }
   if (operation._tag === "TransactBatch") return guardBatch(guard, locks, operation.steps, inSession, settle)
+  const explained: Settle = (result) =>
+    result instanceof SessionExpired ? explainExpiry(guard, caller, operation, result, settle) : settle(result)
+  if (operation._tag === "RenewSession") return locks.perform(operation, inSession, explained)
   if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
   const { lock, takeBackMs, waitMs } = operation
   // The holder loses the lock even if the caller does not wait for the reply, so this is audited immediately.
@@ -118,7 +121,8 @@ const guardPerform = (
     start: (settle) => locks.perform(acquire, inSession, settle),
     watchPermissions,
     dequeue: () => dequeue(operation, context),
-    settle: (result) => settle(resultFor(guard, caller, lock, result))
+    settle: (result) =>
+      explained(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
   })
 }
 
@@ -252,12 +256,24 @@ const leaveQueue = Effect.fnUntraced(
   }
 )
 
-/** Adapts the error of an acquire to its caller. The lock table reports a revoked account as an expired session. */
-const resultFor = (guard: Guard["Service"], caller: Caller, lock: string, result: Parameters<Settle>[0]) => {
-  if (result instanceof Deadlock) return redactDeadlock(guard.permissionsOf(caller), result)
-  const denial = result._tag === "SessionExpired" ? guard.authorize(caller, "Acquire", lock) : null
-  if (denial?._tag !== "Unauthenticated") return result
-  return new SessionExpired({ detail: denial.detail, unauthenticated: true })
+/**
+ * The lock table reports a revoked account as an expired session. A follower can receive that reply to a wait before it
+ * applies the revocation, so it confirms its access table first. A renewal's reply does not overtake that of the wait.
+ */
+const explainExpiry = (
+  guard: Guard["Service"],
+  caller: Caller,
+  operation: SessionOperation,
+  expired: SessionExpired,
+  settle: Settle
+): void => {
+  const explain = () => {
+    const denial = operation._tag === "Acquire" ? guard.authorize(caller, "Acquire", operation.lock) : null
+    const isRevoked = denial?._tag === "Unauthenticated"
+    settle(isRevoked ? new SessionExpired({ detail: denial.detail, unauthenticated: true }) : expired)
+  }
+  const isWait = operation._tag === "Acquire" && operation.waitMs > 0
+  return isWait || !guard.isConfirmed(caller) ? guard.confirm(caller, false, explain) : explain()
 }
 
 const guardFree = (guard: Guard["Service"], locks: LockPrimitives): LockPrimitives["free"] => (name, request) =>

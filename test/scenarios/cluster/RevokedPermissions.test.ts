@@ -30,6 +30,7 @@ const secured = Effect.gen(function*() {
     repair: cluster.network.repair(at, leader),
     crash: cluster.crash(at),
     lose: during(leading(change({ _tag: "SetRights", account: "worker", may: ["look:*"] }))),
+    revoke: during(leading(change({ _tag: "Revoke", account: "worker", key: null }))),
     node: cluster.at(at).node,
     ...ports,
     elsewhere: (yield* portsOf(cluster.at(other))).locks
@@ -37,6 +38,15 @@ const secured = Effect.gen(function*() {
 })
 
 describe("A revoked permission", () => {
+  clusterTest("a wait names the credentials although its follower has not applied the revocation yet", function*() {
+    const { locks, revoke } = yield* secured
+    yield* during(as(operator)(locks.acquire("jobs/a", wanted)))
+    const wait = yield* Effect.forkChild(as(worker)(Effect.flip(locks.acquire("jobs/a", { ...wanted, waitMs: 9_000 }))))
+    yield* pass(110)
+    yield* revoke
+    assert.deepInclude<object>(yield* during(Fiber.join(wait)), { _tag: "SessionExpired", unauthenticated: true })
+  })
+
   clusterTest("an acquire that is delayed on its way to the leader fails if its permission is revoked", function*() {
     const { cut, locks, lose, repair } = yield* secured
     yield* cut
