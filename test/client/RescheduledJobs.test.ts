@@ -34,7 +34,7 @@ describe.each([{}, limits])("A job that reschedules itself, with %o", (options) 
   inCluster("the Effect client frees the locks of finished runs", function*() {
     const locks = yield* LockClient
     const counted = yield* Deferred.make<number>()
-    const job = (run: number): Effect.Effect<void, unknown> =>
+    const job = (run: number): Effect.Effect<void, Error> =>
       locks.withLock("job", options)(Effect.gen(function*() {
         if (run === runs) yield* Deferred.succeed(counted, countLocks())
         else yield* Effect.forkDetach(job(run + 1))

@@ -95,7 +95,7 @@ describe("The cost of withLocks", () => {
   afterEach(() => void vi.restoreAllMocks())
 
   /** Counts how often the client inspects a lock. Unlike CPU time, that count is deterministic. */
-  const assertLinear = Effect.fnUntraced(function*(run: (names: Array<string>) => Effect.Effect<void, unknown>) {
+  const assertLinear = Effect.fnUntraced(function*(run: (names: Array<string>) => Effect.Effect<void, Error>) {
     const spies = (["loss", "signal"] as const).map((key) => vi.spyOn(HeldLock.prototype, key, "get"))
     const readsFor = (length: number) =>
       Effect.map(

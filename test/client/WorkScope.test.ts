@@ -8,7 +8,7 @@ import { TestClient, TestCluster } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
 
 /** This type compiles only if the combinator removes `Scope` from the requirements. */
-type Guard = <A, E>(work: Effect.Effect<A, E, Scope.Scope>) => Effect.Effect<A, unknown>
+type Guard = <A, E>(work: Effect.Effect<A, E, Scope.Scope>) => Effect.Effect<A, E | Error>
 
 const guards: Readonly<Record<string, (locks: LockClient["Service"]) => Guard>> = {
   withLock: (locks) => locks.withLock("a"),
@@ -75,7 +75,7 @@ describe.each(Object.entries(guards))("The scope of %s", (_, guardOf) => {
 
 inCluster("a generic wrapper with the return type of 0.6.0 compiles", function*() {
   const locks = yield* LockClient
-  const guard = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, unknown, Exclude<R, CurrentLock>> =>
+  const guard = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E | Error, Exclude<R, CurrentLock>> =>
     locks.withLock("a")(work)
   expectTypeOf(yield* guard(Effect.succeed(1))).toBeNumber()
 })

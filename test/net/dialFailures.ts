@@ -23,7 +23,7 @@ import { a, authority } from "../transport/keys/Pki.ts"
 const host = "localhost"
 const ip = "127.0.0.1"
 
-type Dial = (port: number) => Effect.Effect<unknown, unknown, Scope.Scope>
+type Dial = (port: number) => Effect.Effect<unknown, string | { readonly _tag: string }, Scope.Scope>
 
 const nodeAt = (scheme: string, port: number) => Option.getOrThrow(parseNode(`${scheme}://${host}:${port}`))
 
