@@ -25,6 +25,8 @@ export interface NewAcquire {
 
 export const windowSize = { min: 8, initial: 256, max: 4_096 }
 
+const congestionBacklog = 2_500
+
 const heldBackMax = 1_000_000
 
 /** As in a node's queue, an acquire may wait at least this long, so that a short wait can obtain a free lock. */
@@ -81,6 +83,15 @@ export class AcquireWindow {
   /** The next deadline of a held-back acquire. */
   get dueAt(): number {
     return this.#deadlines.first?.deadline ?? Infinity
+  }
+
+  /**
+   * Added to the waits of a tick, each of which extends the manager's timeout by a millisecond. A node that keeps
+   * reporting a queue is working, and a switch would only add duplicates to its load.
+   */
+  get backlog(): number {
+    const isReported = this.#isCongested && !this.#dispatcher.isIdle && this.#dispatcher.now < this.#resetAt
+    return isReported ? congestionBacklog : 0
   }
 
   /** A disabled window lets all acquires proceed. */

@@ -219,3 +219,22 @@ it.effect("an acquire that is canceled after overloaded is withdrawn if an older
     yield* Effect.andThen(Fiber.interruptAll(fibers), settle)
     assert.lengthOf(sent, 3)
   }))
+
+it.effect.each([[true, false], [false, true]])(
+  "a request is unanswered for two seconds, and the node reports a queue: %s; the client sends it to another node: %s",
+  ([hasQueue, isResent]) =>
+    Effect.gen(function*() {
+      const nodes = new ScriptedNodes()
+      let attempts = 0
+      nodes.intercept = ({ id, op }) => {
+        if (op === "ping" && hasQueue) return [{ id, status: 204, queued: initial }]
+        if (op === "get") attempts += 1
+        return op === "acquire" || op === "get" ? [] : undefined
+      }
+      const client = yield* nodes.client(["node1", "node2"], { ttl: "1 minute" })
+      for (const name of namesOf(2 * initial)) yield* Effect.forkChild(client.acquire(name))
+      yield* Effect.forkChild(client.get("a"))
+      yield* pass(2_000)
+      assert.strictEqual(attempts > 1, isResent)
+    })
+)
