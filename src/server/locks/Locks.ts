@@ -137,7 +137,7 @@ export const makeLocks = (primitives: LockPrimitives): Locks["Service"] => {
       return () => cancel("detached")
     })
   const openSession = Effect.fnUntraced(function*(request: OpenSession) {
-    const { hashes, id } = yield* primitives.newSession(yield* CurrentCaller)
+    const { hashes, id } = primitives.newSession(yield* CurrentCaller)
     const { expiresInMs, ttlMs } = yield* execute<"OpenSession", never>({ ...request, _tag: "OpenSession" }, hashes)
     return { session: id, ttlMs, expiresInMs }
   })

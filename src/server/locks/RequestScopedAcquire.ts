@@ -57,7 +57,7 @@ export const makeAcquire = ({ hasSession, newSession, perform, queuePosition, se
     const caller = yield* CurrentCaller
     const isImplicit = request.session === undefined
     const { hashes, id: session } = isImplicit
-      ? yield* newSession(caller)
+      ? newSession(caller)
       : { id: request.session, hashes: sessionOf(request.session, caller) }
     const context: SessionContext = { seqDone, caller, ...hashes }
     const position = Effect.suspend(() => findPosition((hash) => queuePosition(name, hash, owner), context))

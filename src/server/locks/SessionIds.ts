@@ -4,7 +4,7 @@
  */
 import { Effect, Redacted } from "effect"
 import type { SecureRandom } from "effect/crypto"
-import { Base64Url } from "effect/encoding"
+import { Buffer } from "node:buffer"
 import { hash } from "node:crypto"
 import { anonymous } from "../../access/AccessState.ts"
 import type { SessionId } from "../../api/FieldSchemas.ts"
@@ -13,6 +13,9 @@ import type { RaftNode } from "../../node/RaftNode.ts"
 import { accountOf, type Caller } from "../access/Caller.ts"
 
 const idBytes = 16
+
+/** A call of the random generator costs more than the rest of an open. */
+const idsPerDraw = 64
 
 /**
  * Hashes a session ID together with its account. Any string is accepted, because a malformed ID simply matches no
@@ -38,19 +41,30 @@ export interface SessionHashes {
   readonly adoptingAccount?: string | undefined
 }
 
-export type NewSession = (caller: Caller) => Effect.Effect<{ readonly id: SessionId; readonly hashes: SessionHashes }>
+export type NewSession = (caller: Caller) => { readonly id: SessionId; readonly hashes: SessionHashes }
 
 /**
  * Returns a generator of session IDs. An ID must not start with a dash, which a command line would parse as a flag. The
  * last of the 22 base64url characters is always a letter, so it is moved to the front.
  */
-export const makeNewSession =
-  (node: Pick<RaftNode["Service"], "access">, random: SecureRandom.SecureRandom["Service"]): NewSession => (caller) =>
-    Effect.map(random.randomBytes(idBytes), (bytes) => {
-      const text = Base64Url.encode(bytes)
-      const id: SessionId = Redacted.make(text.slice(-1) + text.slice(0, -1))
-      return { id, hashes: { session: hashOf(id, accountOf(node.access(), caller)) } }
-    })
+export const makeNewSession = (
+  node: Pick<RaftNode["Service"], "access">,
+  random: SecureRandom.SecureRandom["Service"]
+): NewSession => {
+  let bytes: Buffer = Buffer.alloc(0)
+  let used = 0
+  return (caller) => {
+    if (used === bytes.length) {
+      const { buffer, byteOffset, length } = Effect.runSync(random.randomBytes(idsPerDraw * idBytes))
+      bytes = Buffer.from(buffer, byteOffset, length)
+      used = 0
+    }
+    const text = bytes.toString("base64url", used, used + idBytes)
+    used += idBytes
+    const id: SessionId = Redacted.make(text.slice(-1) + text.slice(0, -1))
+    return { id, hashes: { session: hashOf(id, accountOf(node.access(), caller)) } }
+  }
+}
 
 export type SessionOf = (id: SessionId, caller: Caller) => SessionHashes
 

@@ -5,7 +5,7 @@
  * Operations in flight continue after the stream ends. A waiter keeps its position in the lock's queue, so a retry in
  * the same session resumes the wait.
  */
-import { Effect, type Fiber, Struct } from "effect"
+import { Effect, type Fiber, Function, Struct } from "effect"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
 import type { LossReport } from "../../api/LossReport.ts"
 import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
@@ -41,7 +41,7 @@ export type StreamOperation =
 
 type Tagged<Tag> = Extract<StreamOperation, { readonly _tag: Tag }>
 type SessionTag = "Acquire" | "Release" | "RenewSession" | "EndSession"
-type SessionlessOperation = Tagged<"OpenSession" | "Look" | "Check" | "Free">
+type SessionlessOperation = Tagged<"Look" | "Check" | "Free">
 
 export type StreamResult =
   | Problem
@@ -118,7 +118,7 @@ export class ClientStream<Item> {
         return this.#respond(operation, this.#recordDiagnostics(operation) ?? this.#pong(operation))
       case "OpenSession":
         this.#options.registration?.touch(operation.label)
-        return this.#startSessionless(operation)
+        return this.#startOpen(operation)
       case "Look":
       case "Check":
       case "Free":
@@ -179,6 +179,20 @@ export class ClientStream<Item> {
     return losses && registration?.report(losses)
   }
 
+  #startOpen(operation: Tagged<"OpenSession">): void {
+    const { caller, locks, observer } = this.#options
+    const startedAt = observer?.now()
+    const { hashes: { session }, id } = locks.newSession(caller)
+    this.#inFlight.set(operation.id, Function.constVoid)
+    locks.perform(operation, { session, seqDone: undefined, caller }, (reply) => {
+      this.#inFlight.delete(operation.id)
+      const result = reply._tag === "SessionOpened"
+        ? { _tag: reply._tag, session: id, ttlMs: reply.ttlMs, expiresInMs: reply.expiresInMs }
+        : reply as Problem
+      this.#respond(operation, result, startedAt)
+    })
+  }
+
   // These operations are rare, so each can have a fiber.
   #startSessionless(operation: SessionlessOperation): void {
     const { budgetRead, caller, fork, locks, observer } = this.#options
@@ -189,7 +203,7 @@ export class ClientStream<Item> {
       this.#respond(operation, result, startedAt)
     }
     // Only a read of a lock can take long, and `close` interrupts it.
-    this.#inFlight.set(operation.id, () => {})
+    this.#inFlight.set(operation.id, Function.constVoid)
     const run = Effect.suspend(() => execute(locks, operation)).pipe(
       Effect.provideService(CurrentCaller, caller),
       Effect.match({ onFailure: settle, onSuccess: settle })
@@ -232,11 +246,6 @@ const withinLimits = (operation: StreamOperation, waitMillisMax: number): Stream
 
 const execute = (locks: Locks["Service"], operation: SessionlessOperation): Effect.Effect<StreamResult, Problem> => {
   switch (operation._tag) {
-    case "OpenSession": {
-      const { label, notices = false, ttlMs } = operation
-      const opened = locks.openSession(notices ? { label, ttlMs, notices } : { label, ttlMs })
-      return Effect.map(opened, (lease) => ({ _tag: "SessionOpened", ...lease }))
-    }
     case "Look":
       return Effect.flatMap(
         locks.get(operation.lock, "linearizable"),
