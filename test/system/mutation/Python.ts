@@ -16,7 +16,7 @@ const files = ["acquisition", "lock", "renewer", "session", "session_pool"].map(
 /** The fastest tests are first, because a run ends at its first failure. */
 const testFiles = [
   ["acquisition", "session", "renewer", "session_reuse", "ownership", "diagnosis", "lease", "lease_rules"],
-  ["driver", "failover", "streaming", "client", "async_client", "blocks", "cancellation"]
+  ["acquire_window", "driver", "failover", "streaming", "client", "async_client", "blocks", "cancellation"]
 ].flat().map((name) => `tests/test_${name}.py`)
 const publicTestFiles = ["client", "async_client", "blocks"].map((name) => `tests/public/test_${name}.py`)
 

@@ -4,6 +4,7 @@ A session has one lock at a time, and its acquires are numbered. A repeated acqu
 queue or gets the same grant, and the cluster rejects a duplicate that arrives after the release.
 """
 
+import asyncio
 import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -48,11 +49,25 @@ class Caller(NamedTuple):
     holding: Sequence[Session] = ()
     """The locks that the caller cannot release while it waits."""
     is_gone: Callable[[], bool] = lambda: False
+    loop: asyncio.AbstractEventLoop | None = None
+    """The event loop of an asynchronous caller."""
+
+
+def hold_back_limit(claim: Claim, caller: Caller) -> float:
+    """How long an acquire may be held back. A nested one would keep the outer locks and their sessions in use."""
+    return 0 if caller.holding else claim.wait or REQUEST_TIMEOUT - _WAIT_GRACE
 
 
 class Acquisition:
     def __init__(
-        self, dispatcher: Dispatcher, renewer: Renewer, pool: SessionPool, label: str, claim: Claim, caller: Caller
+        self,
+        dispatcher: Dispatcher,
+        renewer: Renewer,
+        pool: SessionPool,
+        label: str,
+        claim: Claim,
+        caller: Caller,
+        held_back: float,
     ) -> None:
         self._dispatcher = dispatcher
         self._renewer = renewer
@@ -65,7 +80,8 @@ class Acquisition:
         """Set when one of the locks that were acquired earlier is lost."""
         self._latest: Session | None = None
         """The session that may be in a lock's queue."""
-        self._wait_until = now() + claim.wait
+        self._called_at = now() - held_back
+        self._wait_until = self._called_at + claim.wait
 
     async def run(self) -> list[Session]:
         """Returns a session for each lock. After a failure or a cancellation, it holds none."""
@@ -93,7 +109,8 @@ class Acquisition:
         return self._held
 
     async def _acquire(self, name: str) -> Session:
-        deadline = max(now(), self._wait_until) + (_WAIT_GRACE if self._claim.wait else REQUEST_TIMEOUT)
+        start = now() if self._held else self._called_at
+        deadline = max(start, self._wait_until) + (_WAIT_GRACE if self._claim.wait else REQUEST_TIMEOUT)
         idle = self._pool.take(self._claim.ttl)
         while (session := await self._acquire_in_session(name, deadline, idle)) is None:
             idle = None

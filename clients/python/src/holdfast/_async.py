@@ -18,7 +18,7 @@ from ._host import lease_clock
 from ._latch import post
 from ._lock import BaseLock
 from ._override import OverrideCalls, is_genuine, uses_override
-from ._runtime import CANCEL_GRACE, Job, call_soon, is_loop_available, warn
+from ._runtime import CANCEL_GRACE, Admit, Job, call_soon, is_loop_available, warn
 from ._session import RELEASE_TIMEOUT, Session
 from ._types import Duration, Holder, LockEvent, LossReason, seconds
 
@@ -244,8 +244,9 @@ class AsyncClient(BaseClient):
             await job.done.wait_async()
 
     async def _acquire(self, names: list[str], options: LockOptions, is_gone: Callable[[], bool]) -> list[AsyncLock]:
-        wrap = functools.partial(AsyncLock, loop=asyncio.get_running_loop())
-        return await _run(self._acquisition(names, options, _worker(), is_gone, wrap), discard_all)
+        loop = asyncio.get_running_loop()
+        call = self._acquisition(names, options, _worker(), is_gone, functools.partial(AsyncLock, loop=loop), loop)
+        return await _run(call.run, discard_all, call.admit)
 
     async def _acquire_for(
         self, method: str, names: list[str], options: LockOptions, is_gone: Callable[[], bool]
@@ -322,10 +323,12 @@ async def _wait_for_release(locks: Sequence[BaseLock]) -> None:
 
 
 async def _run(
-    work: Callable[[], Coroutine[Any, Any, T]], discard: Callable[[T], Awaitable[object]] | None = None
+    work: Callable[[], Coroutine[Any, Any, T]],
+    discard: Callable[[T], Awaitable[object]] | None = None,
+    admit: Admit | None = None,
 ) -> T:
     """Runs `work` on the I/O loop. If the caller is cancelled, `discard` receives a late result."""
-    job = Job(work)
+    job = Job(work, admit)
     try:
         job.start()
         await job.done.wait_async()

@@ -1,13 +1,15 @@
 """The configuration of a client, which the blocking API and the asyncio API share."""
 
+import asyncio
 import getpass
 import math
 import os
 import socket
 import sys
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, Generic, TypeVar
 from urllib.parse import urlsplit
 
 from ._acquisition import Caller
@@ -21,13 +23,33 @@ from ._errors import ConfigError
 from ._host import lease_clock
 from ._http_transport import HttpTransport
 from ._lock import BaseLock
-from ._runtime import Job, log
+from ._runtime import Job, log, now
 from ._session import Session
 from ._stream_transport import StreamTransport
 from ._transport import Transport
 from ._types import Duration, seconds
 
 L = TypeVar("L", bound=BaseLock)
+
+
+@dataclass(slots=True)
+class AcquireCall(Generic[L]):
+    """The two steps of an acquire's `Job`. Both run on the I/O loop."""
+
+    engine: Engine
+    claim: Claim
+    caller: Caller
+    cluster: object
+    wrap: Callable[[Session, object], L]
+    submitted_at: float = 0
+
+    def admit(self, job: Job[Any]) -> None:
+        self.submitted_at = now()
+        self.engine.admit(job, self.claim, self.caller)
+
+    async def run(self) -> list[L]:
+        sessions = await self.engine.acquire(self.claim, self.caller, now() - self.submitted_at)
+        return [self.wrap(session, self.cluster) for session in sessions]
 
 
 class BaseClient:
@@ -105,7 +127,8 @@ class BaseClient:
         worker: object,
         is_gone: Callable[[], bool],
         wrap: Callable[[Session, object], L],
-    ) -> Callable[[], Coroutine[Any, Any, list[L]]]:
+        loop: asyncio.AbstractEventLoop | None = None,
+    ) -> AcquireCall[L]:
         """Validates an acquire, and returns its work for the I/O loop."""
         engine, claim = self._engine, Claim.parse(names, self._ttl, options)
         cluster = self._transport or frozenset(self._urls)
@@ -113,11 +136,7 @@ class BaseClient:
             holding = [lock._session for lock in options["holding"] if lock.held]
         else:  # A name and a token mean nothing in another cluster.
             holding = [lock._session for lock in enclosing_locks() if lock._cluster == cluster]
-
-        async def acquire() -> list[L]:
-            return [wrap(session, cluster) for session in await engine.acquire(claim, Caller(worker, holding, is_gone))]
-
-        return acquire
+        return AcquireCall(engine, claim, Caller(worker, holding, is_gone, loop), cluster, wrap)
 
     def _without_wait(self, options: LockOptions) -> LockOptions:
         if options.get("wait") and not self._has_ignored_wait:

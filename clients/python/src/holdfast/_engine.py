@@ -4,9 +4,10 @@ import math
 import os
 from collections.abc import Callable
 from functools import partial
-from typing import Generic, Protocol, TypeVar
+from typing import Any, Generic, Protocol, TypeVar
 
-from ._acquisition import Acquisition, Caller
+from ._acquire_window import AcquireWindow
+from ._acquisition import Acquisition, Caller, hold_back_limit
 from ._claim import Claim
 from ._dispatcher import REQUEST_TIMEOUT
 from ._driver import Driver
@@ -14,7 +15,7 @@ from ._errors import ClientClosed
 from ._lifetime import Lifetime
 from ._operation import Operation
 from ._renewer import Renewer
-from ._runtime import call_soon, now, unless
+from ._runtime import Job, call_soon, now, unless
 from ._session import Session
 from ._session_pool import SessionPool
 from ._types import Holder, LockEvent, LossReason
@@ -30,11 +31,17 @@ class Engine:
         self._dispatcher = driver.dispatcher
         self._lifetime = self._dispatcher.lifetime
         self._pool = SessionPool(self._dispatcher)
+        self._window = AcquireWindow(self._lifetime)
         self._renewer = driver.sessions = Renewer(self._dispatcher, self._pool)
         self._label = label
 
-    async def acquire(self, claim: Claim, caller: Caller) -> list[Session]:
-        acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, self._label, claim, caller)
+    def admit(self, job: Job[Any], claim: Claim, caller: Caller) -> None:
+        """Launches a job that calls `acquire`, as soon as the window has room."""
+        self._window.submit(job, next(iter(claim.names), ""), hold_back_limit(claim, caller), caller.loop)
+
+    async def acquire(self, claim: Claim, caller: Caller, held_back: float = 0) -> list[Session]:
+        """`held_back` is the time since `admit`, which counts toward the timeouts."""
+        acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, self._label, claim, caller, held_back)
         return await self._lifetime.while_open(acquisition.run)
 
     async def holders(self, name: str, timeout: float = REQUEST_TIMEOUT) -> list[Holder]:

@@ -47,11 +47,13 @@ class Latch(Generic[T]):
 
     async def wait_async(self, timeout: float | None = None) -> None:
         """Like `wait`, on the caller's event loop."""
-        loop, event = asyncio.get_running_loop(), asyncio.Event()
-        unsubscribe = self.subscribe(partial(post, loop, event.set))
-        timer = None if timeout is None else loop.call_later(timeout, event.set)
+        loop = asyncio.get_running_loop()
+        woken = loop.create_future()  # Smaller than an `Event`, and each pending call has one.
+        wake = partial(_resolve, woken)
+        unsubscribe = self.subscribe(partial(post, loop, wake))
+        timer = None if timeout is None else loop.call_later(timeout, wake)
         try:
-            await event.wait()
+            await woken
         finally:
             unsubscribe()
             if timer is not None:
@@ -60,6 +62,11 @@ class Latch(Generic[T]):
     def _notify(self, key: object) -> None:
         if (callback := self._subscribers.pop(key, None)) is not None:
             callback()
+
+
+def _resolve(future: asyncio.Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
 
 
 def post(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:

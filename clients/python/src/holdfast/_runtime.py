@@ -152,22 +152,28 @@ class Job(Generic[T]):
     """A coroutine that the application runs on the I/O loop. Its result is kept even if a cancellation comes too late.
 
     Creating a job has no effect, so the caller can put its cleanup in place before it calls `start`.
+    `admit` receives the started job on the I/O loop, and can delay its `launch`.
     """
 
-    def __init__(self, work: Callable[[], Coroutine[Any, Any, T]]) -> None:
+    def __init__(self, work: Callable[[], Coroutine[Any, Any, T]], admit: "Admit | None" = None) -> None:
         self.done: Latch[asyncio.Task[T]] = Latch()
         self._work = work
+        self._admit = admit or Job.launch
+        self._schedule: Callable[[Callable[[], None]], None] = operator.call
         self._task: asyncio.Task[T] | None = None
         self._is_cancelled = False
 
     def start(self, schedule: Callable[[Callable[[], None]], None] = operator.call) -> None:
         """When the coroutine has finished, `schedule` receives the function that sets `done`."""
+        self._schedule = schedule
+        call_soon(partial(self._admit, self))
 
-        def start() -> None:
+    def launch(self) -> asyncio.Task[T]:
+        """Returns the job's task, which the first call creates. It runs on the I/O loop."""
+        if self._task is None:
             self._task = spawn(self._work())
-            self._task.add_done_callback(lambda task: schedule(partial(self.done.set, task)))
-
-        call_soon(start)
+            self._task.add_done_callback(lambda task: self._schedule(partial(self.done.set, task)))
+        return self._task
 
     @property
     def has_failed(self) -> bool:
@@ -184,11 +190,10 @@ class Job(Generic[T]):
             finished.set(True)
 
         def cancel() -> None:
-            if self._task is None:
-                finished.set(True)
-            else:  # A second cancellation would interrupt the coroutine's cleanup.
-                self._is_cancelled = self._is_cancelled or self._task.cancel()
-                spawn(clean_up(self._task))
+            task = self.launch()  # A new task is cancelled before its coroutine runs.
+            # A second cancellation would interrupt the coroutine's cleanup.
+            self._is_cancelled = self._is_cancelled or task.cancel()
+            spawn(clean_up(task))
 
         call_soon(cancel)
         return finished
@@ -198,6 +203,9 @@ class Job(Generic[T]):
         if self.done.value.cancelled():
             raise Cancelled("the wait was cancelled")
         return self.done.value.result()
+
+
+Admit = Callable[[Job[Any]], object]
 
 
 def has_result(task: asyncio.Task[T]) -> bool:

@@ -183,8 +183,8 @@ class Client(BaseClient):
     def _acquire(
         self, names: list[str], cancel: threading.Event | None, options: LockOptions, is_gone: Callable[[], bool]
     ) -> list[Lock]:
-        work = self._acquisition(names, options, threading.current_thread(), is_gone, Lock)
-        return run_blocking(work, cancel, discard_all)
+        call = self._acquisition(names, options, threading.current_thread(), is_gone, Lock)
+        return run_blocking(call.run, cancel, discard_all, call.admit)
 
     def _acquire_for(
         self,

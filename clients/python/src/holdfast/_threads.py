@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from functools import cache, partial
 from typing import Any, TypeVar
 
-from ._runtime import CANCEL_GRACE, Job, call_soon, can_wait
+from ._runtime import CANCEL_GRACE, Admit, Job, call_soon, can_wait
 
 T = TypeVar("T")
 
@@ -25,11 +25,12 @@ def run_blocking(
     work: Callable[[], Coroutine[Any, Any, T]],
     cancel: threading.Event | None = None,
     discard: Callable[[T], Awaitable[object]] | None = None,
+    admit: Admit | None = None,
 ) -> T:
     """Runs `work` on the I/O loop and waits. If the caller is interrupted, `discard` receives a late result."""
     if not can_wait():
         raise RuntimeError("the client cannot wait here: in a finalizer, on a greenlet hub or at interpreter exit")
-    threads, caller, job = _threads_of(os.getpid()), object(), Job(work)
+    threads, caller, job = _threads_of(os.getpid()), object(), Job(work, admit)
     try:
         threads.blocked.add(caller)
         job.start(partial(threads.wake, caller))

@@ -1,0 +1,92 @@
+"""Flow control for a burst of acquires. They start in rounds, so that later ones reuse the sessions of earlier ones.
+
+A Python process runs out of CPU time before a node does. A round therefore ends when the I/O loop and the caller's
+event loop have run their pending callbacks, which deliver grants and start releases. It never waits for a node, so the
+window limits neither waiters nor holders, and an outage does not stall it.
+
+A held-back acquire has no task yet, because scanning thousands of suspended tasks keeps the garbage collector busy.
+The acquires of one lock count as one and start together. Otherwise, one that finds an idle session could overtake an
+earlier one that is still opening its own.
+"""
+
+import asyncio
+import math
+from collections import Counter, OrderedDict
+from functools import partial
+from typing import Any
+
+from ._latch import Latch, post
+from ._lifetime import Lifetime
+from ._runtime import Job
+
+_INITIAL_SIZE, _SHARED_SIZE = 16, 128
+_ROUND_TIMEOUT = 0.25
+"""The caller's event loop may be blocked or stopped."""
+
+_busy_windows: Counter[asyncio.AbstractEventLoop] = Counter()
+"""How many clients divide `_SHARED_SIZE` among them, by I/O loop. A forked child has its own loop."""
+
+
+class AcquireWindow:
+    def __init__(self, lifetime: Lifetime) -> None:
+        self._lifetime = lifetime
+        self._held_back: OrderedDict[str, dict[Job[Any], asyncio.TimerHandle | None]] = OrderedDict()
+        self._running: Counter[str] = Counter()
+        self._credit = _INITIAL_SIZE
+        """How many more acquires can start before the first round. It is restored after the last."""
+        self._caller_loop: asyncio.AbstractEventLoop | None = None
+
+    def submit(self, job: Job[Any], name: str, limit: float, caller_loop: asyncio.AbstractEventLoop | None) -> None:
+        """Launches the job that acquires the lock, after at most `limit` seconds."""
+        if name in self._running:
+            self._launch(job, name)
+        elif self._credit > 0:
+            self._launch(job, name)
+            self._credit -= 1
+            if self._credit == 0:
+                self._lifetime.spawn(self._run_rounds)
+        else:
+            loop = asyncio.get_running_loop()
+            timer = None if limit == math.inf else loop.call_later(limit, self._start_held_back, name)
+            self._held_back.setdefault(name, {})[job] = timer
+        if self._credit == 0:
+            self._caller_loop = caller_loop
+
+    async def _run_rounds(self) -> None:
+        loop = asyncio.get_running_loop()
+        _busy_windows[loop] += 1
+        try:
+            await self._end_of_round()
+            while self._held_back:
+                self._start_next(max(1, _SHARED_SIZE // _busy_windows[loop]))
+                await self._end_of_round()
+        finally:
+            _busy_windows[loop] -= 1
+            self._credit, self._caller_loop = _INITIAL_SIZE, None
+            self._start_next(len(self._held_back))  # In a closed client, they raise `ClientClosed`.
+
+    async def _end_of_round(self) -> None:
+        caught_up: Latch[bool] = Latch()
+        post(self._caller_loop or asyncio.get_running_loop(), partial(caught_up.set, True))
+        await caught_up.wait_async(_ROUND_TIMEOUT)
+
+    def _start_next(self, count: int) -> None:
+        target = len(self._running) + count  # Cancelled acquires do not count.
+        while self._held_back and len(self._running) < target:
+            self._start_held_back(next(iter(self._held_back)))
+
+    def _start_held_back(self, name: str) -> None:
+        for job, timer in self._held_back.pop(name, {}).items():
+            if timer is not None:
+                timer.cancel()
+            self._launch(job, name)
+
+    def _launch(self, job: Job[Any], name: str) -> None:
+        if not (task := job.launch()).done():
+            self._running[name] += 1
+            task.add_done_callback(partial(self._finished, name))
+
+    def _finished(self, name: str, _: object) -> None:
+        self._running[name] -= 1
+        if self._running[name] == 0:
+            del self._running[name]
