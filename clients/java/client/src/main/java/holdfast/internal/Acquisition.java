@@ -1,7 +1,10 @@
 package holdfast.internal;
 
 import holdfast.LockLostException.Reason;
+import holdfast.RejectedException;
 import holdfast.UnavailableException;
+import holdfast.internal.Scheduler.Timer;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -17,16 +20,20 @@ final class Acquisition {
     static final long REQUEST_TIMEOUT = 10_000;
     /** How long to wait for the response after the wait limit has passed. */
     private static final long WAIT_GRACE = 2_000;
+    /** An acquire with a shorter wait limit can be held back this long, so that it can still obtain a free lock. */
+    private static final long MIN_HELD_BACK = 500;
+
+    final Claim claim;
 
     private final Cluster cluster;
     private final Scheduler scheduler;
-    private final Claim claim;
     private final String label;
     private final long waitUntil;
     private final long deadline;
     private final CompletableFuture<DefaultLock> result = new CompletableFuture<>();
     private @Nullable CompletableFuture<Response> call;
     private @Nullable Session current;
+    private Timer heldBackLimit = Timer.NONE;
     private CompletableFuture<Boolean> sessionEnded = CompletableFuture.completedFuture(true);
 
     Acquisition(Cluster cluster, Claim claim, String label) {
@@ -47,8 +54,30 @@ final class Acquisition {
             if (error != null) {
                 abandonSession();
             }
+            heldBackLimit.cancel();
+            cluster.acquireWindow.leave(this);
         });
-        IdleSessions.Entry idle = cluster.idleSessions.take(claim.ttl());
+        if (!cluster.acquireWindow.enter(this) && claim.maxWait() < Millis.FOREVER) {
+            long limit = Math.max(MIN_HELD_BACK, deadline - WAIT_GRACE - scheduler.now());
+            heldBackLimit = scheduler.schedule(limit, this::onHeldBackLimit);
+        }
+        return result;
+    }
+
+    /** During an outage the acquire proceeds, so that it fails at its deadline with the error of that outage. */
+    private void onHeldBackLimit() {
+        if (cluster.acquireWindow.isOverloaded()) {
+            String detail = "The node is still queueing this client's earlier acquires. Nothing was sent.";
+            result.completeExceptionally(new RejectedException("overloaded", detail, "", List.of()));
+        } else {
+            cluster.acquireWindow.start(this);
+        }
+    }
+
+    /** Called once, when the acquire enters the window. */
+    void proceed(boolean mayReuseSession) {
+        heldBackLimit.cancel();
+        IdleSessions.Entry idle = mayReuseSession ? cluster.idleSessions.take(claim.ttl()) : null;
         if (idle == null) {
             open();
         } else {
@@ -58,7 +87,11 @@ final class Acquisition {
                 session.renew(Lane.RENEWAL);
             }
         }
-        return result;
+    }
+
+    /** Returns whether this is an acquire of the given lock that has no session yet. */
+    boolean isOpeningFor(String name) {
+        return current == null && claim.name().equals(name);
     }
 
     /** After a cancellation, completes when the cluster has freed the place in the queue or the grant. */
@@ -105,6 +138,7 @@ final class Acquisition {
             return claim.request(session.id, seq, now - startedAt, waitUntil - now);
         };
         var acquire = new Call(session, claim.maxWait() > 0 ? Lane.WAIT : Lane.REQUEST, request, deadline);
+        acquire.sendListener = () -> cluster.acquireWindow.onSent(this);
         if (!claim.holding().isEmpty() && waitUntil - startedAt > Claim.DEADLOCK_CHECK_AFTER) {
             var report = scheduler.schedule(Claim.DEADLOCK_CHECK_AFTER, () -> acquire.resendIfUnansweredFor(0));
             scheduler.when(acquire.result, (response, error) -> report.cancel());

@@ -33,6 +33,8 @@ final class Call {
     /** The session that the call renews, or in which it acquires. */
     @Nullable
     Session session;
+    /** Runs whenever an attempt is sent. */
+    Runnable sendListener = () -> {};
 
     private final Cluster cluster;
     private final Scheduler scheduler;
@@ -138,6 +140,7 @@ final class Call {
     void onSent(long now) {
         firstSentAt = Math.min(firstSentAt, now);
         cluster.dispatcher.onSent(this);
+        sendListener.run();
     }
 
     void onResponse(Attempt attempt, Request sent, Response response) {
@@ -211,6 +214,9 @@ final class Call {
 
     /** An account's limit applies at every node, so this delay is no reason to switch, and no switch ends it. */
     private void throttle(long delay) {
+        if (lane == Lane.OPEN) {
+            cluster.acquireWindow.onOpenRejected();
+        }
         if (overloaded != null && scheduler.now() + delay + maxBackoff() >= deadline) {
             expire(); // A retry might get no response, which would hide the cause.
         } else {

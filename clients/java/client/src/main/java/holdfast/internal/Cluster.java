@@ -22,6 +22,7 @@ final class Cluster {
     final Cleanups cleanups;
     final SurplusSessions surplusSessions;
     final IdleSessions idleSessions;
+    final AcquireWindow acquireWindow;
     /** The application's calls in progress. Any thread may use this set, which has no lock. */
     final Set<Operation<?>> operations = new ConcurrentSkipListSet<>(Comparator.comparingLong(each -> each.number));
 
@@ -38,6 +39,7 @@ final class Cluster {
         cleanups = new Cleanups(scheduler, this::disconnectIfDone);
         surplusSessions = new SurplusSessions(this);
         idleSessions = new IdleSessions(this);
+        acquireWindow = new AcquireWindow(this);
     }
 
     /** Starts a call on which no lease depends. */

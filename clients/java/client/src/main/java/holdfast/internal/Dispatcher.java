@@ -154,6 +154,10 @@ final class Dispatcher {
         int sessions = cluster.isClosed() ? 0 : cluster.renewer.size();
         int waits = window(Lane.WAIT).running.size();
         int requests = pending.size() - waits - hidden;
+        long pingedAt = cluster.acquireWindow.awaitsPongSince();
+        requests += pingedAt < Millis.FOREVER ? 1 : 0;
+        oldest = Math.max(oldest, now - pingedAt);
+        waits += pending.isEmpty() ? 0 : cluster.acquireWindow.extraWaits();
         int renewals = window(Lane.RENEWAL).running.size();
         long deadline = cluster.driver.active() == null ? timeToDeadline(now) : NEVER;
         var load = new Load(

@@ -73,6 +73,11 @@ final class Driver {
         return active instanceof StreamConnection stream ? stream : null;
     }
 
+    /** Returns whether the active connection is plain HTTP, or the transport has no streams. */
+    boolean usesHttp() {
+        return dialer == null || active instanceof HttpConnection;
+    }
+
     /** Returns the unfinished dials, and the connections with unanswered requests. */
     Stream<Connection> awaited() {
         return connections.values().stream().filter(each -> !each.isOpen() || each.hasRequests());
@@ -294,6 +299,7 @@ final class Driver {
             case SWITCH, MOVE -> {
                 hasLeftFreely |= type == Action.Type.MOVE && active == serving;
                 active = connection;
+                cluster.acquireWindow.onActivated();
                 if (connection instanceof StreamConnection) {
                     cluster.renewer.renewAll();
                 }

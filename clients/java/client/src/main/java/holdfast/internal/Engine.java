@@ -187,6 +187,7 @@ final class Engine {
      */
     private void recover(Throwable cause) {
         cluster.driver.stop();
+        cluster.acquireWindow.clear();
         cluster.dispatcher.failAll(internalError(cause));
         cluster.idleSessions.endAll();
         renewer.recover();

@@ -67,6 +67,7 @@ final class IdleSessions {
         if (accepts(entry.ttl)) {
             entries.addFirst(entry);
             sweepBy(entry.dueAt());
+            cluster.acquireWindow.advanceLater();
         } else {
             end(entry);
         }
@@ -79,12 +80,20 @@ final class IdleSessions {
         }
         for (var iterator = entries.iterator(); iterator.hasNext(); ) {
             Entry entry = iterator.next();
-            if (entry.ttl == ttl && scheduler.now() < entry.dueAt() && entry.stream == cluster.driver.stream()) {
+            if (isUsable(entry, ttl)) {
                 iterator.remove();
                 return entry;
             }
         }
         return null;
+    }
+
+    boolean has(long ttl) {
+        return entries.stream().anyMatch(entry -> isUsable(entry, ttl));
+    }
+
+    private boolean isUsable(Entry entry, long ttl) {
+        return entry.ttl == ttl && scheduler.now() < entry.dueAt() && entry.stream == cluster.driver.stream();
     }
 
     void onNotices(Set<String> ids) {

@@ -125,7 +125,7 @@ final class StreamConnection extends Connection {
     }
 
     /** The tasks that are already due run first, and their requests share the message. */
-    private void scheduleWrite() {
+    void scheduleWrite() {
         if (!isWriting) {
             isWriting = true;
             scheduler.execute(this::write);
@@ -137,17 +137,19 @@ final class StreamConnection extends Connection {
         while (!controls.isEmpty() && message.offer(controls.element())) {
             controls.remove();
         }
-        boolean hasRoom = fill(message, queuedRenewals) && fill(message, queuedRequests);
-        if (hasRoom && queuedReport != null && message.offer(queuedReport)) {
+        boolean hasCapacity = fill(message, queuedRenewals) && fill(message, queuedRequests);
+        if (hasCapacity && queuedReport != null && message.offer(queuedReport)) {
             queuedReport = null;
         }
-        if (hasRoom && !areWaitsPaused && !fill(message, queuedWaits)) {
+        if (hasCapacity && !areWaitsPaused && !fill(message, queuedWaits)) {
             // The rest waits until the node has read this message. No renewal could overtake it in the socket's buffer.
             areWaitsPaused = true;
             message.add("ping", "{}", reply -> {
                 areWaitsPaused = false;
                 scheduleWrite();
             });
+        } else if (this == cluster.driver.stream() && cluster.acquireWindow.needsPing()) {
+            message.add("ping", "{}", cluster.acquireWindow.onPing());
         }
         isWriting = message.count > 0 && !isClosed;
         if (isWriting) {
@@ -295,7 +297,7 @@ final class StreamConnection extends Connection {
         });
     }
 
-    /** A message under construction. It accepts any first request, and always has room for a ping. */
+    /** A message under construction. It accepts any first request, and always has capacity for a ping. */
     private final class Message {
         final StringJoiner items = new StringJoiner(",", "[", "]");
         int count;
@@ -308,8 +310,9 @@ final class StreamConnection extends Connection {
 
         boolean offer(String op, String fields, Consumer<Json> onReply) {
             int bytes = fields.getBytes(UTF_8).length;
-            long room = Math.min(BATCH_BYTES, limits.number("messageBytes")) - items.length() - extraBytes - OVERHEAD;
-            if (count > 0 && (bytes > room || count + 1 >= limits.number("messageRequests"))) {
+            long capacity =
+                    Math.min(BATCH_BYTES, limits.number("messageBytes")) - items.length() - extraBytes - OVERHEAD;
+            if (count > 0 && (bytes > capacity || count + 1 >= limits.number("messageRequests"))) {
                 return false;
             }
             extraBytes += bytes - fields.length();

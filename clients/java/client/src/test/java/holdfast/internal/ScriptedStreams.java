@@ -50,6 +50,8 @@ final class ScriptedStreams implements Transport, Dialer {
     String leader = "a";
     String sessionLimit = "null";
     String newKey = "";
+    /** The queue length in the responses to pings. They omit 0, like nodes before 0.7.0. */
+    int queued;
 
     private final Simulation sim;
     private @Nullable Transport backend;
@@ -160,6 +162,7 @@ final class ScriptedStreams implements Transport, Dialer {
             case "release" -> reply.with("released", true);
             case "get" -> reply.with("holders", List.of());
             case "renew" -> reply;
+            case "ping" -> queued > 0 ? success("").with("queued", queued) : success("");
             default -> new Json().with("status", 204);
         };
     }

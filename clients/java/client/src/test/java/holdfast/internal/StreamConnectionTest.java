@@ -71,12 +71,16 @@ class StreamConnectionTest {
     @Test
     void renewalOvertakesTheAcquiresThatTheNodeHasNotRead() {
         sim.hold(client, "x");
-        nodes.withheld.add("ping");
         startWaiters(client, 1_000);
-        nodes.dials.get(0).pushNotice("s1");
+        nodes.withheld.add("ping");
+        nodes.received.clear();
+        nodes.dials.get(0).close(); // The acquire window does not limit resent waits.
+        sim.advance(0);
+        nodes.received.removeAll(nodes.received("renew"));
+        nodes.dials.get(1).pushNotice("s1");
         sim.advance(0);
         assertThat(nodes.received("renew")).hasSize(1);
-        assertThat(nodes.received("acquire")).hasSizeLessThanOrEqualTo(ScriptedStreams.MESSAGE_REQUESTS);
+        assertThat(nodes.received("acquire")).hasSizeBetween(1, ScriptedStreams.MESSAGE_REQUESTS);
     }
 
     @Test
