@@ -36,7 +36,7 @@ class Engine:
         self._label = label
 
     def admit(self, job: Job[Any], claim: Claim, caller: Caller) -> None:
-        """Launches a job that calls `acquire`, as soon as the window has room."""
+        """Launches a job that calls `acquire`, as soon as the window has capacity."""
         self._window.submit(job, next(iter(claim.names), ""), hold_back_limit(claim, caller), caller.loop)
 
     async def acquire(self, claim: Claim, caller: Caller, held_back: float = 0) -> list[Session]:
