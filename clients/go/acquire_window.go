@@ -8,14 +8,17 @@ import (
 )
 
 const (
-	windowMin, windowInitial, windowMax = 8, 16, 4096
+	windowMin, windowInitial, windowMax = 2, 4, 4096
 
 	congestionBacklog, manyWaits = 2500, 64
 
 	heldBackMin = 500 * time.Millisecond // As in a node's queue, so that a short wait can obtain a free lock.
 	lateMax     = 2 * time.Second        // How long before its deadline an acquire can be late.
-	slowPing    = 300 * time.Millisecond // At the minimum size. The pings of many clients would add to the load.
-	resetAfter  = time.Second            // How long after the last ping a window without a backlog is reset.
+	resetAfter  = time.Second            // How long a window without a backlog keeps a size that it does not use.
+	reportTTL   = 2 * time.Second        // How long the response of a congested node extends the timeout.
+
+	// Pings back off while a node reports a queue, because those of many clients would add to its load.
+	pingDelayMin, pingDelayMax = 50 * time.Millisecond, 800 * time.Millisecond
 )
 
 // An acquireWindow is the flow control for new acquires, as docs/internals/connection-manager.md specifies. An acquire
@@ -34,10 +37,10 @@ type acquireWindow struct {
 	heldBack, late list.List
 
 	pending     *attempt      // The unanswered ping, or nil.
-	hasQueue    bool          // Whether the latest response reported a queue.
+	pingDelay   time.Duration // Zero unless the latest response reported a queue.
 	isCongested bool          // Whether any has done so since the last reset.
 	isRefused   bool          // Whether the node has rejected a request because of its load since the last reset.
-	pingedAt    time.Duration // A reading of driver.uptime.
+	nextPingAt  time.Duration // A reading of driver.uptime.
 	respondedAt time.Duration // Likewise.
 	resetAt     time.Duration // On the lease clock.
 }
@@ -86,9 +89,12 @@ func (w *acquireWindow) enter(ctx context.Context, t *ticket, limit time.Duratio
 func (w *acquireWindow) add(ctx context.Context, t *ticket, limit time.Duration) {
 	now := w.driver.now()
 	if !w.isHoldingBack() && now >= w.resetAt {
-		w.size, w.hasQueue, w.isCongested, w.isRefused, w.resetAt = windowInitial, false, false, false, forever
+		w.reset()
 	}
-	if w.hasRoom() || (w.mayReuse() && !w.isHoldingBack() && !w.driver.idle.isEmpty()) {
+	if !w.isCongested && 2*w.started() >= w.size {
+		w.resetAt = now + resetAfter
+	}
+	if w.hasCapacity() || (w.mayReuse() && !w.isHoldingBack() && !w.driver.idle.isEmpty()) {
 		t.moveTo(&w.unsent)
 		return
 	}
@@ -98,6 +104,13 @@ func (w *acquireWindow) add(ctx context.Context, t *ticket, limit time.Duration)
 	t.lateAt, t.started = now+limit-earliest(limit/2, lateMax), make(chan struct{})
 	t.moveTo(&w.heldBack)
 	w.advance()
+}
+
+func (w *acquireWindow) reset() {
+	w.size, w.pingDelay, w.isCongested, w.isRefused, w.resetAt = windowInitial, 0, false, false, forever
+	for w.sent.Len() > 0 { // Old waiters must not make a single acquire wait for a ping.
+		firstTicket(&w.sent).moveTo(nil)
+	}
 }
 
 // expire returns the error of a held-back acquire whose context or wait has ended, or nil if it proceeds after all.
@@ -144,7 +157,7 @@ func (w *acquireWindow) recordOpens(inFlight int) {
 // recordOverload handles a 429 for an open or acquire. Only its detail distinguishes a node's load from other limits.
 func (w *acquireWindow) recordOverload(resp *response) {
 	if strings.HasPrefix(resp.Detail, "There is more to do") {
-		w.size, w.hasQueue, w.isCongested, w.isRefused = windowMin, true, true, true
+		w.size, w.pingDelay, w.isCongested, w.isRefused = windowMin, pingDelayMax, true, true
 		w.respondedAt, w.resetAt = w.driver.uptime(), w.driver.now()+resetAfter
 	}
 }
@@ -155,7 +168,8 @@ func (w *acquireWindow) setEnabled(isEnabled bool) {
 	w.advance()
 }
 
-func (w *acquireWindow) hasRoom() bool       { return !w.isEnabled || w.unsent.Len()+w.sent.Len() < w.size }
+func (w *acquireWindow) started() int        { return w.unsent.Len() + w.sent.Len() }
+func (w *acquireWindow) hasCapacity() bool   { return !w.isEnabled || w.started() < w.size }
 func (w *acquireWindow) isHoldingBack() bool { return w.heldBack.Len()+w.late.Len() > 0 }
 
 // backlog is added to the waits of a tick, each of which extends the manager's timeout by a millisecond. A node that
@@ -165,7 +179,7 @@ func (w *acquireWindow) backlog() int {
 	if waits := len(w.driver.waits); waits >= manyWaits {
 		count += 4 * waits // Moving a wait also costs a renewal, and an error for its old attempt.
 	}
-	if w.isCongested && w.driver.uptime()-w.respondedAt < resetAfter && w.driver.pending() > 0 {
+	if w.isCongested && w.driver.uptime()-w.respondedAt < reportTTL && w.driver.pending() > 0 {
 		return count + congestionBacklog
 	}
 	return count
@@ -173,10 +187,10 @@ func (w *acquireWindow) backlog() int {
 
 // advance starts the acquires that fit. If others remain, it pings at once, unless the node has reported a queue.
 func (w *acquireWindow) advance() {
-	for w.isHoldingBack() && w.hasRoom() {
+	for w.isHoldingBack() && w.hasCapacity() {
 		w.startNext()
 	}
-	if !w.hasQueue && w.sent.Len() > 0 {
+	if w.pingDelay == 0 && w.sent.Len() > 0 {
 		w.ping()
 	} else if d := w.driver; w.isHoldingBack() {
 		d.tickWithin(d.manager.RequestTickMillis())
@@ -214,10 +228,7 @@ func (w *acquireWindow) next() *ticket {
 // ping requests the length of the node's queue, if acquires are held back. It follows the acquires that a switch resends.
 func (w *acquireWindow) ping() {
 	s := w.driver.activeStream.Load()
-	if s == nil || w.pending != nil || !w.isHoldingBack() {
-		return
-	}
-	if w.hasQueue && w.size == windowMin && w.driver.uptime()-w.pingedAt < slowPing {
+	if s == nil || w.pending != nil || !w.isHoldingBack() || w.driver.uptime() < w.nextPingAt {
 		return
 	}
 	ping := &attempt{request: request{method: opPing}, conn: s.connection}
@@ -226,22 +237,19 @@ func (w *acquireWindow) ping() {
 			w.confirm(ping.id, resp.Queued)
 		}
 	}
-	w.pending, w.pingedAt = ping, w.driver.uptime()
+	w.pending = ping
 	s.acquires.push(ping)
 	s.flush()
 }
 
 func (w *acquireWindow) confirm(pingID int64, queued int) {
-	w.pending, w.hasQueue, w.resetAt = nil, queued > 0, w.driver.now()+resetAfter
-	w.respondedAt = w.driver.uptime()
-	if w.hasQueue {
-		w.isCongested = true
-		w.size = clamp(w.size-(clamp(queued, 0, w.size)+1)/2, windowMin, windowMax)
-	} else if w.isCongested {
-		w.size = clamp(w.size+windowMin, windowMin, windowMax)
-	} else if w.size < streamOpensMax || 2*w.unsent.Len() <= w.size { // More opens would only wait in the stream.
-		w.size = clamp(2*w.size, windowMin, windowMax)
+	w.pending, w.respondedAt, w.resetAt = nil, w.driver.uptime(), w.driver.now()+resetAfter
+	if queued > 0 {
+		w.isCongested, w.pingDelay = true, earliest(latest(2*w.pingDelay, pingDelayMin), pingDelayMax)
+	} else {
+		w.pingDelay = 0
 	}
+	w.size, w.nextPingAt = clamp(w.nextSize(queued), windowMin, windowMax), w.respondedAt+w.pingDelay
 	admitted := -queued
 	for e := w.sent.Front(); e != nil && e.Value.(*ticket).attemptID < pingID; e = e.Next() {
 		admitted++
@@ -250,6 +258,19 @@ func (w *acquireWindow) confirm(pingID int64, queued int) {
 		firstTicket(&w.sent).moveTo(nil)
 	}
 	w.advance()
+}
+
+func (w *acquireWindow) nextSize(queued int) int {
+	switch {
+	case queued > 0:
+		return w.size - (clamp(queued, 0, w.size)+1)/2
+	case w.isCongested:
+		return w.size + clamp(w.size/8, windowMin, windowMax)
+	case w.size < streamOpensMax || 2*w.unsent.Len() <= w.size:
+		return 2 * w.size
+	default: // More opens would only wait in the stream.
+		return w.size
+	}
 }
 
 func clamp(value, least, most int) int {

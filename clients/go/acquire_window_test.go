@@ -128,6 +128,37 @@ func TestOpenThatAnOverloadedNodeRejectsShrinksTheWindow(t *testing.T) {
 	c.until("the window shrinks", func(w *acquireWindow) bool { return w.size == windowMin && w.isCongested })
 }
 
+func TestPingsBackOffUntilTheQueueIsEmpty(t *testing.T) {
+	c := newCongestion(t)
+	var delays []time.Duration
+	c.cluster.driver.locked(func() {
+		w := &c.cluster.driver.window
+		for _, queued := range []int{1, 1, 1, 1, 1, 1, 0, 1} {
+			w.confirm(0, queued)
+			delays = append(delays, w.nextPingAt-w.respondedAt)
+		}
+	})
+	wantEqual(t, "delays", fmt.Sprint(delays), "[50ms 100ms 200ms 400ms 800ms 800ms 0s 50ms]")
+}
+
+func TestWindowKeepsItsSizeWhileHalfFullAndThenDropsOldWaiters(t *testing.T) {
+	var now time.Duration
+	d := &driver{cluster: &cluster{now: func() time.Duration { return now }}}
+	w := &acquireWindow{driver: d, isEnabled: true, size: 16, resetAt: resetAfter}
+	for i := 0; i < 12; i++ {
+		if i >= 8 {
+			now += resetAfter / 2
+		}
+		waiter := &ticket{}
+		w.add(background, waiter, forever)
+		waiter.moveTo(&w.sent)
+	}
+	wantEqual(t, "size in use", w.size, 16)
+	now += resetAfter
+	w.add(background, &ticket{}, forever)
+	wantEqual(t, "size and acquires after a pause", fmt.Sprint(w.size, w.started()), fmt.Sprint(windowInitial, 1))
+}
+
 func TestLateAcquiresStartLastOnlyUnderOverload(t *testing.T) {
 	d := &driver{cluster: &cluster{now: func() time.Duration { return 5 }}}
 	for isCongested, want := range map[bool]string{false: "[1ns 9ns 2ns 8ns]", true: "[9ns 8ns 1ns 2ns]"} {

@@ -23,9 +23,15 @@ export interface NewAcquire {
   readonly timedOut: (problem: Problem | null) => void
 }
 
-export const windowSize = { min: 8, initial: 256, max: 4_096 }
+export const windowSize = { min: 8, initial: 32, max: 4_096 }
 
 const congestionBacklog = 2_500
+
+/** How long the response of a congested node extends the timeout. */
+const reportTtlMillis = 2_000
+
+/** Pings back off while a node reports a queue, because those of many clients would add to its load. */
+const pingDelayMillis = { min: 50, max: 800 }
 
 const heldBackMax = 1_000_000
 
@@ -35,7 +41,7 @@ const heldBackMillisMin = 500
 /** An acquire is late in the second half of its time, but at most this long before its deadline. */
 const lateMillisMax = 2_000
 
-/** If nothing is held back this long after the response to the last ping, the window is reset. */
+/** How long a window without a backlog keeps a size that it does not use. */
 const resetMillis = 1_000
 
 /** The position of an acquire in the window or before it. */
@@ -68,8 +74,10 @@ export class AcquireWindow {
   #isEnabled = false
   #isAdvancing = false
   #ping: Call | null = null
-  /** Whether the latest response reported a queue, and whether any has done so since the last reset. */
-  #hasQueue = false
+  #respondedAt = 0
+  /** Zero unless the latest response reported a queue. */
+  #pingDelay = 0
+  /** Whether any response has reported a queue since the last reset. */
   #isCongested = false
 
   constructor(dispatcher: Dispatcher) {
@@ -90,8 +98,8 @@ export class AcquireWindow {
    * reporting a queue is working, and a switch would only add duplicates to its load.
    */
   get backlog(): number {
-    const isReported = this.#isCongested && !this.#dispatcher.isIdle && this.#dispatcher.now < this.#resetAt
-    return isReported ? congestionBacklog : 0
+    const isReported = this.#isCongested && this.#dispatcher.now < this.#respondedAt + reportTtlMillis
+    return isReported && !this.#dispatcher.isIdle ? congestionBacklog : 0
   }
 
   /** A disabled window lets all acquires proceed. */
@@ -110,6 +118,7 @@ export class AcquireWindow {
     if (!this.#isEnabled) return acquire.proceed()
     if (this.#heldBackCount === 0) {
       if (acquire.startedAt >= this.#resetAt) this.#reset()
+      if (!this.#isCongested && 2 * this.#startedCount >= this.#size) this.#resetAt = acquire.startedAt + resetMillis
       if (this.#startedCount < this.#size) return this.#start(ticket)
     }
     if (acquire.hasClaim) return acquire.proceed()
@@ -121,9 +130,9 @@ export class AcquireWindow {
   }
 
   leave(ticket: Ticket): void {
-    const makesRoom = ticket.list === this.#started
+    const wasStarted = ticket.list === this.#started
     this.#remove(ticket)
-    if (makesRoom) this.advance()
+    if (wasStarted) this.advance()
   }
 
   /** Starts the acquires that fit. If others remain, pings at once, unless the node has reported a queue. */
@@ -132,7 +141,7 @@ export class AcquireWindow {
     this.#isAdvancing = true
     while (this.#heldBackCount > 0 && (this.#startedCount < this.#size || !this.#isEnabled)) this.#start(this.#next())
     this.#isAdvancing = false
-    if (this.#hasQueue || !this.#needsPing) return
+    if (this.#pingDelay > 0 || !this.#needsPing) return
     const sent = this.#sent()
     if (sent.length > 0) this.#sendPing(sent)
   }
@@ -150,7 +159,7 @@ export class AcquireWindow {
       else if (this.#isCongested) ticket.acquire.timedOut(error ??= overloaded())
       else this.#start(ticket)
     }
-    if (this.#needsPing) this.#sendPing(this.#sent())
+    if (this.#needsPing && now >= this.#respondedAt + this.#pingDelay) this.#sendPing(this.#sent())
   }
 
   get #needsPing(): boolean {
@@ -159,7 +168,8 @@ export class AcquireWindow {
 
   #reset(): void {
     this.#size = windowSize.initial
-    this.#hasQueue = this.#isCongested = false
+    this.#pingDelay = 0
+    this.#isCongested = false
     this.#resetAt = Infinity
   }
 
@@ -212,13 +222,15 @@ export class AcquireWindow {
   #confirm(sent: ReadonlyArray<Ticket>, queued: number): void {
     const { now, options } = this.#dispatcher
     this.#ping = null
-    this.#hasQueue = queued > 0
+    this.#respondedAt = now
+    this.#pingDelay = queued > 0 ? Math.min(pingDelayMillis.max, 2 * this.#pingDelay || pingDelayMillis.min) : 0
     this.#resetAt = now + resetMillis
     if (queued > 0) {
       this.#isCongested = true
       this.#size = Math.max(windowSize.min, this.#size - Math.ceil(Math.min(queued, this.#size) / 2))
     } else if (sent.length > 0) {
-      this.#size = Math.min(windowSize.max, this.#size + (this.#isCongested ? windowSize.min : this.#size))
+      const step = this.#isCongested ? Math.max(windowSize.min, Math.floor(this.#size / 8)) : this.#size
+      this.#size = Math.min(windowSize.max, this.#size + step)
     }
     const unfinished = sent.filter(({ list }) => list !== null)
     for (let index = 0; index < unfinished.length - queued; index++) this.#remove(unfinished[index]!)

@@ -17,6 +17,8 @@ const problems = {
 /** Lets the fibers run while the clock stands still. */
 const settle = Effect.replicateEffect(Effect.yieldNow, 200, { discard: true })
 
+const nextPing = Effect.andThen(pass(900), settle)
+
 const namesOf = (count: number) => Array.from({ length: count }, (_, index) => `lock${index}`)
 
 /** The node responds to an acquire only in `respond`. If it is congested, it reports the others as queued. */
@@ -67,17 +69,17 @@ it.effect("if the node reports no queue, all waits are sent in order while the c
     assert.deepStrictEqual(sent, namesOf(1_000))
   }))
 
-it.effect("while the node reports a queue, the window shrinks and the client pings once per tick", () =>
+it.effect("while the node reports a queue, the window shrinks and the pings back off", () =>
   Effect.gen(function*() {
     const { respond, sent, start, state } = yield* setup(true)
     yield* start(namesOf(1_000))
-    yield* pass(500)
+    yield* pass(3_000)
     assert.lengthOf(sent, initial)
-    assert.isAtMost(state.pings, 11)
+    assert.isAtMost(state.pings, 8)
     yield* respond(initial)
     assert.deepStrictEqual(sent, namesOf(initial + min))
     state.isCongested = false
-    yield* Effect.andThen(pass(50), settle)
+    yield* nextPing
     assert.deepStrictEqual(sent, namesOf(1_000))
   }))
 
@@ -88,10 +90,24 @@ it.effect("after a reported queue has emptied, the window grows in steps instead
     yield* pass(500)
     state.isCongested = false
     nodes.peer.messages.length = 0
-    yield* Effect.andThen(pass(50), settle)
+    yield* nextPing
     const counts = nodes.peer.messages.map((message) => message.filter(({ op }) => op === "acquire").length)
     assert.deepStrictEqual(counts.filter(Boolean), [2 * min, 3 * min, 4 * min])
   }))
+
+it.effect.each([[600, false], [1_000, true]] as const)(
+  "equal bursts are %i ms apart; the window has to grow again: %s",
+  ([intervalMillis, growsAgain]) =>
+    Effect.gen(function*() {
+      const { respond, start, state } = yield* setup(false)
+      for (const round of "abc") {
+        state.pings = 0
+        yield* start(namesOf(2 * initial).map((name) => round + name))
+        yield* Effect.andThen(respond(2 * initial), pass(intervalMillis))
+      }
+      assert.strictEqual(state.pings > 0, growsAgain)
+    })
+)
 
 it.effect("a ping does not confirm the acquires that wait for their session", () =>
   Effect.gen(function*() {
@@ -114,7 +130,7 @@ it.effect("after a switch, only the window is resent, and the backlog then drain
     yield* pass(1_000)
     assert.deepStrictEqual(sent, namesOf(initial))
     state.isCongested = false
-    yield* Effect.andThen(pass(50), settle)
+    yield* nextPing
     assert.deepStrictEqual(sent, namesOf(1_000))
   }))
 

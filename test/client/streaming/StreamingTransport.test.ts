@@ -137,7 +137,8 @@ describe("Messages of the streaming API", () => {
     Effect.gen(function*() {
       const { client, nodes, sent } = yield* start()
       yield* Effect.replicateEffect(fork(client.acquire("busy")), 3_000)
-      yield* pass(100)
+      yield* pass(300)
+      assert.isAtLeast(sent("acquire").length, 3_000)
       nodes.peer.close()
       yield* pass(200)
       assert.deepStrictEqual(nodes.peer.messages[0]!.slice(0, 3).map(({ op }) => op), ["renew", "renew", "acquire"])

@@ -238,7 +238,7 @@ final class AcquireWindow {
             isCongested = true;
             size = Math.max(MIN_SIZE, size - (Math.min(queued, size) + 1) / 2);
         } else if (2 * unsent.size() <= size || size < STREAM_OPENS_MAX) { // More opens would only wait in their lane.
-            size = Math.min(MAX_SIZE, size + (isCongested ? MIN_SIZE : size));
+            size = Math.min(MAX_SIZE, size + (isCongested ? Math.max(MIN_SIZE, size / 8) : size));
         }
     }
 }
