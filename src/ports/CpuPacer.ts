@@ -23,14 +23,17 @@ type Waiters = Array<() => void>
 
 /** Work that waits for a time slice resumes in FIFO order, except that bulk work yields to other work. */
 export class Pacer {
-  static readonly make = Effect.zipWith(
-    FairScheduler.make,
-    Clock.Clock,
-    (takeTurn, clock) => new Pacer(takeTurn, () => monotonicMillis(clock))
-  )
+  /** `scale` multiplies the length of a time slice. */
+  static readonly make = (scale = 1) =>
+    Effect.zipWith(
+      FairScheduler.make,
+      Clock.Clock,
+      (takeTurn, clock) => new Pacer(takeTurn, () => monotonicMillis(clock), scale)
+    )
 
   readonly #takeTurn: FairScheduler.TakeTurn
   readonly #now: (() => number) | undefined
+  readonly #scale: number
   readonly #waiting: Waiters = []
   readonly #waitingBulk: Waiters = []
   #slice = 0
@@ -39,9 +42,10 @@ export class Pacer {
   #endsAtMillis = Infinity
   #isScheduled = false
 
-  constructor(takeTurn: FairScheduler.TakeTurn, now?: () => number) {
+  constructor(takeTurn: FairScheduler.TakeTurn, now?: () => number, scale = 1) {
     this.#takeTurn = takeTurn
     this.#now = now
+    this.#scale = scale
   }
 
   /** The number of the current time slice. */
@@ -71,11 +75,11 @@ export class Pacer {
   }
 
   charge(steps: number): void {
-    this.#spent += steps
+    this.#spent += steps / this.#scale
     if (this.#now === undefined || this.#spent < this.#spentAtClockRead + stepsPerClockRead) return
     const now = this.#now()
     this.#spentAtClockRead = this.#spent
-    this.#endsAtMillis = Math.min(this.#endsAtMillis, now + sliceMillis)
+    this.#endsAtMillis = Math.min(this.#endsAtMillis, now + sliceMillis * this.#scale)
     if (now >= this.#endsAtMillis) this.#spent += sliceSteps
   }
 

@@ -57,7 +57,7 @@ const makeShared = Effect.gen(function*() {
     commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
     scripts: new ScriptCache(),
     failover: new Failover(yield* LocalNode),
-    pacer: yield* Pacer.make,
+    pacer: yield* Pacer.make(),
     memory: new ClientMemory(clientBytesMax, "largest"),
     batched: new Budget(batchedCommandsMax),
     flush: (yield* DevControl) === null ? null : yield* makeFlush,

@@ -90,7 +90,7 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
       dropsAbandoned: true,
       detectionMillisMax: handshakeMillisMax
     }),
-    pacer: yield* Pacer.make,
+    pacer: yield* Pacer.make(),
     disconnects: yield* Queue.make<number>(),
     nextId: 0
   }

@@ -86,7 +86,7 @@ const makeShared = Effect.gen(function*() {
     // Built on first use, so that a node without streaming clients does not keep the Schemas.
     decoder: yield* Effect.cached(Effect.sync(() => messageDecoder(limits))),
     idle: yield* IdleMonitor.make,
-    pacer: yield* Pacer.make,
+    pacer: yield* Pacer.make(),
     fork: yield* FiberSet.makeRuntime()
   }
 })
