@@ -116,6 +116,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   /** Whether the session exists in this node's applied state. */
   readonly hasSession: (session: SessionHash) => boolean
   readonly revocationOf: LockStore["Service"]["revocationOf"]
+  readonly hasClaim: LockStore["Service"]["hasClaim"]
   /** The approximate number of records in the result of a query, according to this node's applied state. */
   readonly readSize: (query: LockQuery) => number
   /** Whether a range of etcd keys is cheap to scan in this node's applied state. */
@@ -238,6 +239,7 @@ const makeOperations = (
     place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
     hasSession: (session) => lockStore.hasSession(session),
     revocationOf: lockStore.revocationOf,
+    hasClaim: lockStore.hasClaim,
     readSize: lockStore.readSize,
     isSmallRange: lockStore.isSmallRange,
     heldBackMillis: () =>

@@ -84,6 +84,7 @@ const readsOf = (table: LockTable, now: () => number) =>
     readSize: () => 0,
     isSmallRange: table.isSmallRange,
     revocationOf: table.revocationOf,
+    hasClaim: table.hasClaim,
     hasSession: (session) => table.hasSession(session),
     heldBackMillis: () => table.heldBackMillis,
     lockSummaries: (after) => table.summaries(after, now())

@@ -1,6 +1,6 @@
 /**
  * Admission control for the requests of all ports (`docs/internals/load.md`). A request starts at once while the
- * `Window` has room, and otherwise waits in the `Backlog`, where it costs the cluster nothing.
+ * `Window` has capacity, and otherwise waits in the `Backlog`, where it costs the cluster nothing.
  *
  * A queued request has never been sent, so rejecting or dropping it has no effect. That says nothing about other
  * attempts of the same operation, so a wait that ends in the queue gets `overloaded`, and never a timeout.
@@ -96,7 +96,7 @@ export class AdmissionControl implements Progress {
   }
 
   /** A batcher must not hold requests back in a full window, which would block the request that flushes it. */
-  readonly isFull = (): boolean => !this.#window.hasRoom
+  readonly isFull = (): boolean => !this.#window.hasCapacity
 
   /** Whether a request that had arrived by the given time is still queued. */
   hasQueuedFrom(millis: number): boolean {
@@ -113,7 +113,7 @@ export class AdmissionControl implements Progress {
       this.#fail({ flow, pending }, "overloaded")
       return false
     }
-    if (this.#backlog.size === 0 && this.#window.hasRoom) return true
+    if (this.#backlog.size === 0 && this.#window.hasCapacity) return true
     const priority = this.#priorityOf(pending, flow)
     if (priority === null) return true
     const sessionDeadline = this.#sessionDeadlineOf(pending, priority)
@@ -142,9 +142,9 @@ export class AdmissionControl implements Progress {
     this.#wake()
   }
 
-  /** Passes queued requests to `start` whenever the window has room, and rejects those that have waited too long. */
+  /** Passes queued requests to `start` while the window has capacity, and rejects those that have waited too long. */
   run(start: (pending: Pending) => void): Effect.Effect<never> {
-    // Yielding first lets the main loop finish the turn that has made room.
+    // Yielding first lets the main loop finish the turn that has freed capacity.
     const admit = this.#mayAdmit.whenOpen(Effect.map(Effect.yieldNow, () => this.#admitBatch(start)))
     const pause = Effect.sleep(sweepMillis)
     const expire = this.#needsSweep.whenOpen(Effect.suspend(() => this.#expireBatch() ? Effect.void : pause))
@@ -178,7 +178,7 @@ export class AdmissionControl implements Progress {
   }
 
   get #canAdmit(): boolean {
-    return this.#backlog.size > 0 && this.#window.hasRoom
+    return this.#backlog.size > 0 && this.#window.hasCapacity
   }
 
   #wake(): void {

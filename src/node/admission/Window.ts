@@ -2,7 +2,7 @@
  * Limits the requests that a node has in progress, so that an admitted request waits behind few others. A request is
  * in progress until it has a reply or has joined a lock's queue.
  *
- * By Little's law, the cluster is busy with throughput × latency requests. The window has room for twice as many at the
+ * By Little's law, the cluster is busy with throughput × latency requests. The window admits twice as many at the
  * *base* latency, which the disks and the network cause, plus some slack. It thus grows on a fast machine and with
  * slow commits, but not with the delay that a backlog causes. One request at a time is timed.
  */
@@ -41,7 +41,7 @@ interface Dependencies {
   readonly size: WindowSize
   readonly now: () => number
   readonly replicatedTime: () => number
-  /** Whether requests are waiting for room. */
+  /** Whether requests are waiting for admission. */
   readonly hasBacklog: () => boolean
 }
 
@@ -73,12 +73,12 @@ export class Window {
     return this.#inProgress
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#inProgress < this.#limit
   }
 
   enter(pending: Pending): void {
-    if (this.#timed === null && this.hasRoom) {
+    if (this.#timed === null && this.hasCapacity) {
       this.#timed = pending
       this.#timedSince = this.#deps.now()
       this.#peak = 0

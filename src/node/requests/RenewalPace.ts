@@ -25,7 +25,7 @@ export const routineSlackMillisMin = 2_000
 export const unpacedMax = 10
 export const UnpacedMax = Context.Reference<number>("node/requests/UnpacedMax", { defaultValue: () => unpacedMax })
 
-/** A batch of this size is due at once. Its renewals occupy the admission window, which must have room for more. */
+/** A batch of this size is due at once. Its renewals occupy the admission window, which must have capacity for more. */
 export const batchSizeMax = 120
 
 export type Leases = Pick<LockStore["Service"], "renewalSlack">

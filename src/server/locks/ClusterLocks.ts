@@ -43,7 +43,7 @@ export const layer = Layer.effect(
         ).pipe(
           Effect.match({ onFailure: () => false, onSuccess: (claim) => claim?.token === null })
         ),
-      hasClaimHere: makeHasClaimHere(node),
+      hasClaimHere: (name, session, owner) => node.hasClaim(LockName.make(name), session, Owner.make(owner)),
       drain: draining.drain
     })
   })
@@ -73,12 +73,6 @@ const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
     if (value !== undefined && !isValue(value)) return invalid("value")
     return ttlMs !== undefined && !isTtl(ttlMs) ? invalid("ttlMs") : null
   }
-}
-
-const makeHasClaimHere = (node: RaftNode["Service"]): LockPrimitives["hasClaimHere"] => (name, session, owner) => {
-  const query = { _tag: "Claim", lock: LockName.make(name), session, owner: Owner.make(owner) } as const
-  const found = Effect.runSync(node.queryStale(query))
-  return found._tag === "Claim" && found.claim !== null
 }
 
 const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>

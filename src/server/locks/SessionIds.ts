@@ -14,9 +14,6 @@ import { accountOf, type Caller } from "../access/Caller.ts"
 
 const idBytes = 16
 
-/** A call of the random generator costs more than the rest of an open. */
-const idsPerDraw = 64
-
 /**
  * Hashes a session ID together with its account. Any string is accepted, because a malformed ID simply matches no
  * session. Without an account, the ID is hashed alone, as in releases that had no accounts.
@@ -50,20 +47,11 @@ export type NewSession = (caller: Caller) => { readonly id: SessionId; readonly 
 export const makeNewSession = (
   node: Pick<RaftNode["Service"], "access">,
   random: SecureRandom.SecureRandom["Service"]
-): NewSession => {
-  let bytes: Buffer = Buffer.alloc(0)
-  let used = 0
-  return (caller) => {
-    if (used === bytes.length) {
-      const { buffer, byteOffset, length } = Effect.runSync(random.randomBytes(idsPerDraw * idBytes))
-      bytes = Buffer.from(buffer, byteOffset, length)
-      used = 0
-    }
-    const text = bytes.toString("base64url", used, used + idBytes)
-    used += idBytes
-    const id: SessionId = Redacted.make(text.slice(-1) + text.slice(0, -1))
-    return { id, hashes: { session: hashOf(id, accountOf(node.access(), caller)) } }
-  }
+): NewSession =>
+(caller) => {
+  const text = Buffer.from(Effect.runSync(random.randomBytes(idBytes))).toString("base64url")
+  const id: SessionId = Redacted.make(text.slice(-1) + text.slice(0, -1))
+  return { id, hashes: { session: hashOf(id, accountOf(node.access(), caller)) } }
 }
 
 export type SessionOf = (id: SessionId, caller: Caller) => SessionHashes

@@ -17,7 +17,7 @@ const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number)
     done += due.get(now)?.length ?? 0
     due.delete(now)
     for (const window of windows) {
-      while (window.hasRoom) {
+      while (window.hasCapacity) {
         const pending = { operation: { command: { _tag: "Acquire" } } } as Pending
         window.enter(pending)
         busyUntil = Math.max(busyUntil, now) + 1 / perMilli

@@ -209,7 +209,7 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
           Effect.andThen(outcomeOf(name)),
           Effect.as({ freed: true, endsInMs: request.withinMs, alsoEnds: ["b"] })
         ),
-      newSession: () => Effect.succeed({ id: knownId, hashes: { session: newSessionHash } }),
+      newSession: () => ({ id: knownId, hashes: { session: newSessionHash } }),
       isWaiting: () => Effect.succeed(false),
       queuePosition: () =>
         Effect.succeed({ position: 3, waitedMs: 0, ttlMs: 10_000, expiresInMs: 5000, isImplicit: false }),

@@ -109,17 +109,24 @@ describe("An operation in a session", () => {
 })
 
 describe("An operation without a session", () => {
-  const [lease, freed] = [{ label: "", ttlMs: 5 }, { endsInMs: 5, alsoEnds: [] }]
+  const freed = { endsInMs: 5, alsoEnds: [] }
   const lockOf = (length: number) => ({
     holders: [{ label: "l", owner: "o" }, { label: "l", owner: "o", value: "v".repeat(length - 2 * 66) }]
   })
 
+  it.effect("an open is performed with the hash of a new session, and its response contains the ID", () =>
+    Effect.gen(function*() {
+      const { perform, start, stream } = yield* setUp({ newSession: () => ({ id: "a", hashes: { session: "hash" } }) })
+      const open = { _tag: "OpenSession", label: "", ttlMs: 5, notices: true }
+      const opened = { _tag: "SessionOpened", ttlMs: 5, expiresInMs: 4 }
+      start(open)
+      const [operation, context, settle] = perform.mock.lastCall!
+      expect([operation, context, stream.inFlightCount]).toMatchObject([open, { session: "hash" }, 1])
+      settle(opened)
+      expect([stream.takeItems(), stream.inFlightCount]).toEqual([[{ ...opened, session: "a" }], 0])
+    }))
+
   it.effect.each([
-    { operation: { _tag: "OpenSession", ...lease }, response: { _tag: "SessionOpened", ...lease } },
-    {
-      operation: { _tag: "OpenSession", ...lease, notices: true },
-      response: { _tag: "SessionOpened", ...lease, notices: true }
-    },
     { operation: { _tag: "Check", lock: "a", token: 1 }, response: { _tag: "Checked", valid: true } },
     { operation: { _tag: "Free", lock: "a" }, response: { _tag: "Freed", ...freed } }
   ])(
@@ -127,7 +134,7 @@ describe("An operation without a session", () => {
     ({ operation, response }) =>
       Effect.gen(function*() {
         const reply = vi.fn((result: unknown) => Effect.succeed(result))
-        const service = { openSession: reply, check: () => reply(true), free: () => reply(freed) }
+        const service = { check: () => reply(true), free: () => reply(freed) }
         const { close, start, stream, writes } = yield* setUp(service)
         for (const _ of [1, 2]) {
           start(operation)
