@@ -3,7 +3,6 @@
  * ports. The process provides `NodeConfig`, its limits, its measurements and the reload signal.
  */
 import { Context, Effect, Layer } from "effect"
-import { SecureRandom } from "effect/crypto"
 import { Limits } from "../api/Limits.ts"
 import { NodeConfig } from "../config/NodeConfig.ts"
 import { clientMemoryFor, CurrentClientMemory } from "../net/ClientMemory.ts"
@@ -31,6 +30,7 @@ import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
 import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
 import { Metrics } from "../server/metrics/Metrics.ts"
 import { layerTraffic } from "../server/metrics/TrafficCounters.ts"
+import * as PooledRandom from "../server/PooledRandom.ts"
 import { ClientDrain, layerClientDrain } from "../server/streams/ClientDrain.ts"
 import * as LogStoreSqlite from "../storage/log/LogStoreSqlite.ts"
 import * as PeerVersionStoreFile from "../storage/PeerVersionStoreFile.ts"
@@ -144,7 +144,7 @@ const layer = leadershipTransfer.pipe(
     )
   ),
   Layer.provide(Layer.sync(FileStates, () => new Map())),
-  Layer.provide(SecureRandom.layerWebCrypto)
+  Layer.provide(PooledRandom.layer)
 )
 
 /** Moves the clients of a built node to other nodes. Run it before closing the node's scope. */
