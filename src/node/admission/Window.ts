@@ -23,8 +23,8 @@ export const defaultWindowSize: WindowSize = { initial: 256, max: 8_192 }
 export const WindowSize = Context.Reference("node/admission/WindowSize", { defaultValue: () => defaultWindowSize })
 
 /**
- * The base latency is the lowest of a period. The periods follow the replicated clock, so that all nodes empty their
- * windows together: each would otherwise mistake the backlog of the others for distance.
+ * The base latency is measured in periods, which follow the replicated clock so that all nodes empty their windows
+ * together: each would otherwise mistake the backlog of the others for distance.
  */
 export const periodMillis = 10_000
 
@@ -37,12 +37,43 @@ const probesPerPeriod = 2
 /** The slack is the initial size, unless a node with a backlog needs longer than this for so many requests. */
 const slackMillis = 30
 
+/**
+ * An open leads to an acquire, a release and the end of its session. Those may still be unread in their sockets, where
+ * they have no priority, so an open reserves their places too.
+ */
+const placesPerOpen = 4
+
+const placesOf = ({ operation }: Pending): number =>
+  "command" in operation && operation.command._tag === "OpenSession" ? placesPerOpen : weightOf(operation)
+
 interface Dependencies {
   readonly size: WindowSize
+  readonly busyMillis: () => number
   readonly now: () => number
   readonly replicatedTime: () => number
   /** Whether requests are waiting for admission. */
   readonly hasBacklog: () => boolean
+}
+
+/**
+ * The lowest latency of a period. Reading a flood delays even a probe, so the value exceeds that of the previous period
+ * only as far as the event loop was idle during a request.
+ */
+class BaseLatency {
+  #lowestMillis = Infinity
+  #millisMax = Infinity
+
+  startPeriod(): void {
+    this.#millisMax = Math.min(this.#lowestMillis, this.#millisMax)
+    this.#lowestMillis = Infinity
+  }
+
+  /** Returns the new value. */
+  record(latencyMillis: number, idleMillis: number): number {
+    this.#lowestMillis = Math.min(this.#lowestMillis, latencyMillis)
+    this.#millisMax = Math.max(this.#millisMax, idleMillis)
+    return Math.min(this.#lowestMillis, this.#millisMax)
+  }
 }
 
 export class Window {
@@ -52,9 +83,10 @@ export class Window {
   #period = 0
   #probesLeft = 0
   /** A query needs no sync, so each kind has its own base latency. */
-  #baseMillis = { command: Infinity, query: Infinity }
+  readonly #base = { command: new BaseLatency(), query: new BaseLatency() }
   #timed: Pending | null = null
   #timedSince = 0
+  #busyMillisBefore = 0
   /** The most requests in progress since `#timedSince`. */
   #peak = 0
   /** In requests per millisecond. */
@@ -81,33 +113,34 @@ export class Window {
     if (this.#timed === null && this.hasCapacity) {
       this.#timed = pending
       this.#timedSince = this.#deps.now()
+      this.#busyMillisBefore = this.#deps.busyMillis()
       this.#peak = 0
     }
-    this.#inProgress += weightOf(pending.operation)
+    this.#inProgress += placesOf(pending)
     this.#peak = Math.max(this.#peak, this.#inProgress)
   }
 
   /** `isDecided` is false if the request has failed, or its caller has stopped waiting. */
   leave(pending: Pending, isDecided: boolean): void {
-    this.#inProgress -= weightOf(pending.operation)
+    this.#inProgress -= placesOf(pending)
     if (pending !== this.#timed) return
     this.#timed = null
     if (isDecided) this.#resize(pending)
   }
 
   #resize(timed: Pending): void {
-    const { hasBacklog, now, replicatedTime, size: { initial, max } } = this.#deps
+    const { busyMillis, hasBacklog, now, replicatedTime, size: { initial, max } } = this.#deps
     const latency = Math.max(1, now() - this.#timedSince)
     if (this.#probesLeft > 0) this.#probesLeft -= 1
     else this.#throughput = this.#peak / latency
     const period = Math.floor(replicatedTime() / periodMillis)
     if (period !== this.#period) {
       this.#period = period
-      this.#baseMillis = { command: Infinity, query: Infinity }
+      for (const base of Object.values(this.#base)) base.startPeriod()
       if (hasBacklog()) this.#probesLeft = probesPerPeriod
     }
     const kind = "query" in timed.operation ? "query" : "command"
-    const base = this.#baseMillis[kind] = Math.min(this.#baseMillis[kind], latency)
+    const base = this.#base[kind].record(latency, latency - (busyMillis() - this.#busyMillisBefore))
     // A renewal may be slow only because its batch was not full.
     const slack = hasBacklog() && !isRenewal(timed)
       ? Math.min(initial, Math.max(initial / 4, this.#throughput * slackMillis))

@@ -5,11 +5,18 @@ import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
 
 const periods = 6
 
-/** Returns the share of the capacity that is used, and the longest latency, in the last period. */
-const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number) => number) => {
-  let [now, busyUntil, done, latencyMax] = [0, 0, 0, 0]
-  const dependencies = { size: defaultWindowSize, now: () => now, replicatedTime: () => now, hasBacklog: () => true }
-  const windows = Array.from({ length: nodes }, () => new Window(dependencies))
+const windowOf = (now: () => number, busyMillis: () => number) =>
+  new Window({ size: defaultWindowSize, busyMillis, now, replicatedTime: now, hasBacklog: () => true })
+
+const pendingOf = (_tag: string) => ({ operation: { command: { _tag } } }) as Pending
+
+/**
+ * Returns the share of the capacity that is used, and the longest latency, in the last period. The event loop is busy
+ * while the server works, or always if it is flooded.
+ */
+const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number) => number, isFlooded = false) => {
+  let [now, busyUntil, done, latencyMax, busyMillis] = [0, 0, 0, 0, 0]
+  const windows = Array.from({ length: nodes }, () => windowOf(() => now, () => busyMillis))
   const due = new Map<number, Array<readonly [Window, Pending]>>()
   for (; now < periods * periodMillis; now++) {
     if (now === (periods - 1) * periodMillis) [done, latencyMax] = [0, 0]
@@ -18,7 +25,7 @@ const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number)
     due.delete(now)
     for (const window of windows) {
       while (window.hasCapacity) {
-        const pending = { operation: { command: { _tag: "Acquire" } } } as Pending
+        const pending = pendingOf("Acquire")
         window.enter(pending)
         busyUntil = Math.max(busyUntil, now) + 1 / perMilli
         const at = Math.ceil(busyUntil + commitMillisAt(now))
@@ -26,8 +33,9 @@ const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number)
         due.set(at, due.get(at) ?? []).get(at)!.push([window, pending])
       }
     }
+    busyMillis += isFlooded ? 1 : Math.max(0, Math.min(1, busyUntil - now))
   }
-  return { utilization: done / periodMillis / perMilli, latencyMax }
+  return { utilization: done / periodMillis / perMilli, latencyMax, limit: windows[0]!.limit }
 }
 
 it.each(
@@ -43,4 +51,16 @@ it.each(
   const { latencyMax, utilization } = simulate(nodes, rate, commit)
   assert.isAbove(utilization, 0.9)
   assert.isBelow(latencyMax, millisMax)
+})
+
+it("if commits become slow because the event loop is flooded, the window does not grow", () => {
+  assert.isAtMost(simulate(1, 5, (now) => now < 15_000 ? 2 : 500, true).limit, defaultWindowSize.initial)
+})
+
+it("an open occupies four places until it leaves the window", () => {
+  const [window, open] = [windowOf(() => 0, () => 0), pendingOf("OpenSession")]
+  window.enter(open)
+  assert.strictEqual(window.inProgress, 4)
+  window.leave(open, true)
+  assert.strictEqual(window.inProgress, 0)
 })
