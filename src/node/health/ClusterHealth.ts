@@ -17,6 +17,7 @@ export class ClusterHealth {
   readonly #tooSlow = new Hysteresis(2)
   readonly #sick = new Hysteresis(2)
   #diagnoses: ReadonlyArray<Diagnosis> = []
+  #isOverloaded = false
 
   /** The current diagnoses of all members. */
   get diagnoses(): ReadonlyArray<Diagnosis> {
@@ -30,6 +31,11 @@ export class ClusterHealth {
 
   get delaysCandidacy(): boolean {
     return this.#sick.isOn
+  }
+
+  /** Whether a recent check has found this node queueing or rejecting requests. This takes effect at once. */
+  get isOverloaded(): boolean {
+    return this.#isOverloaded
   }
 
   /** Records one check. `local` are diagnoses that the reports do not cover. */
@@ -48,6 +54,7 @@ export class ClusterHealth {
       if (state.isClear) this.#findings.delete(key)
     }
     this.#diagnoses = current
+    this.#isOverloaded = [...this.#findings.values()].some(({ diagnosis }) => diagnosis.cause === "overload")
     return { began, ended }
   }
 }

@@ -9,7 +9,7 @@ import type { Timings } from "../../config/NodeConfig.ts"
 import type { Action } from "../../raft/Action.ts"
 import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
-import { membersOf, type RaftState } from "../../raft/RaftState.ts"
+import { leaderOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import * as Timer from "../../time/Timer.ts"
 import type { Environment } from "../Environment.ts"
 import type { ClusterHealth } from "../health/ClusterHealth.ts"
@@ -18,9 +18,11 @@ type Reset = Extract<Action, { readonly _tag: "ArmElectionTimer" }>
 
 type Range = readonly [min: number, max: number]
 
+type Health = Pick<ClusterHealth, "delaysCandidacy" | "isOverloaded">
+
 export class ElectionTimer {
   readonly #env: Environment
-  readonly #health: Pick<ClusterHealth, "delaysCandidacy">
+  readonly #health: Health
   /** The generation number of the current deadlines. The Raft core ignores timer events of older generations. */
   #arming: number
   #silentAtMillis = Infinity
@@ -28,7 +30,7 @@ export class ElectionTimer {
   /** The running timer; null unless the current role has started it. */
   #timer: Timer.Timer | null = null
 
-  constructor(env: Environment, arming: number, health: Pick<ClusterHealth, "delaysCandidacy">) {
+  constructor(env: Environment, arming: number, health: Health) {
     this.#env = env
     this.#health = health
     this.#arming = arming
@@ -39,9 +41,15 @@ export class ElectionTimer {
     this.#schedule(delayRange(this.#env.config.timings, state, "timeout"))
   }
 
+  /**
+   * An overloaded follower waits for one more timeout before it replaces a connected leader. That leader has the same
+   * load, which lengthens its garbage collections, and an election would only add to the backlog.
+   */
   reset(state: RaftState, { after, arming }: Reset): void {
+    const { timings } = this.#env.config
+    const isExtended = this.#health.isOverloaded && after === "timeout" && leaderOf(state) !== null
     this.#arming = arming
-    this.#schedule(delayRange(this.#env.config.timings, state, after))
+    this.#schedule(delayRange(timings, state, after), isExtended ? timings.electionMillisMax : 0)
   }
 
   /** Forks the fiber that enqueues the timer's events, until the scope closes. */
@@ -57,9 +65,9 @@ export class ElectionTimer {
    * Sets new deadlines. Each node draws a random delay, to avoid split votes. A sick node waits for one more timeout,
    * so that it campaigns only if no other node wins. It grants votes as early as usual.
    */
-  #schedule([min, max]: Range): void {
+  #schedule([min, max]: Range, extraMillis = 0): void {
     const { config, now, random } = this.#env
-    const delay = min + Math.floor(random() * (max - min + 1))
+    const delay = extraMillis + min + Math.floor(random() * (max - min + 1))
     const at = now()
     this.#silentAtMillis = at + config.timings.electionMillisMin
     this.#timeoutAtMillis = at + delay + (this.#health.delaysCandidacy ? config.timings.electionMillisMax : 0)

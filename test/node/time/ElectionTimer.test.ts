@@ -1,7 +1,18 @@
 /** Tests the election delay, which is random after a timeout and staggered after the leader disconnects. */
 import { assert, describe, it } from "@effect/vitest"
-import { delayRange } from "../../../src/node/time/ElectionTimer.ts"
+import { Clock, Effect, Queue } from "effect"
+import { TestClock } from "effect/testing"
+import type { Environment } from "../../../src/node/Environment.ts"
+import { ClusterHealth } from "../../../src/node/health/ClusterHealth.ts"
+import { diagnosis } from "../../../src/node/health/Diagnosis.ts"
+import { delayRange, ElectionTimer } from "../../../src/node/time/ElectionTimer.ts"
+import type { Event } from "../../../src/raft/Event.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import { followerOf } from "../../../src/raft/RaftState.ts"
+import { monotonicMillis } from "../../../src/time/Timer.ts"
 import { node } from "../../raft/support/build.ts"
+import { stub } from "../../support/Stub.ts"
+import { surveyOf } from "../health/surveys.ts"
 
 const timings = {
   heartbeatMillis: 60,
@@ -41,3 +52,24 @@ describe("The election delay", () => {
 
   it("an isolated node uses the first election time slot", () => assert.deepStrictEqual(slotOf("n3", []), [5, 15]))
 })
+
+it.effect.each(
+  [
+    ["is overloaded", 900, [true], "n2", "timeout"],
+    ["is no longer overloaded", 300, [true, false], "n2", "timeout"],
+    ["is overloaded and has no leader", 300, [true], null, "timeout"],
+    ["is overloaded and loses the connection to its leader", 5, [true], "n2", "lost-leader"]
+  ] as const
+)("a follower that %s campaigns after %i ms", ([, millis, overloads, leader, after]) =>
+  Effect.gen(function*() {
+    const [clock, inbox, health] = [yield* Clock.Clock, yield* Queue.unbounded<Event>(), new ClusterHealth()]
+    const state = { ...node({ log: [1] }), role: followerOf(leader && NodeId.make(leader)) }
+    for (const isFound of overloads) health.check(surveyOf({}), isFound ? [diagnosis(state.self, "overload", "")] : [])
+    const env = stub<Environment>({ config: { timings }, now: () => monotonicMillis(clock), random: () => 0 })
+    const timer = new ElectionTimer(env, 0, health)
+    timer.reset(state, { _tag: "ArmElectionTimer", after, arming: 1 })
+    yield* timer.fork(inbox)
+    const hasTimedOut = Effect.map(Queue.clear(inbox), (all) => all.some(({ _tag }) => _tag === "ElectionTimedOut"))
+    assert.isFalse(yield* Effect.andThen(TestClock.adjust(millis - 1), hasTimedOut))
+    assert.isTrue(yield* Effect.andThen(TestClock.adjust(1), hasTimedOut))
+  }))
