@@ -2,19 +2,17 @@
  * Secure random bytes that are drawn in bulk. Each new session needs a few, and a call of the system's generator would
  * take a third of the time for starting its request.
  */
-import { Layer } from "effect"
+import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { randomFillSync } from "node:crypto"
 
 export const poolBytes = 4_096
 
-export const layer = Layer.sync(SecureRandom.SecureRandom, () => {
-  const pool = new Uint8Array(poolBytes)
-  let used = poolBytes
+const make = Effect.map(SecureRandom.SecureRandom, (system) => {
+  let pool: Uint8Array = new Uint8Array()
+  let used = 0
   return SecureRandom.make((size) => {
-    if (size > poolBytes) return randomFillSync(new Uint8Array(size))
-    if (used + size > poolBytes) {
-      randomFillSync(pool)
+    if (used + size > pool.length) {
+      pool = Effect.runSync(system.randomBytes(Math.max(size, poolBytes)))
       used = 0
     }
     const bytes = pool.slice(used, used + size)
@@ -24,3 +22,5 @@ export const layer = Layer.sync(SecureRandom.SecureRandom, () => {
     return bytes
   })
 })
+
+export const layer = Layer.provide(Layer.effect(SecureRandom.SecureRandom, make), SecureRandom.layerWebCrypto)
