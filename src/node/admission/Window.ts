@@ -39,12 +39,12 @@ const slackMillis = 30
 
 /**
  * An open leads to an acquire, a release and the end of its session. Those may still be unread in their sockets, where
- * they have no priority, so an open reserves their places too.
+ * they have no priority, so an open reserves their slots too.
  */
-const placesPerOpen = 4
+const slotsPerOpen = 4
 
-const placesOf = ({ operation }: Pending): number =>
-  "command" in operation && operation.command._tag === "OpenSession" ? placesPerOpen : weightOf(operation)
+const slotsOf = ({ operation }: Pending): number =>
+  "command" in operation && operation.command._tag === "OpenSession" ? slotsPerOpen : weightOf(operation)
 
 interface Dependencies {
   readonly size: WindowSize
@@ -57,22 +57,26 @@ interface Dependencies {
 
 /**
  * The lowest latency of a period. Reading a flood delays even a probe, so the value exceeds that of the previous period
- * only as far as the event loop was idle during a request.
+ * at most by the time for which the event loop was idle during a request.
  */
 class BaseLatency {
+  #previousMillis = Infinity
   #lowestMillis = Infinity
-  #millisMax = Infinity
+  #idleMillis = 0
 
-  startPeriod(): void {
-    this.#millisMax = Math.min(this.#lowestMillis, this.#millisMax)
-    this.#lowestMillis = Infinity
+  get millis(): number {
+    return Math.min(this.#lowestMillis, this.#previousMillis + this.#idleMillis)
   }
 
-  /** Returns the new value. */
-  record(latencyMillis: number, idleMillis: number): number {
+  startPeriod(): void {
+    this.#previousMillis = this.millis
+    this.#lowestMillis = Infinity
+    this.#idleMillis = 0
+  }
+
+  record(latencyMillis: number, idleMillis: number): void {
     this.#lowestMillis = Math.min(this.#lowestMillis, latencyMillis)
-    this.#millisMax = Math.max(this.#millisMax, idleMillis)
-    return Math.min(this.#lowestMillis, this.#millisMax)
+    this.#idleMillis = Math.max(this.#idleMillis, idleMillis)
   }
 }
 
@@ -116,13 +120,13 @@ export class Window {
       this.#busyMillisBefore = this.#deps.busyMillis()
       this.#peak = 0
     }
-    this.#inProgress += placesOf(pending)
+    this.#inProgress += slotsOf(pending)
     this.#peak = Math.max(this.#peak, this.#inProgress)
   }
 
   /** `isDecided` is false if the request has failed, or its caller has stopped waiting. */
   leave(pending: Pending, isDecided: boolean): void {
-    this.#inProgress -= placesOf(pending)
+    this.#inProgress -= slotsOf(pending)
     if (pending !== this.#timed) return
     this.#timed = null
     if (isDecided) this.#resize(pending)
@@ -140,7 +144,8 @@ export class Window {
       if (hasBacklog()) this.#probesLeft = probesPerPeriod
     }
     const kind = "query" in timed.operation ? "query" : "command"
-    const base = this.#base[kind].record(latency, latency - (busyMillis() - this.#busyMillisBefore))
+    this.#base[kind].record(latency, latency - (busyMillis() - this.#busyMillisBefore))
+    const base = this.#base[kind].millis
     // A renewal may be slow only because its batch was not full.
     const slack = hasBacklog() && !isRenewal(timed)
       ? Math.min(initial, Math.max(initial / 4, this.#throughput * slackMillis))

@@ -12,9 +12,9 @@ const pendingOf = (_tag: string) => ({ operation: { command: { _tag } } }) as Pe
 
 /**
  * Returns the share of the capacity that is used, and the longest latency, in the last period. The event loop is busy
- * while the server works, or always if it is flooded.
+ * while the server works, and at least for the fraction `otherLoad` of the time.
  */
-const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number) => number, isFlooded = false) => {
+const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number) => number, otherLoad = 0) => {
   let [now, busyUntil, done, latencyMax, busyMillis] = [0, 0, 0, 0, 0]
   const windows = Array.from({ length: nodes }, () => windowOf(() => now, () => busyMillis))
   const due = new Map<number, Array<readonly [Window, Pending]>>()
@@ -33,7 +33,7 @@ const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number)
         due.set(at, due.get(at) ?? []).get(at)!.push([window, pending])
       }
     }
-    busyMillis += isFlooded ? 1 : Math.max(0, Math.min(1, busyUntil - now))
+    busyMillis += Math.max(otherLoad, Math.min(1, busyUntil - now))
   }
   return { utilization: done / periodMillis / perMilli, latencyMax, limit: windows[0]!.limit }
 }
@@ -54,10 +54,14 @@ it.each(
 })
 
 it("if commits become slow because the event loop is flooded, the window does not grow", () => {
-  assert.isAtMost(simulate(1, 5, (now) => now < 15_000 ? 2 : 500, true).limit, defaultWindowSize.initial)
+  assert.isAtMost(simulate(1, 5, (now) => now < 15_000 ? 2 : 500, 1).limit, defaultWindowSize.initial)
 })
 
-it("an open occupies four places until it leaves the window", () => {
+it("if commits become slow while the event loop is mostly busy, the window still grows", () => {
+  assert.isAbove(simulate(1, 5, (now) => now < 15_000 ? 2 : 200, 0.8).utilization, 0.9)
+})
+
+it("an open occupies four slots until it leaves the window", () => {
   const [window, open] = [windowOf(() => 0, () => 0), pendingOf("OpenSession")]
   window.enter(open)
   assert.strictEqual(window.inProgress, 4)
