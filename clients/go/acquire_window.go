@@ -40,8 +40,8 @@ type acquireWindow struct {
 	pingDelay   time.Duration // Zero unless the latest response reported a queue.
 	isCongested bool          // Whether any has done so since the last reset.
 	isRefused   bool          // Whether the node has rejected a request because of its load since the last reset.
-	nextPingAt  time.Duration // A reading of driver.uptime.
-	respondedAt time.Duration // Likewise.
+	confirmedAt time.Duration // The driver.uptime of the latest response to a ping.
+	respondedAt time.Duration // The same, or that of a later rejection.
 	resetAt     time.Duration // On the lease clock.
 }
 
@@ -106,8 +106,12 @@ func (w *acquireWindow) add(ctx context.Context, t *ticket, limit time.Duration)
 	w.advance()
 }
 
+// reset lets an uncongested window keep a moderate size, because each doubling costs the next burst a round trip.
 func (w *acquireWindow) reset() {
-	w.size, w.pingDelay, w.isCongested, w.isRefused, w.resetAt = windowInitial, 0, false, false, forever
+	if w.size = clamp(w.size, windowInitial, streamOpensMax); w.isCongested {
+		w.size = windowInitial
+	}
+	w.pingDelay, w.isCongested, w.isRefused, w.resetAt = 0, false, false, forever
 	for w.sent.Len() > 0 { // Old waiters must not make a single acquire wait for a ping.
 		firstTicket(&w.sent).moveTo(nil)
 	}
@@ -164,7 +168,7 @@ func (w *acquireWindow) recordOverload(resp *response) {
 
 // setEnabled is called for each new active connection. A disabled window lets all acquires proceed.
 func (w *acquireWindow) setEnabled(isEnabled bool) {
-	w.isEnabled, w.pending = isEnabled, nil
+	w.isEnabled, w.pending, w.pingDelay = isEnabled, nil, 0
 	w.advance()
 }
 
@@ -228,7 +232,7 @@ func (w *acquireWindow) next() *ticket {
 // ping requests the length of the node's queue, if acquires are held back. It follows the acquires that a switch resends.
 func (w *acquireWindow) ping() {
 	s := w.driver.activeStream.Load()
-	if s == nil || w.pending != nil || !w.isHoldingBack() || w.driver.uptime() < w.nextPingAt {
+	if s == nil || w.pending != nil || !w.isHoldingBack() || w.driver.uptime() < w.confirmedAt+w.pingDelay {
 		return
 	}
 	ping := &attempt{request: request{method: opPing}, conn: s.connection}
@@ -249,7 +253,7 @@ func (w *acquireWindow) confirm(pingID int64, queued int) {
 	} else {
 		w.pingDelay = 0
 	}
-	w.size, w.nextPingAt = clamp(w.nextSize(queued), windowMin, windowMax), w.respondedAt+w.pingDelay
+	w.size, w.confirmedAt = clamp(w.nextSize(queued), windowMin, windowMax), w.respondedAt
 	admitted := -queued
 	for e := w.sent.Front(); e != nil && e.Value.(*ticket).attemptID < pingID; e = e.Next() {
 		admitted++

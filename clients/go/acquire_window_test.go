@@ -135,7 +135,7 @@ func TestPingsBackOffUntilTheQueueIsEmpty(t *testing.T) {
 		w := &c.cluster.driver.window
 		for _, queued := range []int{1, 1, 1, 1, 1, 1, 0, 1} {
 			w.confirm(0, queued)
-			delays = append(delays, w.nextPingAt-w.respondedAt)
+			delays = append(delays, w.pingDelay)
 		}
 	})
 	wantEqual(t, "delays", fmt.Sprint(delays), "[50ms 100ms 200ms 400ms 800ms 800ms 0s 50ms]")
@@ -144,19 +144,22 @@ func TestPingsBackOffUntilTheQueueIsEmpty(t *testing.T) {
 func TestWindowKeepsItsSizeWhileHalfFullAndThenDropsOldWaiters(t *testing.T) {
 	var now time.Duration
 	d := &driver{cluster: &cluster{now: func() time.Duration { return now }}}
-	w := &acquireWindow{driver: d, isEnabled: true, size: 16, resetAt: resetAfter}
-	for i := 0; i < 12; i++ {
-		if i >= 8 {
+	w := &acquireWindow{driver: d, isEnabled: true, size: 256, resetAt: resetAfter}
+	for i := 0; i < 132; i++ {
+		if i >= 128 {
 			now += resetAfter / 2
 		}
 		waiter := &ticket{}
 		w.add(background, waiter, forever)
 		waiter.moveTo(&w.sent)
 	}
-	wantEqual(t, "size in use", w.size, 16)
+	wantEqual(t, "size in use", w.size, 256)
 	now += resetAfter
 	w.add(background, &ticket{}, forever)
-	wantEqual(t, "size and acquires after a pause", fmt.Sprint(w.size, w.started()), fmt.Sprint(windowInitial, 1))
+	wantEqual(t, "size and acquires after a pause", fmt.Sprint(w.size, w.started()), fmt.Sprint(streamOpensMax, 1))
+	w.isCongested = true
+	w.reset()
+	wantEqual(t, "size after congestion", w.size, windowInitial)
 }
 
 func TestLateAcquiresStartLastOnlyUnderOverload(t *testing.T) {

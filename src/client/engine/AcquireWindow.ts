@@ -23,7 +23,8 @@ export interface NewAcquire {
   readonly timedOut: (problem: Problem | null) => void
 }
 
-export const windowSize = { min: 8, initial: 32, max: 4_096 }
+/** An uncongested window keeps up to `retained` at a reset, because each doubling costs a burst a round trip. */
+export const windowSize = { min: 8, initial: 32, retained: 256, max: 4_096 }
 
 const congestionBacklog = 2_500
 
@@ -102,9 +103,10 @@ export class AcquireWindow {
     return isReported && !this.#dispatcher.isIdle ? congestionBacklog : 0
   }
 
-  /** A disabled window lets all acquires proceed. */
+  /** Called for each new active connection. A disabled window lets all acquires proceed. */
   setEnabled(isEnabled: boolean): void {
     this.#isEnabled = isEnabled
+    this.#pingDelay = 0
     if (!isEnabled && this.#ping !== null) {
       this.#dispatcher.drop(this.#ping)
       this.#ping = null
@@ -167,10 +169,12 @@ export class AcquireWindow {
   }
 
   #reset(): void {
-    this.#size = windowSize.initial
+    this.#size = this.#isCongested ? windowSize.initial : Math.min(this.#size, windowSize.retained)
     this.#pingDelay = 0
     this.#isCongested = false
     this.#resetAt = Infinity
+    // Old waiters must not make a single acquire wait for a ping.
+    for (const ticket of this.#sent()) this.#remove(ticket)
   }
 
   #next(): Ticket {

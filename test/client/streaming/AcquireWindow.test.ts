@@ -7,7 +7,7 @@ import type { AcquireOptions } from "../../../src/client/AcquireOptions.ts"
 import { windowSize } from "../../../src/client/engine/AcquireWindow.ts"
 import { pass, type Request, ScriptedNodes } from "./ScriptedNodes.ts"
 
-const { initial, min } = windowSize
+const { initial, min, retained } = windowSize
 
 const problems = {
   overloaded: Schema.encodeSync(Problem)(new Overloaded({})),
@@ -95,19 +95,28 @@ it.effect("after a reported queue has emptied, the window grows in steps instead
     assert.deepStrictEqual(counts.filter(Boolean), [2 * min, 3 * min, 4 * min])
   }))
 
-it.effect.each([[600, false], [1_000, true]] as const)(
-  "equal bursts are %i ms apart; the window has to grow again: %s",
-  ([intervalMillis, growsAgain]) =>
+it.effect.each([[retained, 5_000, false], [3 * retained, 5_000, true], [2 * retained, 600, false]] as const)(
+  "bursts of %i acquires are %i ms apart; the window has to grow again: %s",
+  ([count, intervalMillis, growsAgain]) =>
     Effect.gen(function*() {
       const { respond, start, state } = yield* setup(false)
-      for (const round of "abc") {
+      for (const round of "abcd") {
         state.pings = 0
-        yield* start(namesOf(2 * initial).map((name) => round + name))
-        yield* Effect.andThen(respond(2 * initial), pass(intervalMillis))
+        yield* start(namesOf(count).map((name) => round + name))
+        yield* Effect.andThen(respond(count), pass(intervalMillis))
       }
       assert.strictEqual(state.pings > 0, growsAgain)
     })
 )
+
+it.effect("an acquire after a window full of old waiters needs no ping", () =>
+  Effect.gen(function*() {
+    const { sent, start, state } = yield* setup(false)
+    yield* Effect.andThen(start(namesOf(initial)), pass(1_000))
+    state.pings = 0
+    yield* start(["single"])
+    assert.deepStrictEqual([sent.at(-1), state.pings], ["single", 0])
+  }))
 
 it.effect("a ping does not confirm the acquires that wait for their session", () =>
   Effect.gen(function*() {

@@ -77,8 +77,9 @@ final class AcquireWindow {
         return false;
     }
 
+    /** An uncongested window keeps a moderate size, because each doubling costs the next burst a round trip. */
     private void reset() {
-        size = INITIAL_SIZE;
+        size = isCongested ? INITIAL_SIZE : Math.min(size, STREAM_OPENS_MAX);
         isCongested = false;
         isOpenRejected = false;
         pingDelay = 0;

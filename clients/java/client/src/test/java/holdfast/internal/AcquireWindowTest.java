@@ -110,15 +110,16 @@ class AcquireWindowTest {
     }
 
     @Test
-    void occasionalAcquiresDoNotKeepTheSizeOfAPastBurst() {
-        burst("x", 200);
+    void occasionalAcquiresKeepOnlyAModerateSizeOfAPastBurst() {
+        burst("x", 2_000);
         for (int i = 0; i < 3; i++) {
             sim.advance(RESET_AFTER / 2);
             sim.hold(client, "x");
         }
         nodes.received.clear();
-        congest();
-        assertThat(nodes.received("open")).hasSize(INITIAL_SIZE);
+        nodes.queued = 1_000;
+        burst("busy", 1_000);
+        assertThat(nodes.received("open")).hasSize(StreamConnection.STREAM_OPENS_MAX);
     }
 
     @Test
@@ -138,12 +139,12 @@ class AcquireWindowTest {
     }
 
     @Test
-    void steadyLoadKeepsTheSizeOfTheWindow() {
+    void repeatedModerateBurstsNeedNoPing() {
         burst("x", 32);
         for (int i = 0; i < 5; i++) {
-            sim.advance(RESET_AFTER / 2);
+            sim.advance(2 * RESET_AFTER);
             nodes.received.clear();
-            burst("x", 24).forEach(sim::result);
+            burst("x", 16).forEach(sim::result);
             assertThat(nodes.received("ping")).isEmpty();
         }
     }
