@@ -206,7 +206,7 @@ export const timings = {
   electionMillisMax: millis(
     "electionMillisMax",
     600,
-    "The maximum election timeout; each follower picks a random timeout in this range"
+    "The maximum election timeout; each follower picks a random timeout in this range, and adds this under overload"
   ),
   lostLeaderMillisMin: millis(
     "lostLeaderMillisMin",

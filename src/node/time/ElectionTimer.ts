@@ -38,18 +38,12 @@ export class ElectionTimer {
 
   /** Sets the first deadlines. A starting node waits for a full timeout, because there may be a leader (§5.2). */
   start(state: RaftState): void {
-    this.#schedule(delayRange(this.#env.config.timings, state, "timeout"))
+    this.#schedule(state, "timeout")
   }
 
-  /**
-   * An overloaded follower waits for one more timeout before it replaces a connected leader. That leader has the same
-   * load, which lengthens its garbage collections, and an election would only add to the backlog.
-   */
   reset(state: RaftState, { after, arming }: Reset): void {
-    const { timings } = this.#env.config
-    const isExtended = this.#health.isOverloaded && after === "timeout" && leaderOf(state) !== null
     this.#arming = arming
-    this.#schedule(delayRange(timings, state, after), isExtended ? timings.electionMillisMax : 0)
+    this.#schedule(state, after)
   }
 
   /** Forks the fiber that enqueues the timer's events, until the scope closes. */
@@ -61,17 +55,24 @@ export class ElectionTimer {
     })
   }
 
-  /**
-   * Sets new deadlines. Each node draws a random delay, to avoid split votes. A sick node waits for one more timeout,
-   * so that it campaigns only if no other node wins. It grants votes as early as usual.
-   */
-  #schedule([min, max]: Range, extraMillis = 0): void {
+  /** Sets new deadlines. Each node draws a random delay, to avoid split votes. */
+  #schedule(state: RaftState, after: Reset["after"]): void {
     const { config, now, random } = this.#env
-    const delay = extraMillis + min + Math.floor(random() * (max - min + 1))
+    const [min, max] = delayRange(config.timings, state, after)
+    const delay = min + Math.floor(random() * (max - min + 1))
     const at = now()
     this.#silentAtMillis = at + config.timings.electionMillisMin
-    this.#timeoutAtMillis = at + delay + (this.#health.delaysCandidacy ? config.timings.electionMillisMax : 0)
+    this.#timeoutAtMillis = at + delay + this.#extraTimeouts(state, after) * config.timings.electionMillisMax
     this.#setTimer()
+  }
+
+  /**
+   * An overloaded follower waits longer for a connected leader, whose garbage collections the same load lengthens. A
+   * sick node waits longer still, so that it campaigns only if no other node wins. Both grant votes as early as usual.
+   */
+  #extraTimeouts(state: RaftState, after: Reset["after"]): number {
+    const hasConnectedLeader = after === "timeout" && leaderOf(state) !== null
+    return (this.#health.isOverloaded && hasConnectedLeader ? 1 : 0) + (this.#health.delaysCandidacy ? 1 : 0)
   }
 
   // A heartbeat moves the first stage later, which wakes no fiber. The second stage can move earlier.
