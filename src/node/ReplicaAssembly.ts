@@ -117,7 +117,8 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
   const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
-  const { admissionControl, renewalPace, requests } = makeRequests(options, leaderTracker, (): number => applier.time)
+  const replicatedTime = (): number => applier.time
+  const { admissionControl, renewalPace, requests } = makeRequests(options, health, leaderTracker, replicatedTime)
   const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
   const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
@@ -165,10 +166,16 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   return replica
 }
 
-const makeRequests = (options: ReplicaOptions, leaderTracker: LeaderTracker, replicatedTime: () => number) => {
+const makeRequests = (
+  options: ReplicaOptions,
+  health: ClusterHealth,
+  leaderTracker: LeaderTracker,
+  replicatedTime: () => number
+) => {
   const { busyMillis = () => 0, env: { config, now }, lockStore, memoryLimit, windowSize = defaultWindowSize } = options
   const admissionControl = new AdmissionControl({
     busyMillis,
+    health,
     leaderTracker,
     leaderWaitMillis: config.timings.leaderWaitMillis,
     lockStore,

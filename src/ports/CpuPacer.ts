@@ -4,6 +4,7 @@
  */
 import { Clock, Effect } from "effect"
 import * as FairScheduler from "../net/FairScheduler.ts"
+import type { Flow } from "../node/admission/Flow.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 
 /** The cost of parsing and answering a small request. */
@@ -15,13 +16,22 @@ export const parseSteps = (bytes: number): number => bytes / 4
 /** The CPU steps in a time slice. Once they are used up, all clients of the port wait for the next event-loop turn. */
 const sliceSteps = 50_000
 
-/** On a slow or busy machine, a slice ends sooner, after this time. The clock is read a few times per slice. */
+/**
+ * On a slow or busy machine, a slice ends sooner, after this time. The clock is read a few times per slice, which
+ * guarantees a minimum of work: if reading fell behind admission, a backlog would wait in the sockets, where
+ * renewals have no priority.
+ */
 export const sliceMillis = 10
 const stepsPerClockRead = sliceSteps / 16
 
 type Waiters = Array<() => void>
 
-/** Work that waits for a time slice resumes in FIFO order, except that bulk work yields to other work. */
+/**
+ * Work that waits for a time slice resumes in the FIFO order of its lane. `quiet` alternates with `normal`, so that it
+ * does not wait for every client with a backlog, and `bulk` yields to both.
+ */
+type Lane = "quiet" | "normal" | "bulk"
+
 export class Pacer {
   /** `scale` multiplies the length of a time slice. */
   static readonly make = (scale = 1) =>
@@ -31,20 +41,19 @@ export class Pacer {
       (takeTurn, clock) => new Pacer(takeTurn, () => monotonicMillis(clock), scale)
     )
 
+  readonly now: () => number
   readonly #takeTurn: FairScheduler.TakeTurn
-  readonly #now: (() => number) | undefined
   readonly #scale: number
-  readonly #waiting: Waiters = []
-  readonly #waitingBulk: Waiters = []
+  readonly #waiting: Record<Lane, Waiters> = { quiet: [], normal: [], bulk: [] }
   #slice = 0
   #spent = 0
   #spentAtClockRead = 0
   #endsAtMillis = Infinity
   #isScheduled = false
 
-  constructor(takeTurn: FairScheduler.TakeTurn, now?: () => number, scale = 1) {
+  constructor(takeTurn: FairScheduler.TakeTurn, now = () => 0, scale = 1) {
     this.#takeTurn = takeTurn
-    this.#now = now
+    this.now = now
     this.#scale = scale
   }
 
@@ -58,50 +67,55 @@ export class Pacer {
   }
 
   /** Waits until the current time slice has CPU budget left. */
-  readonly admit: Effect.Effect<void> = Effect.suspend(() => this.isExhausted ? this.nextSlice(false) : Effect.void)
+  readonly admit: Effect.Effect<void> = Effect.suspend(() => this.isExhausted ? this.nextSlice("normal") : Effect.void)
 
   /** Like `admit`, but with a lower priority. Each time slice resumes at least one such waiter, so none can starve. */
-  readonly admitBulk: Effect.Effect<void> = Effect.suspend(() => this.isExhausted ? this.nextSlice(true) : Effect.void)
+  readonly admitBulk: Effect.Effect<void> = Effect.suspend(() =>
+    this.isExhausted ? this.nextSlice("bulk") : Effect.void
+  )
 
-  nextSlice(isBulk: boolean): Effect.Effect<void> {
-    return Effect.callback((resume) => this.enqueue(isBulk, () => resume(Effect.void)))
+  nextSlice(lane: Lane): Effect.Effect<void> {
+    return Effect.callback((resume) => this.enqueue(lane, () => resume(Effect.void)))
   }
 
   /** Calls `resume` in a later time slice. */
-  enqueue(isBulk: boolean, resume: () => void): void {
-    const waiters = isBulk ? this.#waitingBulk : this.#waiting
-    waiters.push(resume)
+  enqueue(lane: Lane, resume: () => void): void {
+    this.#waiting[lane].push(resume)
     this.#schedule()
   }
 
   charge(steps: number): void {
     this.#spent += steps / this.#scale
-    if (this.#now === undefined || this.#spent < this.#spentAtClockRead + stepsPerClockRead) return
-    const now = this.#now()
+    if (this.#spent < this.#spentAtClockRead + stepsPerClockRead) return
+    const now = this.now()
     this.#spentAtClockRead = this.#spent
     this.#endsAtMillis = Math.min(this.#endsAtMillis, now + sliceMillis * this.#scale)
     if (now >= this.#endsAtMillis) this.#spent += sliceSteps
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#waiting.length + this.#waitingBulk.length === 0) return
+    const { bulk, normal, quiet } = this.#waiting
+    if (this.#isScheduled || quiet.length + normal.length + bulk.length === 0) return
     this.#isScheduled = true
     this.#takeTurn(() => {
       this.#slice += 1
       this.#spent = this.#spentAtClockRead = 0
       this.#endsAtMillis = Infinity
-      // Work that waits again belongs to the next slice.
-      const bulkCount = this.#waitingBulk.length
-      this.#resume(this.#waiting, this.#waiting.length)
-      if (bulkCount > 0) this.#waitingBulk.shift()!()
-      this.#resume(this.#waitingBulk, bulkCount - 1)
+      this.#resumeWaiters()
       this.#isScheduled = false
       this.#schedule()
     })
   }
 
-  #resume(waiters: Waiters, count: number): void {
-    for (let left = count; left > 0 && !this.isExhausted; left--) waiters.shift()!()
+  #resumeWaiters(): void {
+    const { bulk, normal, quiet } = this.#waiting
+    // Work that waits again belongs to the next slice.
+    const [quietCount, normalCount, bulkCount] = [quiet.length, normal.length, bulk.length]
+    for (let at = 0; at < Math.max(quietCount, normalCount) && !this.isExhausted; at++) {
+      if (at < quietCount) quiet.shift()!()
+      if (at < normalCount) normal.shift()!()
+    }
+    for (let at = 0; at < bulkCount && (at === 0 || !this.isExhausted); at++) bulk.shift()!()
   }
 }
 
@@ -111,17 +125,22 @@ const streamRequestSteps = 50
 /** A stream that starts more requests in one slice counts as bulk work. */
 const lightRequestsMax = 4
 
+/** A stream that has waited this long for a slice reports a backlog to its client. */
+export const lateMillis = 100
+
 /**
  * One stream's use of the time slices. Reading slows down but never stops, because the renewals of a client can
  * overtake its backlog only in the admission queue.
  */
 export class StreamPace {
   readonly #pacer: Pacer
+  readonly #flow: Flow
   #slice = 0
   #started = 0
 
-  constructor(pacer: Pacer) {
+  constructor(pacer: Pacer, flow: Flow) {
     this.#pacer = pacer
+    this.#flow = flow
   }
 
   /** Whether the stream, which may start `share` requests per slice, must wait for the next slice. */
@@ -131,7 +150,11 @@ export class StreamPace {
 
   /** `count` is the approximate number of requests that the stream is about to start. */
   wait(count: number): Effect.Effect<void> {
-    return this.#pacer.nextSlice(this.#startedInSlice + count > lightRequestsMax)
+    const [flow, pacer, since] = [this.#flow, this.#pacer, this.#pacer.now()]
+    const lane = this.#startedInSlice + count > lightRequestsMax ? "bulk" : flow.isQuiet(since) ? "quiet" : "normal"
+    return Effect.map(pacer.nextSlice(lane), () => {
+      flow.isReadLate = pacer.now() - since >= lateMillis
+    })
   }
 
   charge(count: number): void {

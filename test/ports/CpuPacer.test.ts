@@ -1,7 +1,8 @@
 /** The order in which a pacer resumes waiting work. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Pacer, requestSteps, sliceMillis, StreamPace } from "../../src/ports/CpuPacer.ts"
+import { Flow } from "../../src/node/admission/Flow.ts"
+import { lateMillis, Pacer, requestSteps, sliceMillis, StreamPace } from "../../src/ports/CpuPacer.ts"
 
 /** Queues the work behind an exhausted time slice, and returns the names that ran in each later one. */
 const timeSlicesOf = (names: ReadonlyArray<string>, steps: number): ReadonlyArray<ReadonlyArray<string>> => {
@@ -50,7 +51,7 @@ it("On a slow machine, a burst from many streams is read in short slices, and a 
   let now = 0
   const pacer = new Pacer((resume) => turns.push(resume), () => now)
   const send = (name: string, count: number) => {
-    const pace = new StreamPace(pacer)
+    const pace = new StreamPace(pacer, new Flow())
     Effect.runFork(Effect.map(pace.mustWait(256) ? pace.wait(count) : Effect.void, () => {
       now += sliceMillis * count / 160
       pace.charge(count)
@@ -66,3 +67,29 @@ it("On a slow machine, a burst from many streams is read in short slices, and a 
   }
   assert.deepStrictEqual(slices, ["a,b,c", "single,d,e,f", "g,h"])
 })
+
+it("Quiet streams alternate with the streams of a backlog that have waited longer", () => {
+  const turns: Array<() => void> = []
+  const started: Array<string> = []
+  const pacer = new Pacer((resume) => turns.push(resume))
+  for (const name of ["a", "b", "c", "quiet 1", "quiet 2"]) {
+    const flow = new Flow()
+    if (!name.startsWith("quiet")) flow.backloggedAtMillis = 0
+    Effect.runFork(Effect.map(new StreamPace(pacer, flow).wait(1), () => started.push(name)))
+  }
+  turns.shift()!()
+  assert.deepStrictEqual(started, ["quiet 1", "a", "quiet 2", "b", "c"])
+})
+
+it.each([[lateMillis - 1, [0, 0]], [lateMillis, [1, 0]]])(
+  "After a stream has waited %d ms for a time slice, its next pings report the backlogs %j",
+  (millis, expected) => {
+    const turns: Array<() => void> = []
+    let now = 0
+    const flow = new Flow()
+    Effect.runFork(new StreamPace(new Pacer((resume) => turns.push(resume), () => now), flow).wait(1))
+    now = millis
+    turns.shift()!()
+    assert.deepStrictEqual([flow.reportBacklog(), flow.reportBacklog()], expected)
+  }
+)

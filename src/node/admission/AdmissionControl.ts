@@ -6,6 +6,7 @@
  * attempts of the same operation, so a wait that ends in the queue gets `overloaded`, and never a timeout.
  */
 import { Effect, Latch } from "effect"
+import type { ClusterHealth } from "../health/ClusterHealth.ts"
 import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { LockStore } from "../LockStore.ts"
 import { type Failure, type Outcome, type Pending, type Progress, waitMillisOf } from "../requests/PendingRequests.ts"
@@ -55,13 +56,14 @@ export const queueBytesFor = (memoryLimit: number): number =>
 
 interface Dependencies {
   readonly busyMillis: () => number
+  readonly health: Pick<ClusterHealth, "followsSaturatedLeader">
   readonly leaderTracker: Pick<LeaderTracker, "leaderlessSince">
   readonly leaderWaitMillis: number
   readonly lockStore: Pick<LockStore["Service"], "hasClaim" | "isAcknowledged" | "sessionDeadline">
   readonly now: () => number
   readonly replicatedTime: () => number
   readonly size: WindowSize
-  /** The limit for new work. Requests that keep or free locks may use twice as much, and quiet flows thrice. */
+  /** The limit for new work. Requests that keep or free locks may use twice as much. */
   readonly queueBytesMax: number
 }
 
@@ -115,9 +117,9 @@ export class AdmissionControl implements Progress {
     }
     if (this.#backlog.size === 0 && this.#window.hasCapacity) return true
     const priority = this.#priorityOf(pending, flow)
-    if (priority === null) return true
+    if (priority === null || this.#takeReserve(pending, flow, priority)) return true
     const sessionDeadline = this.#sessionDeadlineOf(pending, priority)
-    const request = { pending, flow, priority, sender, sessionDeadline, wasAlone: flow.queued === 0 }
+    const request = { pending, flow, priority, sender, sessionDeadline, wasAlone: isAlone(pending, flow) }
     if (this.#isFullFor(request)) this.#fail(request, "overloaded")
     else this.#backlog.add(request, deadlineOf(request))?.pending.settle({ failure: "overloaded" })
     this.#needsSweep.openUnsafe()
@@ -185,9 +187,16 @@ export class AdmissionControl implements Progress {
     if (this.#canAdmit) this.#mayAdmit.openUnsafe()
   }
 
-  #priorityOf({ operation }: Pending, flow: Flow): Priority | null {
+  /** Even the first place in the queue costs a commit, which a single acquire would pay again for its open. */
+  #takeReserve(pending: Pending, flow: Flow, priority: Priority): boolean {
+    return (priority === "acquire" || priority === "open") && flow.isQuiet(pending.receivedAtMillis) &&
+      this.#backlog.isIndependent(pending, flow) && this.#window.takeReserve(pending)
+  }
+
+  #priorityOf(pending: Pending, flow: Flow): Priority | null {
+    const { operation } = pending
     // In most clients, a single acquire starts with an open.
-    if (flow.queued === 0 && opensSession(operation)) return "acquire"
+    if (opensSession(operation) && isAlone(pending, flow)) return "acquire"
     const acquire = acquireIn(operation)
     const isResumed = acquire !== undefined &&
       this.#deps.lockStore.hasClaim(acquire.lock, acquire.session, acquire.owner)
@@ -244,6 +253,9 @@ export class AdmissionControl implements Progress {
     pending.settle({ failure })
   }
 }
+
+const isAlone = ({ receivedAtMillis }: Pending, flow: Flow): boolean =>
+  flow.queued === 0 && flow.isQuiet(receivedAtMillis)
 
 const deadlineOf = ({ flow, pending: { operation, receivedAtMillis }, priority, sender }: QueuedRequest): number => {
   if (mustComplete(operation, priority)) return Infinity

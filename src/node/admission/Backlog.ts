@@ -14,7 +14,7 @@ export interface QueuedRequest {
   readonly flow: Flow
   readonly priority: Priority
   readonly sender: Sender | undefined
-  /** Whether the flow had no other request in the queue when this one arrived. */
+  /** Whether the flow was quiet and had no other request in the queue when this one arrived. */
   readonly wasAlone: boolean
   /** For a renewal, the deadline of its session when it was queued. */
   readonly sessionDeadline: number | undefined
@@ -53,6 +53,10 @@ class Place implements Item<Place>, Due {
     this.owner = ownerOf(request.pending.operation)
     this.order = order
   }
+
+  get isSingle(): boolean {
+    return this.weight === 1 && this.request.wasAlone
+  }
 }
 
 interface Link extends Linked<Link> {
@@ -78,6 +82,13 @@ export class Backlog {
 
   get(pending: Pending): QueuedRequest | undefined {
     return this.#places.get(pending)?.request
+  }
+
+  /** Whether a new acquire or open could be the next request to leave, because it depends on no queued request. */
+  isIndependent({ operation }: Pending, flow: Flow): boolean {
+    if (flow.queuedAcquires > 0 || this.#turns.oldestOf(flow, "release") !== undefined) return false
+    const key = orderKeyOf(operation)
+    return key === undefined || !this.#byOrderKey.has(key)
   }
 
   /** Adds a request. Returns the earlier attempt of the same acquire that it has replaced, if any. */
@@ -150,6 +161,7 @@ export class Backlog {
     place.request = request
     this.#places.set(request.pending, place)
     this.#count(request, 1)
+    if (request.flow.queuedAcquires > 1) request.flow.backloggedAtMillis = request.pending.receivedAtMillis
     if (deadline < Infinity) this.#deadlines.schedule(place, deadline)
   }
 

@@ -10,6 +10,8 @@ export interface Item<T> extends Linked<T> {
   readonly flow: Flow
   readonly priority: Priority
   readonly weight: number
+  /** Whether the item is the only request of a quiet flow. */
+  readonly isSingle: boolean
 }
 
 /** The items of one flow at one priority, oldest first. */
@@ -20,8 +22,8 @@ class Lane<T extends Item<T>> extends IntrusiveList<T> implements Linked<Lane<T>
 }
 
 /**
- * The lanes of one priority. As in FQ-CoDel (RFC 8290), a flow with nothing queued joins a list of new lanes, so that
- * a single request does not wait for a turn of every flow that has a backlog. The two lists alternate.
+ * The lanes of one priority. As in FQ-CoDel (RFC 8290), a quiet flow joins a list of new lanes, so that a single
+ * request does not wait for a turn of every flow that has a backlog. The two lists alternate.
  */
 class Level<T extends Item<T>> {
   readonly lanes = new Map<Flow, Lane<T>>()
@@ -39,7 +41,7 @@ class Level<T extends Item<T>> {
     let lane = this.lanes.get(item.flow)
     if (lane === undefined) {
       this.lanes.set(item.flow, lane = new Lane())
-      lane.isBacklogged = item.weight > 1 || item.flow.queued > 0
+      lane.isBacklogged = !item.isSingle
       this.#listOf(lane).add(lane)
     }
     lane.add(item)

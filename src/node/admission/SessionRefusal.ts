@@ -18,12 +18,16 @@ const saturation = { utilization: 1 / 2, shareOfRequests: 3 / 4, renewals: 2_000
 /** A saturated node still opens sessions for a flow that has fewer renewals in a sample. */
 const heavyFlowRenewalsMin = 10
 
-/** The time in the queue from which a renewal stops the sessions of its own flow, and those of all flows. */
-export const lateRenewalMillis = { flow: 250, node: 1_000 }
+/**
+ * The time in the queue from which a renewal stops the sessions of its own flow, and those of all flows. The latter is
+ * longer under a mixed load, because the start of a burst delays renewals only briefly.
+ */
+export const lateRenewalMillis = { flow: 250, node: 1_000, mixed: 2_500 }
 
 export class SessionRefusal {
   readonly #busyMillis: () => number
   #sample = newSample(-Infinity, 0)
+  #previousSample = { renewals: 0, requests: 0 }
   /** When the refusal of each flow ends. */
   readonly #flows = new Map<Flow, number>()
   #allUntilMillis = -Infinity
@@ -48,11 +52,12 @@ export class SessionRefusal {
 
   /** The refusal lasts as long as the delay, so waves of renewals make it continuous once they take half the time. */
   renewalAdmitted({ flow, wasAlone }: QueuedRequest, delayMillis: number, nowMillis: number): void {
-    if (delayMillis < lateRenewalMillis.flow) return
+    // The renewals of a flow with a backlog may have waited only for each other. A single one has waited for others.
+    const isSingle = wasAlone && flow.isQuiet(nowMillis)
+    if (delayMillis < lateRenewalMillis[!isSingle ? "flow" : this.#isMostlyRenewals ? "node" : "mixed"]) return
     const untilMillis = nowMillis + delayMillis
     this.#refuse(flow, untilMillis)
-    // The renewals of a flow with a backlog may have waited only for each other.
-    if (wasAlone && delayMillis >= lateRenewalMillis.node) this.#allUntilMillis = untilMillis
+    if (isSingle) this.#allUntilMillis = untilMillis
   }
 
   /** Returns whether a new session of the flow is refused, and counts it if so. */
@@ -72,12 +77,18 @@ export class SessionRefusal {
     }
   }
 
+  get #isMostlyRenewals(): boolean {
+    const [previous, current] = [this.#previousSample, this.#sample]
+    return previous.renewals + current.renewals >= saturation.shareOfRequests * (previous.requests + current.requests)
+  }
+
   #refuse(flow: Flow, untilMillis: number): void {
     this.#flows.set(flow, Math.max(untilMillis, this.#flows.get(flow) ?? 0))
   }
 
   #endSample(nowMillis: number): void {
     const { busyMillis, renewals, renewalsByFlow, requests, startedAtMillis } = this.#sample
+    this.#previousSample = { renewals, requests }
     this.#sample = newSample(nowMillis, this.#busyMillis())
     const isSaturated = renewals >= Math.max(saturation.renewals, saturation.shareOfRequests * requests) &&
       this.#sample.busyMillis - busyMillis >= saturation.utilization * (nowMillis - startedAtMillis)

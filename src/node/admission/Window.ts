@@ -7,6 +7,7 @@
  * slow commits, but not with the delay that a backlog causes. One request at a time is timed.
  */
 import { Context } from "effect"
+import type { ClusterHealth } from "../health/ClusterHealth.ts"
 import type { Pending } from "../requests/PendingRequests.ts"
 import { isRenewal } from "../requests/RenewalPace.ts"
 import { weightOf } from "./Priority.ts"
@@ -14,10 +15,12 @@ import { weightOf } from "./Priority.ts"
 export interface WindowSize {
   readonly initial: number
   readonly max: number
+  /** How many requests of quiet flows can enter a full window at once. */
+  readonly reserve: number
 }
 
 /** The initial size exceeds what the batchers hold back, including those of the leader. */
-export const defaultWindowSize: WindowSize = { initial: 256, max: 8_192 }
+export const defaultWindowSize: WindowSize = { initial: 256, max: 8_192, reserve: 16 }
 
 /** Only tests override the size. */
 export const WindowSize = Context.Reference("node/admission/WindowSize", { defaultValue: () => defaultWindowSize })
@@ -43,12 +46,16 @@ const slackMillis = 30
  */
 const slotsPerOpen = 4
 
+/** Each finished request refills the reserve by this fraction of a request, so the queue keeps the rest. */
+export const reserveShare = 1 / 8
+
 const slotsOf = ({ operation }: Pending): number =>
   "command" in operation && operation.command._tag === "OpenSession" ? slotsPerOpen : weightOf(operation)
 
 interface Dependencies {
   readonly size: WindowSize
   readonly busyMillis: () => number
+  readonly health: Pick<ClusterHealth, "followsSaturatedLeader">
   readonly now: () => number
   readonly replicatedTime: () => number
   /** Whether requests are waiting for admission. */
@@ -57,7 +64,7 @@ interface Dependencies {
 
 /**
  * The lowest latency of a period. Reading a flood delays even a probe, so the value exceeds that of the previous period
- * at most by the time for which the event loop was idle during a request.
+ * at most by the time for which the event loop was idle during that request.
  */
 class BaseLatency {
   #previousMillis = Infinity
@@ -75,14 +82,16 @@ class BaseLatency {
   }
 
   record(latencyMillis: number, idleMillis: number): void {
-    this.#lowestMillis = Math.min(this.#lowestMillis, latencyMillis)
-    this.#idleMillis = Math.max(this.#idleMillis, idleMillis)
+    if (latencyMillis >= this.#lowestMillis) return
+    this.#lowestMillis = latencyMillis
+    this.#idleMillis = idleMillis
   }
 }
 
 export class Window {
   readonly #deps: Dependencies
   #limit: number
+  #reserve: number
   #inProgress = 0
   #period = 0
   #probesLeft = 0
@@ -93,12 +102,15 @@ export class Window {
   #busyMillisBefore = 0
   /** The most requests in progress since `#timedSince`. */
   #peak = 0
+  /** Whether only renewals have entered since then. */
+  #hasOnlyRenewals = true
   /** In requests per millisecond. */
   #throughput = 0
 
   constructor(deps: Dependencies) {
     this.#deps = deps
     this.#limit = deps.size.initial
+    this.#reserve = deps.size.reserve
   }
 
   get limit(): number {
@@ -113,13 +125,23 @@ export class Window {
     return this.#inProgress < this.#limit
   }
 
+  /** Returns whether the request may enter regardless of the limit. */
+  takeReserve({ operation }: Pending): boolean {
+    const weight = weightOf(operation)
+    if (this.#reserve < weight) return false
+    this.#reserve -= weight
+    return true
+  }
+
   enter(pending: Pending): void {
     if (this.#timed === null && this.hasCapacity) {
       this.#timed = pending
       this.#timedSince = this.#deps.now()
       this.#busyMillisBefore = this.#deps.busyMillis()
       this.#peak = 0
+      this.#hasOnlyRenewals = true
     }
+    this.#hasOnlyRenewals &&= isRenewal(pending)
     this.#inProgress += slotsOf(pending)
     this.#peak = Math.max(this.#peak, this.#inProgress)
   }
@@ -127,13 +149,14 @@ export class Window {
   /** `isDecided` is false if the request has failed, or its caller has stopped waiting. */
   leave(pending: Pending, isDecided: boolean): void {
     this.#inProgress -= slotsOf(pending)
+    this.#reserve = Math.min(this.#deps.size.reserve, this.#reserve + reserveShare * weightOf(pending.operation))
     if (pending !== this.#timed) return
     this.#timed = null
     if (isDecided) this.#resize(pending)
   }
 
   #resize(timed: Pending): void {
-    const { busyMillis, hasBacklog, now, replicatedTime, size: { initial, max } } = this.#deps
+    const { busyMillis, hasBacklog, health, now, replicatedTime, size: { initial, max } } = this.#deps
     const latency = Math.max(1, now() - this.#timedSince)
     if (this.#probesLeft > 0) this.#probesLeft -= 1
     else this.#throughput = this.#peak / latency
@@ -144,10 +167,12 @@ export class Window {
       if (hasBacklog()) this.#probesLeft = probesPerPeriod
     }
     const kind = "query" in timed.operation ? "query" : "command"
-    this.#base[kind].record(latency, latency - (busyMillis() - this.#busyMillisBefore))
+    // A follower is also idle while it waits for a saturated leader, which a larger window would delay further.
+    const idleMillis = health.followsSaturatedLeader ? 0 : latency - (busyMillis() - this.#busyMillisBefore)
+    this.#base[kind].record(latency, idleMillis)
     const base = this.#base[kind].millis
-    // A renewal may be slow only because its batch was not full.
-    const slack = hasBacklog() && !isRenewal(timed)
+    // Renewals may be slow only because their batch was not full. Any other request ends a batch.
+    const slack = hasBacklog() && !this.#hasOnlyRenewals
       ? Math.min(initial, Math.max(initial / 4, this.#throughput * slackMillis))
       : initial
     this.#limit = Math.ceil(this.#probesLeft > 0 ? initial / 16 : Math.min(max, 2 * this.#throughput * base + slack))

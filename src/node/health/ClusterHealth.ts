@@ -18,6 +18,7 @@ export class ClusterHealth {
   readonly #sick = new Hysteresis(2)
   #diagnoses: ReadonlyArray<Diagnosis> = []
   #isOverloaded = false
+  #followsSaturatedLeader = false
 
   /** The current diagnoses of all members. */
   get diagnoses(): ReadonlyArray<Diagnosis> {
@@ -38,6 +39,11 @@ export class ClusterHealth {
     return this.#isOverloaded
   }
 
+  /** Whether the leader is another node, whose own work delays its event loop. This takes effect at once too. */
+  get followsSaturatedLeader(): boolean {
+    return this.#followsSaturatedLeader
+  }
+
   /** Records one check. `local` are diagnoses that the reports do not cover. */
   check(survey: Survey, local: ReadonlyArray<Diagnosis>): Changes {
     this.#tooSlow.check(shouldReportUnready(survey))
@@ -55,8 +61,17 @@ export class ClusterHealth {
     }
     this.#diagnoses = current
     this.#isOverloaded = [...this.#findings.values()].some(({ diagnosis }) => diagnosis.cause === "overload")
+    this.#followsSaturatedLeader = followsSaturatedLeader(survey)
     return { began, ended }
   }
+}
+
+const saturatedLagMillis = 10
+
+const followsSaturatedLeader = ({ reports, self }: Survey): boolean => {
+  const leader = reports.get(self)?.leader ?? self
+  const report = leader === self ? undefined : reports.get(leader)
+  return report !== undefined && report.isBusy && report.lagMillis >= saturatedLagMillis
 }
 
 const keyOf = ({ cause, nodeId, peer }: Diagnosis): string => `${nodeId} ${cause} ${peer ?? ""}`

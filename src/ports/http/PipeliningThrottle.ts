@@ -141,7 +141,7 @@ class Pipeline {
       return true
     }
     this.#isHeld = true
-    this.#pacer.enqueue(!keepsOrFreesLock.test(line), () => {
+    this.#pacer.enqueue(keepsOrFreesLock.test(line) ? "normal" : "bulk", () => {
       this.#pacer.charge(httpRequestSteps)
       this.#isCharged = true
       this.#resume()

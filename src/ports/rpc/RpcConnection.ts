@@ -68,7 +68,7 @@ export class RpcConnection {
     this.#net = net
     this.#writer = new BoundedWriter(net, options.limits.unreadBytesMax)
     this.#options = options
-    this.#pace = new StreamPace(options.pacer)
+    this.#pace = new StreamPace(options.pacer, this.#flow)
     this.#identity = identityOf(net)
     this.#buffers = options.memory ? new ConnectionBuffers(options.memory, net, () => this.#writer.unreadBytes) : null
   }

@@ -167,10 +167,8 @@ export class ClientStream<Item> {
   }
 
   #pong({ _tag }: Tagged<"Ping" | "Report">): StreamResult {
-    const { flow } = this.#options.caller
-    // A refused session counts too, or the client would send its whole backlog to be rejected.
-    const queued = flow === undefined ? 0 : flow.queuedAcquires + flow.refusedSessions
-    return _tag === "Ping" && queued > 0 ? { _tag: "Pong", queued } : { _tag: "Pong" }
+    const queued = _tag === "Ping" ? this.#options.caller.flow?.reportBacklog() ?? 0 : 0
+    return queued > 0 ? { _tag: "Pong", queued } : { _tag: "Pong" }
   }
 
   #recordDiagnostics({ client, losses }: Pick<Tagged<"Ping">, "client" | "losses">): Problem | null | undefined {

@@ -11,9 +11,10 @@ import {
   waitQueueMillisMin
 } from "../../../src/node/admission/AdmissionControl.ts"
 import { requestBytes } from "../../../src/node/admission/Backlog.ts"
-import { Flow } from "../../../src/node/admission/Flow.ts"
+import { backlogMemoryMillis, Flow } from "../../../src/node/admission/Flow.ts"
 import { shares } from "../../../src/node/admission/Priority.ts"
 import { lateRenewalMillis } from "../../../src/node/admission/SessionRefusal.ts"
+import { reserveShare } from "../../../src/node/admission/Window.ts"
 import type { Command, Query } from "../../../src/node/Command.ts"
 import { makePending, type Outcome, type Pending, waitMillisOf } from "../../../src/node/requests/PendingRequests.ts"
 import { monotonicMillis } from "../../../src/time/Timer.ts"
@@ -25,12 +26,13 @@ const leaderWaitMillis = 3_000
  * The window starts full. The session `resumed` has a claim, `renewed` is being renewed through another node, and every
  * session has acknowledged `seq` 1.
  */
-const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
+const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
   const clock = yield* Clock.Clock
   const now = () => monotonicMillis(clock)
   const leaderTracker = { leaderlessSince: null as number | null }
   const control = new AdmissionControl({
     busyMillis: () => 0,
+    health: { followsSaturatedLeader: false },
     leaderTracker,
     leaderWaitMillis,
     lockStore: {
@@ -41,7 +43,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
     now,
     queueBytesMax: requestsMax * requestBytes,
     replicatedTime: () => 0,
-    size: { initial: 1, max: 1 }
+    size: { initial: 1, max: 1, reserve }
   })
   const inProgress: Array<Pending> = []
   const outcomes: Record<string, string> = {}
@@ -257,6 +259,57 @@ describe("A request whose caller has left", () => {
     }))
 })
 
+describe("The reserve of the window", () => {
+  it.effect.each([acquire("a", "s"), open("s", 1_000, "o")])(
+    "a quiet flow's $_tag starts in a full window, until the reserve is used up",
+    (sent) =>
+      Effect.gen(function*() {
+        const { inProgress, offer } = yield* setUp(undefined, 2)
+        const offered = Arr.makeBy(3, () => offer(sent, new Flow()))
+        assert.deepStrictEqual(offered.map((pending) => inProgress.includes(pending)), [true, true, false])
+      })
+  )
+
+  it.effect.each(
+    [
+      ["a release of its lock on another connection", false, release("r", "s", 1), false],
+      ["the end of a session on its connection", false, end("t"), true],
+      ["a renewal on its connection", true, renew("s"), true],
+      ["an unrelated release", true, release("r", "t", 1), false]
+    ] as const
+  )("an acquire overtakes %s: %s", ([, overtakes, earlier, isSameFlow]) =>
+    Effect.gen(function*() {
+      const { inProgress, offer } = yield* setUp(undefined, 1)
+      offer(earlier, isSameFlow ? undefined : new Flow())
+      assert.strictEqual(inProgress.includes(offer(acquire("a", "s"))), overtakes)
+    }))
+
+  it.effect.each([[backlogMemoryMillis - 1, false], [backlogMemoryMillis, true]] as const)(
+    "%d ms after its backlog, a flow may use the reserve: %s",
+    ([millis, starts]) =>
+      Effect.gen(function*() {
+        const { drain, inProgress, offer } = yield* setUp(undefined, 1)
+        for (let at = 0; at < 1 / reserveShare; at++) offer(acquire(`a${at}`, `s${at}`))
+        yield* drain()
+        yield* TestClock.adjust(millis)
+        offer(renew("s"))
+        assert.strictEqual(inProgress.includes(offer(acquire("a", "s"))), starts)
+      })
+  )
+
+  it.effect("if quiet flows keep arriving, only their share overtakes the queue", () =>
+    Effect.gen(function*() {
+      const { drain, inProgress, offer } = yield* setUp(undefined, 1)
+      for (let at = 0; at < 100; at++) offer(renew("s"))
+      let overtaking = 0
+      for (let at = 0; at < 70; at++) {
+        if (inProgress.includes(offer(acquire(`a${at}`, `s${at}`), new Flow()))) overtaking += 1
+        yield* drain(1)
+      }
+      assert.strictEqual(overtaking / (overtaking + 70), reserveShare)
+    }))
+})
+
 describe("The limits of the queue", () => {
   it.effect.each(
     [
@@ -314,18 +367,22 @@ describe("The limits of the queue", () => {
 
   it.effect.each(
     [
-      [0, lateRenewalMillis.flow - 1, []],
-      [0, lateRenewalMillis.flow, ["own", "implicit"]],
-      [1, lateRenewalMillis.node, ["own", "implicit"]],
-      [0, lateRenewalMillis.node, ["own", "implicit", "other"]]
+      [1, 0, lateRenewalMillis.flow - 1, []],
+      [1, 0, lateRenewalMillis.flow, ["own", "implicit"]],
+      [1, 0, lateRenewalMillis.mixed, ["own", "implicit"]],
+      [0, 0, lateRenewalMillis.node - 1, []],
+      [0, 0, lateRenewalMillis.node, ["own", "implicit", "other"]],
+      [0, 1, lateRenewalMillis.mixed - 1, []],
+      [0, 1, lateRenewalMillis.mixed, ["own", "implicit", "other"]]
     ] as const
   )(
-    "a renewal behind %d requests of its flow that was queued for %d ms stops the sessions %j as long",
-    ([count, millis, refused]) =>
+    "a renewal behind %d requests of its flow and %d of another, queued for %d ms, stops the sessions %j as long",
+    ([own, others, millis, refused]) =>
       Effect.gen(function*() {
         const { drain, offer, outcomes } = yield* setUp()
         const flow = new Flow()
-        if (count > 0) offer(end("t"), flow)
+        if (own > 0) offer(end("t"), flow)
+        if (others > 0) offer(end("u"))
         offer(renew("s"), flow)
         yield* TestClock.adjust(millis)
         yield* drain()

@@ -5,8 +5,15 @@ import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
 
 const periods = 6
 
-const windowOf = (now: () => number, busyMillis: () => number) =>
-  new Window({ size: defaultWindowSize, busyMillis, now, replicatedTime: now, hasBacklog: () => true })
+const windowOf = (now: () => number, busyMillis: () => number, followsSaturatedLeader = false) =>
+  new Window({
+    size: defaultWindowSize,
+    busyMillis,
+    health: { followsSaturatedLeader },
+    now,
+    replicatedTime: now,
+    hasBacklog: () => true
+  })
 
 const pendingOf = (_tag: string) => ({ operation: { command: { _tag } } }) as Pending
 
@@ -59,6 +66,31 @@ it("if commits become slow because the event loop is flooded, the window does no
 
 it("if commits become slow while the event loop is mostly busy, the window still grows", () => {
   assert.isAbove(simulate(1, 5, (now) => now < 15_000 ? 2 : 200, 0.8).utilization, 0.9)
+})
+
+/** Returns the limit after 1,000 requests have taken 500 ms in an idle node whose base latency was 1 ms. */
+const limitAfterSlowCommit = (first: string, others: string, followsSaturatedLeader: boolean): number => {
+  let now = 0
+  const window = windowOf(() => now, () => 0, followsSaturatedLeader)
+  const commit = (tags: ReadonlyArray<string>, millis: number) => {
+    const requests = tags.map(pendingOf)
+    for (const pending of requests) window.enter(pending)
+    now += millis
+    for (const pending of requests) window.leave(pending, true)
+  }
+  commit([first], 1)
+  now = periodMillis
+  for (let round = 0; round < 4; round++) commit([first, ...Array<string>(999).fill(others)], 500)
+  return window.limit
+}
+
+it("a follower's window grows with slow commits, unless its leader is saturated", () => {
+  assert.deepStrictEqual([false, true].map((is) => limitAfterSlowCommit("Acquire", "Acquire", is)), [2_064, 68])
+})
+
+it("a slow renewal keeps the initial slack only if no other request has ended its batch", () => {
+  const limits = ["RenewSession", "Acquire"].map((others) => limitAfterSlowCommit("RenewSession", others, true))
+  assert.deepStrictEqual(limits, [260, 68])
 })
 
 it("an open occupies four slots until it leaves the window", () => {

@@ -101,6 +101,18 @@ describe("ClusterHealth", () => {
 })
 
 it.each([
+  ["n2", { isBusy: true, lagMillis: 10 }, true],
+  ["n2", { isBusy: true, lagMillis: 9 }, false],
+  ["n2", { isBusy: false, lagMillis: 100 }, false],
+  ["n2", null, false],
+  ["n1", { isBusy: true, lagMillis: 10 }, false]
+])("%s follows a saturated leader if the leader n1 reports %j: %s", (self, n1, expected) => {
+  const health = new ClusterHealth()
+  health.check(surveyOf({ self, nodes: { n1 } }), [])
+  assert.strictEqual(health.followsSaturatedLeader, expected)
+})
+
+it.each([
   [249, 2_000, []],
   [250, Infinity, ["n1: overloaded, queueing 900 requests for up to 250 ms"]],
   [0, 1_999, ["n1: overloaded, rejecting new work"]],

@@ -50,14 +50,14 @@ describe("A burst of several seconds of work", () => {
   })
 
   clusterTest("control: without a limit on the window, both wait behind the burst", function*() {
-    const { bystanders } = yield* burst({ initial: Infinity, max: Infinity })
+    const { bystanders } = yield* burst({ initial: Infinity, max: Infinity, reserve: 0 })
     assert.deepStrictEqual(bystanders, { renewal: false, acquire: false })
   })
 })
 
 describe("The window", () => {
   clusterTest("the waiters of a lock do not occupy the window of a follower", function*() {
-    const { cluster, leader } = yield* start({ initial: 2, max: 2 })
+    const { cluster, leader } = yield* start({ initial: 2, max: 2, reserve: 1 })
     const { locks, node } = cluster.at(cluster.others(leader)[0]!)
     yield* Effect.forkChild(concurrently(10, () => locks.acquire("door", { ...lasting, waitMs: 60_000 })))
     yield* pass(500)
@@ -69,7 +69,7 @@ describe("The window", () => {
 describe("A queued acquire", () => {
   /** A leader whose queue holds 200 ms of work. */
   const congested = Effect.gen(function*() {
-    const { cluster, locks, node } = yield* start({ initial: 1, max: 1 })
+    const { cluster, locks, node } = yield* start({ initial: 1, max: 1, reserve: 0 })
     const onLeader = Effect.provideService(RaftNode, node)
     yield* during(onLeader(accountWith("worker", "admin")))
     const guarded = yield* portsOf({ locks, node })

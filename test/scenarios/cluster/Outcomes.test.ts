@@ -39,7 +39,7 @@ describe("A request that fails with no-leader", () => {
 
 describe("A request that fails with overloaded", () => {
   clusterTest("a request that failed with Overloaded is not executed later", function*() {
-    const cluster = yield* makeCluster(1).pipe(Effect.provideService(WindowSize, { initial: 1, max: 1 }))
+    const cluster = yield* makeCluster(1).pipe(Effect.provideService(WindowSize, { initial: 1, max: 1, reserve: 0 }))
     const leader = yield* cluster.elect
     const { locks } = cluster.at(leader)
     cluster.disk(leader).syncTakes(100)

@@ -156,12 +156,12 @@ class RequestHandler {
   readonly #decode: Decode
   readonly #pace: StreamPace
 
-  constructor(shared: Shared, decode: Decode, stream: ClientStream<string>, caller: Caller) {
+  constructor(shared: Shared, decode: Decode, stream: ClientStream<string>, caller: Caller & { readonly flow: Flow }) {
     this.#shared = shared
     this.#decode = decode
     this.#stream = stream
     this.#caller = caller
-    this.#pace = new StreamPace(shared.pacer)
+    this.#pace = new StreamPace(shared.pacer, caller.flow)
   }
 
   receive(message: string | Uint8Array): Effect.Effect<void, InvalidRequest> {
