@@ -206,7 +206,8 @@ export const timings = {
   electionMillisMax: millis(
     "electionMillisMax",
     600,
-    "The maximum election timeout; each follower picks a random timeout in this range, and adds this under overload"
+    "The maximum election timeout; each follower picks a random timeout in this range, " +
+      "which overload extends by this value"
   ),
   lostLeaderMillisMin: millis(
     "lostLeaderMillisMin",

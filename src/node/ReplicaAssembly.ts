@@ -117,11 +117,10 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
   const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
-  const replicatedTime = (): number => applier.time
-  const { admissionControl, renewalPace, requests } = makeRequests(options, health, leaderTracker, replicatedTime)
+  const { admissionControl, renewalPace, requests } = makeRequests(options, health, leaderTracker, () => applier.time)
   const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
-  const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
+  const applier: Applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
   const administration = new Administration({ env, healthExchange, inbox, outbox, peers, proposer })
   const snapshotter = new Snapshotter({ applier, corruptions, env, inbox, lockStore, snapshotStore, state, writes })
   const snapshotSender = new SnapshotSender({ applier, env, inbox, outbox, snapshotStore, snapshotter, state })

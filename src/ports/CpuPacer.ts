@@ -4,7 +4,7 @@
  */
 import { Clock, Effect } from "effect"
 import * as FairScheduler from "../net/FairScheduler.ts"
-import type { Flow } from "../node/admission/Flow.ts"
+import { type Flow, lateReadMillis } from "../node/admission/Flow.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 
 /** The cost of parsing and answering a small request. */
@@ -125,9 +125,6 @@ const streamRequestSteps = 50
 /** A stream that starts more requests in one slice counts as bulk work. */
 const lightRequestsMax = 4
 
-/** A stream that has waited this long for a slice reports a backlog to its client. */
-export const lateMillis = 100
-
 /**
  * One stream's use of the time slices. Reading slows down but never stops, because the renewals of a client can
  * overtake its backlog only in the admission queue.
@@ -153,7 +150,8 @@ export class StreamPace {
     const [flow, pacer, since] = [this.#flow, this.#pacer, this.#pacer.now()]
     const lane = this.#startedInSlice + count > lightRequestsMax ? "bulk" : flow.isQuiet(since) ? "quiet" : "normal"
     return Effect.map(pacer.nextSlice(lane), () => {
-      flow.isReadLate = pacer.now() - since >= lateMillis
+      const now = pacer.now()
+      if (now - since >= lateReadMillis) flow.readLateAtMillis = now
     })
   }
 

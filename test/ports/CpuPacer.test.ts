@@ -1,8 +1,8 @@
 /** The order in which a pacer resumes waiting work. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Flow } from "../../src/node/admission/Flow.ts"
-import { lateMillis, Pacer, requestSteps, sliceMillis, StreamPace } from "../../src/ports/CpuPacer.ts"
+import { Flow, lateReadMillis } from "../../src/node/admission/Flow.ts"
+import { Pacer, requestSteps, sliceMillis, StreamPace } from "../../src/ports/CpuPacer.ts"
 
 /** Queues the work behind an exhausted time slice, and returns the names that ran in each later one. */
 const timeSlicesOf = (names: ReadonlyArray<string>, steps: number): ReadonlyArray<ReadonlyArray<string>> => {
@@ -81,8 +81,8 @@ it("Quiet streams alternate with the streams of a backlog that have waited longe
   assert.deepStrictEqual(started, ["quiet 1", "a", "quiet 2", "b", "c"])
 })
 
-it.each([[lateMillis - 1, [0, 0]], [lateMillis, [1, 0]]])(
-  "After a stream has waited %d ms for a time slice, its next pings report the backlogs %j",
+it.each([[lateReadMillis - 1, [0, 0]], [lateReadMillis, [1, 0]]])(
+  "After a stream has waited %d ms for a time slice, an immediate and a later ping report the backlogs %j",
   (millis, expected) => {
     const turns: Array<() => void> = []
     let now = 0
@@ -90,6 +90,6 @@ it.each([[lateMillis - 1, [0, 0]], [lateMillis, [1, 0]]])(
     Effect.runFork(new StreamPace(new Pacer((resume) => turns.push(resume), () => now), flow).wait(1))
     now = millis
     turns.shift()!()
-    assert.deepStrictEqual([flow.reportBacklog(), flow.reportBacklog()], expected)
+    assert.deepStrictEqual([flow.reportedBacklog(now), flow.reportedBacklog(now + lateReadMillis)], expected)
   }
 )

@@ -137,7 +137,7 @@ export const Notice = Schema.Struct({
 export type Notice = typeof Notice.Type
 
 export const Outcome = Schema.TaggedUnion({
-  /** `queued` counts the connection's new acquires and opens in the admission queue. It is omitted if it is 0. */
+  /** `queued` is the connection's backlog at the node (`docs/reference/streaming.md`). It is omitted if it is 0. */
   Pong: { id, queued: Schema.optionalKey(Schema.Natural) },
   SessionOpened: { id, session: SessionId },
   /** The response to a renewal. `ttlMs` is the effective TTL if the renewal requested a TTL; older nodes omit it. */

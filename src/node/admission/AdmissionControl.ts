@@ -56,14 +56,14 @@ export const queueBytesFor = (memoryLimit: number): number =>
 
 interface Dependencies {
   readonly busyMillis: () => number
-  readonly health: Pick<ClusterHealth, "followsSaturatedLeader">
+  readonly health: Pick<ClusterHealth, "leaderLagMillis">
   readonly leaderTracker: Pick<LeaderTracker, "leaderlessSince">
   readonly leaderWaitMillis: number
   readonly lockStore: Pick<LockStore["Service"], "hasClaim" | "isAcknowledged" | "sessionDeadline">
   readonly now: () => number
   readonly replicatedTime: () => number
   readonly size: WindowSize
-  /** The limit for new work. Requests that keep or free locks may use twice as much. */
+  /** The limit for new work. Other requests may use twice as much, and flows with few requests three times as much. */
   readonly queueBytesMax: number
 }
 
@@ -119,7 +119,7 @@ export class AdmissionControl implements Progress {
     const priority = this.#priorityOf(pending, flow)
     if (priority === null || this.#takeReserve(pending, flow, priority)) return true
     const sessionDeadline = this.#sessionDeadlineOf(pending, priority)
-    const request = { pending, flow, priority, sender, sessionDeadline, wasAlone: isAlone(pending, flow) }
+    const request = { pending, flow, priority, sender, sessionDeadline, wasAlone: flow.queued === 0 }
     if (this.#isFullFor(request)) this.#fail(request, "overloaded")
     else this.#backlog.add(request, deadlineOf(request))?.pending.settle({ failure: "overloaded" })
     this.#needsSweep.openUnsafe()
@@ -187,16 +187,15 @@ export class AdmissionControl implements Progress {
     if (this.#canAdmit) this.#mayAdmit.openUnsafe()
   }
 
-  /** Even the first place in the queue costs a commit, which a single acquire would pay again for its open. */
+  /** A queued request waits for at least one commit, and an acquire that opens a session would wait twice. */
   #takeReserve(pending: Pending, flow: Flow, priority: Priority): boolean {
     return (priority === "acquire" || priority === "open") && flow.isQuiet(pending.receivedAtMillis) &&
       this.#backlog.isIndependent(pending, flow) && this.#window.takeReserve(pending)
   }
 
-  #priorityOf(pending: Pending, flow: Flow): Priority | null {
-    const { operation } = pending
+  #priorityOf({ operation }: Pending, flow: Flow): Priority | null {
     // In most clients, a single acquire starts with an open.
-    if (opensSession(operation) && isAlone(pending, flow)) return "acquire"
+    if (flow.queued === 0 && opensSession(operation)) return "acquire"
     const acquire = acquireIn(operation)
     const isResumed = acquire !== undefined &&
       this.#deps.lockStore.hasClaim(acquire.lock, acquire.session, acquire.owner)
@@ -253,9 +252,6 @@ export class AdmissionControl implements Progress {
     pending.settle({ failure })
   }
 }
-
-const isAlone = ({ receivedAtMillis }: Pending, flow: Flow): boolean =>
-  flow.queued === 0 && flow.isQuiet(receivedAtMillis)
 
 const deadlineOf = ({ flow, pending: { operation, receivedAtMillis }, priority, sender }: QueuedRequest): number => {
   if (mustComplete(operation, priority)) return Infinity

@@ -14,7 +14,7 @@ export interface QueuedRequest {
   readonly flow: Flow
   readonly priority: Priority
   readonly sender: Sender | undefined
-  /** Whether the flow was quiet and had no other request in the queue when this one arrived. */
+  /** Whether the flow had no other request in the queue when this one arrived. */
   readonly wasAlone: boolean
   /** For a renewal, the deadline of its session when it was queued. */
   readonly sessionDeadline: number | undefined
@@ -55,7 +55,7 @@ class Place implements Item<Place>, Due {
   }
 
   get isSingle(): boolean {
-    return this.weight === 1 && this.request.wasAlone
+    return this.weight === 1 && this.request.wasAlone && this.flow.isQuiet(this.request.pending.receivedAtMillis)
   }
 }
 

@@ -5,6 +5,9 @@
 /** A client with flow control keeps most of its backlog to itself, so its queue at the node is often empty. */
 export const backlogMemoryMillis = 5_000
 
+/** A read is late after this delay, and then counts as a backlog for the same time. */
+export const lateReadMillis = 100
+
 export class Flow {
   /** Whether the client resends a request that stays unanswered, and retries after `overloaded`. */
   readonly resends: boolean
@@ -23,24 +26,23 @@ export class Flow {
   refusedSessions = 0
   /** When the flow last had several acquires or opens in the queue. */
   backloggedAtMillis = -Infinity
-  /** Whether its latest input has waited long to be read, and no report has included that yet. */
-  isReadLate = false
+  /** When its input was last read late. */
+  readLateAtMillis = -Infinity
 
   constructor({ resends } = { resends: false }) {
     this.resends = resends
   }
 
   /**
-   * Returns the backlog that limits the client's acquire window. Refused sessions and late input count too, or the
-   * client would send all its acquires to be rejected, or to delay its renewals in the socket.
+   * The backlog that limits the client's acquire window. Refused sessions and a late read count too, because further
+   * acquires would be rejected, or would delay the client's renewals in the socket.
    */
-  reportBacklog(): number {
-    const backlog = Math.max(this.queuedAcquires + this.refusedSessions, this.isReadLate ? 1 : 0)
-    this.isReadLate = false
-    return backlog
+  reportedBacklog(nowMillis: number): number {
+    const isReadLate = nowMillis - this.readLateAtMillis < lateReadMillis
+    return Math.max(this.queuedAcquires + this.refusedSessions, isReadLate ? 1 : 0)
   }
 
-  /** Whether the flow has no part in a backlog. */
+  /** Whether the flow has had no recent backlog. */
   isQuiet(nowMillis: number): boolean {
     return nowMillis - this.backloggedAtMillis >= backlogMemoryMillis
   }

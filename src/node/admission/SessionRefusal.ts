@@ -19,7 +19,7 @@ const saturation = { utilization: 1 / 2, shareOfRequests: 3 / 4, renewals: 2_000
 const heavyFlowRenewalsMin = 10
 
 /**
- * The time in the queue from which a renewal stops the sessions of its own flow, and those of all flows. The latter is
+ * The delay of a renewal from which new sessions are refused: for its own flow, and for all flows. The latter is
  * longer under a mixed load, because the start of a burst delays renewals only briefly.
  */
 export const lateRenewalMillis = { flow: 250, node: 1_000, mixed: 2_500 }
@@ -52,12 +52,12 @@ export class SessionRefusal {
 
   /** The refusal lasts as long as the delay, so waves of renewals make it continuous once they take half the time. */
   renewalAdmitted({ flow, wasAlone }: QueuedRequest, delayMillis: number, nowMillis: number): void {
-    // The renewals of a flow with a backlog may have waited only for each other. A single one has waited for others.
-    const isSingle = wasAlone && flow.isQuiet(nowMillis)
-    if (delayMillis < lateRenewalMillis[!isSingle ? "flow" : this.#isMostlyRenewals ? "node" : "mixed"]) return
+    if (delayMillis < lateRenewalMillis.flow) return
     const untilMillis = nowMillis + delayMillis
-    this.#refuse(flow, untilMillis)
-    if (isSingle) this.#allUntilMillis = untilMillis
+    // The renewals of a flow with a backlog may have waited only for each other. A single one has waited for others.
+    const isNodeLate = wasAlone && delayMillis >= lateRenewalMillis[this.#isMostlyRenewals ? "node" : "mixed"]
+    if (isNodeLate) this.#allUntilMillis = untilMillis
+    else if (!wasAlone || !flow.isQuiet(nowMillis)) this.#refuse(flow, untilMillis)
   }
 
   /** Returns whether a new session of the flow is refused, and counts it if so. */

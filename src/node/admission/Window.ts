@@ -37,6 +37,9 @@ export const periodMillis = 10_000
  */
 const probesPerPeriod = 2
 
+/** The approximate number of iterations of the leader's event loop that a forwarded request takes. */
+const iterationsPerCommit = 4
+
 /** The slack is the initial size, unless a node with a backlog needs longer than this for so many requests. */
 const slackMillis = 30
 
@@ -55,7 +58,7 @@ const slotsOf = ({ operation }: Pending): number =>
 interface Dependencies {
   readonly size: WindowSize
   readonly busyMillis: () => number
-  readonly health: Pick<ClusterHealth, "followsSaturatedLeader">
+  readonly health: Pick<ClusterHealth, "leaderLagMillis">
   readonly now: () => number
   readonly replicatedTime: () => number
   /** Whether requests are waiting for admission. */
@@ -168,8 +171,8 @@ export class Window {
     }
     const kind = "query" in timed.operation ? "query" : "command"
     // A follower is also idle while it waits for a saturated leader, which a larger window would delay further.
-    const idleMillis = health.followsSaturatedLeader ? 0 : latency - (busyMillis() - this.#busyMillisBefore)
-    this.#base[kind].record(latency, idleMillis)
+    const idleMillis = latency - (busyMillis() - this.#busyMillisBefore) - iterationsPerCommit * health.leaderLagMillis
+    this.#base[kind].record(latency, Math.max(0, idleMillis))
     const base = this.#base[kind].millis
     // Renewals may be slow only because their batch was not full. Any other request ends a batch.
     const slack = hasBacklog() && !this.#hasOnlyRenewals

@@ -18,7 +18,7 @@ export class ClusterHealth {
   readonly #sick = new Hysteresis(2)
   #diagnoses: ReadonlyArray<Diagnosis> = []
   #isOverloaded = false
-  #followsSaturatedLeader = false
+  #leaderLagMillis = 0
 
   /** The current diagnoses of all members. */
   get diagnoses(): ReadonlyArray<Diagnosis> {
@@ -39,9 +39,9 @@ export class ClusterHealth {
     return this.#isOverloaded
   }
 
-  /** Whether the leader is another node, whose own work delays its event loop. This takes effect at once too. */
-  get followsSaturatedLeader(): boolean {
-    return this.#followsSaturatedLeader
+  /** The event loop lag that the leader has last reported; 0 on the leader itself. */
+  get leaderLagMillis(): number {
+    return this.#leaderLagMillis
   }
 
   /** Records one check. `local` are diagnoses that the reports do not cover. */
@@ -61,17 +61,14 @@ export class ClusterHealth {
     }
     this.#diagnoses = current
     this.#isOverloaded = [...this.#findings.values()].some(({ diagnosis }) => diagnosis.cause === "overload")
-    this.#followsSaturatedLeader = followsSaturatedLeader(survey)
+    this.#leaderLagMillis = leaderLagOf(survey)
     return { began, ended }
   }
 }
 
-const saturatedLagMillis = 10
-
-const followsSaturatedLeader = ({ reports, self }: Survey): boolean => {
+const leaderLagOf = ({ reports, self }: Survey): number => {
   const leader = reports.get(self)?.leader ?? self
-  const report = leader === self ? undefined : reports.get(leader)
-  return report !== undefined && report.isBusy && report.lagMillis >= saturatedLagMillis
+  return leader === self ? 0 : reports.get(leader)?.lagMillis ?? 0
 }
 
 const keyOf = ({ cause, nodeId, peer }: Diagnosis): string => `${nodeId} ${cause} ${peer ?? ""}`

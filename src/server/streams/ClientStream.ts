@@ -60,8 +60,6 @@ export interface Encoding<Item> {
 }
 
 export interface StreamObserver {
-  /** The monotonic time in milliseconds. */
-  readonly now: () => number
   /** Called for each response that the stream sends. */
   readonly responded: (operation: StreamOperation, result: StreamResult, millis: number) => void
   /** Called for a completed acquire that may be queued or granted, although the stream will never send its grant. */
@@ -76,6 +74,8 @@ export interface ClientStreamOptions<Item> {
   readonly caller: Caller
   readonly locks: Locks["Service"]
   readonly budgetRead: BudgetRead
+  /** The monotonic time in milliseconds. */
+  readonly now: () => number
   /** The maximum wait of one acquire. Longer waits are shortened, and the client retries to keep waiting. */
   readonly waitMillisMax: number
   /** Forks an effect in the node's scope, so that the effect outlives the stream. */
@@ -161,14 +161,15 @@ export class ClientStream<Item> {
 
   #respond(operation: StreamOperation, result: StreamResult, startedAt?: number): void {
     if (this.#isClosed) return
-    const { encoding, observer } = this.#options
-    observer?.responded(operation, result, startedAt === undefined ? 0 : observer.now() - startedAt)
+    const { encoding, now, observer } = this.#options
+    observer?.responded(operation, result, startedAt === undefined ? 0 : now() - startedAt)
     this.send(encoding.response(operation, result))
   }
 
   #pong({ _tag }: Tagged<"Ping" | "Report">): StreamResult {
-    const queued = _tag === "Ping" ? this.#options.caller.flow?.reportBacklog() ?? 0 : 0
-    return queued > 0 ? { _tag: "Pong", queued } : { _tag: "Pong" }
+    const { caller, now } = this.#options
+    const queued = caller.flow?.reportedBacklog(now()) ?? 0
+    return _tag === "Ping" && queued > 0 ? { _tag: "Pong", queued } : { _tag: "Pong" }
   }
 
   #recordDiagnostics({ client, losses }: Pick<Tagged<"Ping">, "client" | "losses">): Problem | null | undefined {
@@ -178,8 +179,8 @@ export class ClientStream<Item> {
   }
 
   #startOpen(operation: Tagged<"OpenSession">): void {
-    const { caller, locks, observer } = this.#options
-    const startedAt = observer?.now()
+    const { caller, locks, now, observer } = this.#options
+    const startedAt = observer && now()
     const { hashes: { session }, id } = locks.newSession(caller)
     this.#inFlight.set(operation.id, Function.constVoid)
     locks.perform(operation, { session, seqDone: undefined, caller }, (reply) => {
@@ -193,8 +194,8 @@ export class ClientStream<Item> {
 
   // These operations are rare, so each can have a fiber.
   #startSessionless(operation: SessionlessOperation): void {
-    const { budgetRead, caller, fork, locks, observer } = this.#options
-    const startedAt = observer?.now()
+    const { budgetRead, caller, fork, locks, now, observer } = this.#options
+    const startedAt = observer && now()
     const settle = (result: StreamResult) => {
       this.#startedReads.delete(operation.id)
       this.#inFlight.delete(operation.id)
@@ -216,8 +217,8 @@ export class ClientStream<Item> {
   }
 
   #startInSession(operation: Tagged<SessionTag>, session: string, seqDone: number | undefined): void {
-    const { caller, locks, observer, registration } = this.#options
-    const startedAt = observer?.now()
+    const { caller, locks, now, observer, registration } = this.#options
+    const startedAt = observer && now()
     let isSettled = false
     const { fallback, adoptingAccount, session: hash } = this.#sessions.hashesOf(session)
     const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller, agent: registration?.agent }

@@ -2,9 +2,10 @@
  * The open client streams of one port. The set delivers revocation notices, and batches responses: those of one
  * iteration of the node's main loop reach a client in one write.
  */
-import { Effect, FiberSet, type Scope } from "effect"
+import { Clock, Effect, FiberSet, type Scope } from "effect"
 import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import { Tracing } from "../../node/tracing/Tracing.ts"
+import { monotonicMillis } from "../../time/Timer.ts"
 import type { Caller } from "../access/Caller.ts"
 import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
 import * as BudgetedLocks from "../locks/BudgetedLocks.ts"
@@ -35,6 +36,8 @@ export const make = Effect.fnUntraced(function*<Item>(transport: "stream" | "rpc
   // A stream admits a `get` itself, before the read waits in the stream's queue.
   const locks = traced({ ...yield* BudgetedLocks.make, get: (yield* Locks).get }, yield* Tracing)
   const budgetRead = BudgetedLocks.budgetReadOf(yield* CurrentClientMemory)
+  const clock = yield* Clock.Clock
+  const now = () => monotonicMillis(clock)
   const fork = yield* FiberSet.makeRuntime()
   const streams = new Map<ClientStream<Item>, Connection<Item>>()
   const pending: Array<ClientStream<Item>> = []
@@ -56,7 +59,7 @@ export const make = Effect.fnUntraced(function*<Item>(transport: "stream" | "rpc
       if (pending.push(stream) === 1) void Promise.resolve().then(flush)
     }
     const registration = clients?.add(transport, connection)
-    const options = { encoding, registration, observer, caller, locks, budgetRead, waitMillisMax, fork, onItems }
+    const options = { encoding, registration, observer, caller, locks, budgetRead, now, waitMillisMax, fork, onItems }
     const stream: ClientStream<Item> = new ClientStream(options)
     if (hasEnded) connection.ended()
     else streams.set(stream, connection)

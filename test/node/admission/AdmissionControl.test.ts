@@ -32,7 +32,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
   const leaderTracker = { leaderlessSince: null as number | null }
   const control = new AdmissionControl({
     busyMillis: () => 0,
-    health: { followsSaturatedLeader: false },
+    health: { leaderLagMillis: 0 },
     leaderTracker,
     leaderWaitMillis,
     lockStore: {
@@ -127,6 +127,16 @@ describe("The order of admission", () => {
       offer(acquire("single", "d"), new Flow())
       admitted.push(...yield* drain())
       assert.deepStrictEqual(admitted, ["a0", "a1", "b0", "a2", "c0", "b1", "single", "c1", "b2", "c2"])
+    }))
+
+  it.effect("the single request of a quiet flow precedes that of a flow with a recent backlog", () =>
+    Effect.gen(function*() {
+      const { drain, offer } = yield* setUp()
+      for (const session of ["a", "b"]) offer(acquire(session, session))
+      yield* drain(2)
+      offer(acquire("recent", "c"))
+      offer(acquire("quiet", "d"), new Flow())
+      assert.deepStrictEqual(yield* drain(), ["quiet", "recent"])
     }))
 
   it.effect("the open of an idle flow does not wait for the share of opens", () =>
@@ -296,6 +306,14 @@ describe("The reserve of the window", () => {
         assert.strictEqual(inProgress.includes(offer(acquire("a", "s"))), starts)
       })
   )
+
+  it.effect("a Redis pipeline that exceeds the reserve is queued, and the next command does not overtake it", () =>
+    Effect.gen(function*() {
+      const { control, offer } = yield* setUp(undefined, 1)
+      offer(redis("Take", "Take"))
+      offer(redis("Take"))
+      assert.strictEqual(control.readings.queued, 2)
+    }))
 
   it.effect("if quiet flows keep arriving, only their share overtakes the queue", () =>
     Effect.gen(function*() {

@@ -5,11 +5,11 @@ import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
 
 const periods = 6
 
-const windowOf = (now: () => number, busyMillis: () => number, followsSaturatedLeader = false) =>
+const windowOf = (now: () => number, busyMillis: () => number, leaderLagMillis = 0) =>
   new Window({
     size: defaultWindowSize,
     busyMillis,
-    health: { followsSaturatedLeader },
+    health: { leaderLagMillis },
     now,
     replicatedTime: now,
     hasBacklog: () => true
@@ -69,9 +69,9 @@ it("if commits become slow while the event loop is mostly busy, the window still
 })
 
 /** Returns the limit after 1,000 requests have taken 500 ms in an idle node whose base latency was 1 ms. */
-const limitAfterSlowCommit = (first: string, others: string, followsSaturatedLeader: boolean): number => {
+const limitAfterSlowCommit = (first: string, others: string, leaderLagMillis: number): number => {
   let now = 0
-  const window = windowOf(() => now, () => 0, followsSaturatedLeader)
+  const window = windowOf(() => now, () => 0, leaderLagMillis)
   const commit = (tags: ReadonlyArray<string>, millis: number) => {
     const requests = tags.map(pendingOf)
     for (const pending of requests) window.enter(pending)
@@ -84,12 +84,12 @@ const limitAfterSlowCommit = (first: string, others: string, followsSaturatedLea
   return window.limit
 }
 
-it("a follower's window grows with slow commits, unless its leader is saturated", () => {
-  assert.deepStrictEqual([false, true].map((is) => limitAfterSlowCommit("Acquire", "Acquire", is)), [2_064, 68])
+it("a follower's window grows with slow commits, except for the time that the leader's lag explains", () => {
+  assert.deepStrictEqual([0, 25, 200].map((lag) => limitAfterSlowCommit("Acquire", "Acquire", lag)), [2_064, 1_668, 68])
 })
 
 it("a slow renewal keeps the initial slack only if no other request has ended its batch", () => {
-  const limits = ["RenewSession", "Acquire"].map((others) => limitAfterSlowCommit("RenewSession", others, true))
+  const limits = ["RenewSession", "Acquire"].map((others) => limitAfterSlowCommit("RenewSession", others, 200))
   assert.deepStrictEqual(limits, [260, 68])
 })
 

@@ -101,15 +101,13 @@ describe("ClusterHealth", () => {
 })
 
 it.each([
-  ["n2", { isBusy: true, lagMillis: 10 }, true],
-  ["n2", { isBusy: true, lagMillis: 9 }, false],
-  ["n2", { isBusy: false, lagMillis: 100 }, false],
-  ["n2", null, false],
-  ["n1", { isBusy: true, lagMillis: 10 }, false]
-])("%s follows a saturated leader if the leader n1 reports %j: %s", (self, n1, expected) => {
+  ["n2", { lagMillis: 40 }, 40],
+  ["n2", null, 0],
+  ["n1", { lagMillis: 40 }, 0]
+])("on %s, if the leader n1 reports %j, the leader's lag is %d ms", (self, n1, expected) => {
   const health = new ClusterHealth()
   health.check(surveyOf({ self, nodes: { n1 } }), [])
-  assert.strictEqual(health.followsSaturatedLeader, expected)
+  assert.strictEqual(health.leaderLagMillis, expected)
 })
 
 it.each([

@@ -36,6 +36,7 @@ it.each([
 it("the renewals of an RPC client are prompt until it identifies itself as a package", () => {
   const { perform, proposed } = makeNode()
   const stream = new ClientStream({
+    now: () => 0,
     registration: new ClientRegistry(stub({ now: () => 0 })).add("rpc", { caller: noCredentials }),
     encoding: encodings[2],
     caller: noCredentials,

@@ -41,13 +41,14 @@ const makeStream = () => {
     }
   } as unknown as Locks["Service"]
   const stream = new ClientStream({
+    now: () => 0,
     encoding: encodings[2],
     caller: noCredentials,
     locks,
     budgetRead: (read) => read,
     waitMillisMax: 3_600_000,
     fork: Effect.runFork,
-    observer: { now: () => 0, responded: () => {}, undelivered },
+    observer: { responded: () => {}, undelivered },
     onItems: () => {}
   })
   return {

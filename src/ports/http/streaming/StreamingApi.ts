@@ -108,7 +108,7 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
   const stream = yield* streams.add({
     caller,
     encoding,
-    observer: { now, responded, undelivered: (cancel) => undelivered.add(cancel) },
+    observer: { responded, undelivered: (cancel) => undelivered.add(cancel) },
     send: (items) => joinMessages(items, send),
     ended: () => goAway(stopped())
   })
