@@ -43,6 +43,9 @@ const iterationsPerCommit = 4
 /** The slack is the initial size, unless a node with a backlog needs longer than this for so many requests. */
 const slackMillis = 30
 
+/** With less, a flooded node would only read. With more, its backlog could move into the sockets. */
+const slackShareMin = 3 / 8
+
 /**
  * An open leads to an acquire, a release and the end of its session. Those may still be unread in their sockets, where
  * they have no priority, so an open reserves their slots too.
@@ -176,7 +179,7 @@ export class Window {
     const base = this.#base[kind].millis
     // Renewals may be slow only because their batch was not full. Any other request ends a batch.
     const slack = hasBacklog() && !this.#hasOnlyRenewals
-      ? Math.min(initial, Math.max(initial / 4, this.#throughput * slackMillis))
+      ? Math.min(initial, Math.max(initial * slackShareMin, this.#throughput * slackMillis))
       : initial
     this.#limit = Math.ceil(this.#probesLeft > 0 ? initial / 16 : Math.min(max, 2 * this.#throughput * base + slack))
   }

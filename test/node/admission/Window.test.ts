@@ -85,12 +85,16 @@ const limitAfterSlowCommit = (first: string, others: string, leaderLagMillis: nu
 }
 
 it("a follower's window grows with slow commits, except for the time that the leader's lag explains", () => {
-  assert.deepStrictEqual([0, 25, 200].map((lag) => limitAfterSlowCommit("Acquire", "Acquire", lag)), [2_064, 1_668, 68])
+  assert.deepStrictEqual([0, 25, 200].map((lag) => limitAfterSlowCommit("Acquire", "Acquire", lag)), [
+    2_096,
+    1_700,
+    100
+  ])
 })
 
 it("a slow renewal keeps the initial slack only if no other request has ended its batch", () => {
   const limits = ["RenewSession", "Acquire"].map((others) => limitAfterSlowCommit("RenewSession", others, 200))
-  assert.deepStrictEqual(limits, [260, 68])
+  assert.deepStrictEqual(limits, [260, 100])
 })
 
 it("an open occupies four slots until it leaves the window", () => {
