@@ -4,6 +4,7 @@
  */
 import { diagnose, type Diagnosis, shouldDelayCandidacy, shouldReportUnready } from "./Diagnosis.ts"
 import { Hysteresis } from "./Hysteresis.ts"
+import type { Vitals } from "./Measurements.ts"
 import type { Survey } from "./Survey.ts"
 
 export interface Changes {
@@ -18,7 +19,7 @@ export class ClusterHealth {
   readonly #sick = new Hysteresis(2)
   #diagnoses: ReadonlyArray<Diagnosis> = []
   #isOverloaded = false
-  #leaderLagMillis = 0
+  #leader: Vitals | undefined
 
   /** The current diagnoses of all members. */
   get diagnoses(): ReadonlyArray<Diagnosis> {
@@ -41,7 +42,12 @@ export class ClusterHealth {
 
   /** The event loop lag that the leader has last reported; 0 on the leader itself. */
   get leaderLagMillis(): number {
-    return this.#leaderLagMillis
+    return this.#leader?.lagMillis ?? 0
+  }
+
+  /** Whether the leader's own work causes lag. Busy clients connect to the leader, so its followers may be idle. */
+  get isLeaderSaturated(): boolean {
+    return this.#leader?.isBusy === true && this.leaderLagMillis >= saturatedLagMillis
   }
 
   /** Records one check. `local` are diagnoses that the reports do not cover. */
@@ -61,14 +67,16 @@ export class ClusterHealth {
     }
     this.#diagnoses = current
     this.#isOverloaded = [...this.#findings.values()].some(({ diagnosis }) => diagnosis.cause === "overload")
-    this.#leaderLagMillis = leaderLagOf(survey)
+    this.#leader = otherLeaderOf(survey)
     return { began, ended }
   }
 }
 
-const leaderLagOf = ({ reports, self }: Survey): number => {
+const saturatedLagMillis = 8
+
+const otherLeaderOf = ({ reports, self }: Survey): Vitals | undefined => {
   const leader = reports.get(self)?.leader ?? self
-  return leader === self ? 0 : reports.get(leader)?.lagMillis ?? 0
+  return leader === self ? undefined : reports.get(leader)
 }
 
 const keyOf = ({ cause, nodeId, peer }: Diagnosis): string => `${nodeId} ${cause} ${peer ?? ""}`

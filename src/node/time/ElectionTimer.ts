@@ -18,7 +18,7 @@ type Reset = Extract<Action, { readonly _tag: "ArmElectionTimer" }>
 
 type Range = readonly [min: number, max: number]
 
-type Health = Pick<ClusterHealth, "delaysCandidacy" | "isOverloaded">
+type Health = Pick<ClusterHealth, "delaysCandidacy" | "isLeaderSaturated" | "isOverloaded">
 
 export class ElectionTimer {
   readonly #env: Environment
@@ -67,12 +67,13 @@ export class ElectionTimer {
   }
 
   /**
-   * An overloaded follower waits longer for a connected leader, whose garbage collections the same load lengthens. A
+   * Under overload, a follower waits longer for a connected leader, whose garbage collections the load lengthens. A
    * sick node waits longer still, so that it campaigns only if no other node wins. Both grant votes as early as usual.
    */
   #extraTimeouts(state: RaftState, after: Reset["after"]): number {
     const hasConnectedLeader = after === "timeout" && leaderOf(state) !== null
-    return (this.#health.isOverloaded && hasConnectedLeader ? 1 : 0) + (this.#health.delaysCandidacy ? 1 : 0)
+    const isOverloaded = this.#health.isOverloaded || this.#health.isLeaderSaturated
+    return (isOverloaded && hasConnectedLeader ? 1 : 0) + (this.#health.delaysCandidacy ? 1 : 0)
   }
 
   // A heartbeat moves the first stage later, which wakes no fiber. The second stage can move earlier.

@@ -57,19 +57,26 @@ it.effect.each(
   [
     ["is overloaded", 900, [true], "n2", "timeout"],
     ["is no longer overloaded", 300, [true, false], "n2", "timeout"],
+    ["has a saturated leader", 900, [false], "n2", "timeout", { isBusy: true, lagMillis: 8 }],
+    ["has a busy leader without lag", 300, [false], "n2", "timeout", { isBusy: true, lagMillis: 7 }],
+    ["has an idle leader with lag", 300, [false], "n2", "timeout", { isBusy: false, lagMillis: 100 }],
     ["is overloaded and has no leader", 300, [true], null, "timeout"],
     ["is overloaded and loses the connection to its leader", 5, [true], "n2", "lost-leader"]
   ] as const
-)("a follower that %s campaigns after %i ms", ([, millis, overloads, leader, after]) =>
-  Effect.gen(function*() {
-    const [clock, inbox, health] = [yield* Clock.Clock, yield* Queue.unbounded<Event>(), new ClusterHealth()]
-    const state = { ...node({ log: [1] }), role: followerOf(leader && NodeId.make(leader)) }
-    for (const isFound of overloads) health.check(surveyOf({}), isFound ? [diagnosis(state.self, "overload", "")] : [])
-    const env = stub<Environment>({ config: { timings }, now: () => monotonicMillis(clock), random: () => 0 })
-    const timer = new ElectionTimer(env, 0, health)
-    timer.reset(state, { _tag: "ArmElectionTimer", after, arming: 1 })
-    yield* timer.fork(inbox)
-    const hasTimedOut = Effect.map(Queue.clear(inbox), (all) => all.some(({ _tag }) => _tag === "ElectionTimedOut"))
-    assert.isFalse(yield* Effect.andThen(TestClock.adjust(millis - 1), hasTimedOut))
-    assert.isTrue(yield* Effect.andThen(TestClock.adjust(1), hasTimedOut))
-  }))
+)(
+  "a follower that %s campaigns after %i ms",
+  ([, millis, overloads, leader, after, n2 = {}]) =>
+    Effect.gen(function*() {
+      const [clock, inbox, health] = [yield* Clock.Clock, yield* Queue.unbounded<Event>(), new ClusterHealth()]
+      const state = { ...node({ log: [1] }), role: followerOf(leader && NodeId.make(leader)) }
+      const survey = surveyOf({ nodes: { n1: { leader: NodeId.make("n2") }, n2 } })
+      for (const isFound of overloads) health.check(survey, isFound ? [diagnosis(state.self, "overload", "")] : [])
+      const env = stub<Environment>({ config: { timings }, now: () => monotonicMillis(clock), random: () => 0 })
+      const timer = new ElectionTimer(env, 0, health)
+      timer.reset(state, { _tag: "ArmElectionTimer", after, arming: 1 })
+      yield* timer.fork(inbox)
+      const hasTimedOut = Effect.map(Queue.clear(inbox), (all) => all.some(({ _tag }) => _tag === "ElectionTimedOut"))
+      assert.isFalse(yield* Effect.andThen(TestClock.adjust(millis - 1), hasTimedOut))
+      assert.isTrue(yield* Effect.andThen(TestClock.adjust(1), hasTimedOut))
+    })
+)
