@@ -14,7 +14,7 @@ import { isRenewal } from "../requests/RenewalPace.ts"
 import { Backlog, type QueuedRequest } from "./Backlog.ts"
 import { Flow, type Sender } from "./Flow.ts"
 import { acquireIn, isNewWork, mustComplete, opensSession, type Priority, priorityOf } from "./Priority.ts"
-import { lateRenewalMillis, SessionRefusal } from "./SessionRefusal.ts"
+import { lateRenewalMillis, SessionRejection } from "./SessionRejection.ts"
 import { Window, type WindowSize } from "./Window.ts"
 
 export interface AdmissionReadings {
@@ -74,13 +74,13 @@ export class AdmissionControl implements Progress {
   readonly #mayAdmit = Latch.makeUnsafe()
   readonly #needsSweep = Latch.makeUnsafe()
   readonly #ownFlow = new Flow()
-  readonly #refusal: SessionRefusal
+  readonly #sessionRejection: SessionRejection
   #rejected = 0
   #rejectedAtMillis = -Infinity
 
   constructor(deps: Dependencies) {
     this.#deps = deps
-    this.#refusal = new SessionRefusal(deps.busyMillis)
+    this.#sessionRejection = new SessionRejection(deps.busyMillis)
     this.#window = new Window({ ...deps, hasBacklog: () => this.#backlog.size > 0 })
   }
 
@@ -109,9 +109,10 @@ export class AdmissionControl implements Progress {
   /** Returns true if the request may start now. Otherwise the request has been queued or rejected. */
   offer(pending: Pending, sender?: Sender): boolean {
     const flow = sender?.flow ?? this.#ownFlow
-    if (this.#refusal.isActive) this.#needsSweep.openUnsafe()
-    if (!opensSession(pending.operation)) this.#refusal.received(flow, isRenewal(pending), pending.receivedAtMillis)
-    else if (this.#refusal.refuses(flow, pending.receivedAtMillis)) {
+    if (this.#sessionRejection.isActive) this.#needsSweep.openUnsafe()
+    if (!opensSession(pending.operation)) {
+      this.#sessionRejection.received(flow, isRenewal(pending), pending.receivedAtMillis)
+    } else if (this.#sessionRejection.rejects(flow, pending.receivedAtMillis)) {
       this.#fail({ flow, pending }, "overloaded")
       return false
     }
@@ -165,8 +166,8 @@ export class AdmissionControl implements Progress {
   /** Returns whether more requests may have expired. Without a leader, load is not the cause of their delay. */
   #expireBatch(): boolean {
     const { leaderTracker: { leaderlessSince }, leaderWaitMillis, now } = this.#deps
-    this.#refusal.expire(now())
-    if (this.#backlog.size === 0 && !this.#refusal.isActive) this.#needsSweep.closeUnsafe()
+    this.#sessionRejection.expire(now())
+    if (this.#backlog.size === 0 && !this.#sessionRejection.isActive) this.#needsSweep.closeUnsafe()
     const cutoff = now() - leaderWaitMillis
     const hasLeader = leaderlessSince === null
     if (!hasLeader && leaderlessSince > cutoff) return false
@@ -217,11 +218,11 @@ export class AdmissionControl implements Progress {
     const { flow, pending, priority, sender } = request
     const delayMillis = Math.floor(nowMillis - pending.receivedAtMillis)
     this.#backlog.remove(request)
-    if (priority === "renewal") this.#refusal.renewalAdmitted(request, delayMillis, nowMillis)
+    if (priority === "renewal") this.#sessionRejection.renewalAdmitted(request, delayMillis, nowMillis)
     if (sender?.mayProceed?.() === false) return false
     const outcome = this.#outcomeIfObsolete(request, delayMillis)
     if (outcome !== null) pending.settle(outcome)
-    else if (opensSession(pending.operation) && this.#refusal.refuses(flow, nowMillis)) {
+    else if (opensSession(pending.operation) && this.#sessionRejection.rejects(flow, nowMillis)) {
       this.#fail(request, "overloaded")
     } else {
       shortenWait(pending, delayMillis)

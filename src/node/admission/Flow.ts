@@ -22,8 +22,8 @@ export class Flow {
   queuedAcquires = 0
   /** The total number of requests that the queue has rejected. */
   rejected = 0
-  /** The number of sessions that the current `SessionRefusal` has rejected; 0 outside of one. */
-  refusedSessions = 0
+  /** The number of sessions that the current `SessionRejection` has rejected; 0 outside of one. */
+  rejectedSessions = 0
   /** When the flow last had several acquires or opens in the queue. */
   backloggedAtMillis = -Infinity
   /** When its input was last read late. */
@@ -34,12 +34,12 @@ export class Flow {
   }
 
   /**
-   * The backlog that limits the client's acquire window. Refused sessions and a late read count too, because further
+   * The backlog that limits the client's acquire window. Rejected sessions and a late read count too, because further
    * acquires would be rejected, or would delay the client's renewals in the socket.
    */
   reportedBacklog(nowMillis: number): number {
     const isReadLate = nowMillis - this.readLateAtMillis < lateReadMillis
-    return Math.max(this.queuedAcquires + this.refusedSessions, isReadLate ? 1 : 0)
+    return Math.max(this.queuedAcquires + this.rejectedSessions, isReadLate ? 1 : 0)
   }
 
   /** Whether the flow has had no recent backlog. */

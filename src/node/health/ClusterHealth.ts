@@ -35,19 +35,17 @@ export class ClusterHealth {
     return this.#sick.isOn
   }
 
-  /** Whether a recent check has found this node queueing or rejecting requests. This takes effect at once. */
+  /**
+   * Whether this node has recently queued or rejected requests, or the leader's own work causes lag. Busy clients
+   * connect to the leader, so its followers may be idle. This takes effect at once.
+   */
   get isOverloaded(): boolean {
-    return this.#isOverloaded
+    return this.#isOverloaded || (this.#leader?.isBusy === true && this.leaderLagMillis >= saturatedLagMillis)
   }
 
   /** The event loop lag that the leader has last reported; 0 on the leader itself. */
   get leaderLagMillis(): number {
     return this.#leader?.lagMillis ?? 0
-  }
-
-  /** Whether the leader's own work causes lag. Busy clients connect to the leader, so its followers may be idle. */
-  get isLeaderSaturated(): boolean {
-    return this.#leader?.isBusy === true && this.leaderLagMillis >= saturatedLagMillis
   }
 
   /** Records one check. `local` are diagnoses that the reports do not cover. */

@@ -18,7 +18,7 @@ type Reset = Extract<Action, { readonly _tag: "ArmElectionTimer" }>
 
 type Range = readonly [min: number, max: number]
 
-type Health = Pick<ClusterHealth, "delaysCandidacy" | "isLeaderSaturated" | "isOverloaded">
+type Health = Pick<ClusterHealth, "delaysCandidacy" | "isOverloaded">
 
 export class ElectionTimer {
   readonly #env: Environment
@@ -72,8 +72,7 @@ export class ElectionTimer {
    */
   #extraTimeouts(state: RaftState, after: Reset["after"]): number {
     const hasConnectedLeader = after === "timeout" && leaderOf(state) !== null
-    const isOverloaded = this.#health.isOverloaded || this.#health.isLeaderSaturated
-    return (isOverloaded && hasConnectedLeader ? 1 : 0) + (this.#health.delaysCandidacy ? 1 : 0)
+    return (this.#health.isOverloaded && hasConnectedLeader ? 1 : 0) + (this.#health.delaysCandidacy ? 1 : 0)
   }
 
   // A heartbeat moves the first stage later, which wakes no fiber. The second stage can move earlier.

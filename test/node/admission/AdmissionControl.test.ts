@@ -13,7 +13,7 @@ import {
 import { requestBytes } from "../../../src/node/admission/Backlog.ts"
 import { backlogMemoryMillis, Flow } from "../../../src/node/admission/Flow.ts"
 import { shares } from "../../../src/node/admission/Priority.ts"
-import { lateRenewalMillis } from "../../../src/node/admission/SessionRefusal.ts"
+import { lateRenewalMillis } from "../../../src/node/admission/SessionRejection.ts"
 import { reserveShare } from "../../../src/node/admission/Window.ts"
 import type { Command, Query } from "../../../src/node/Command.ts"
 import { makePending, type Outcome, type Pending, waitMillisOf } from "../../../src/node/requests/PendingRequests.ts"
@@ -395,7 +395,7 @@ describe("The limits of the queue", () => {
     ] as const
   )(
     "a renewal behind %d requests of its flow and %d of another, queued for %d ms, stops the sessions %j as long",
-    ([own, others, millis, refused]) =>
+    ([own, others, millis, rejected]) =>
       Effect.gen(function*() {
         const { drain, offer, outcomes } = yield* setUp()
         const flow = new Flow()
@@ -413,7 +413,7 @@ describe("The limits of the queue", () => {
         offer(open("d", 1_000, "later"), flow)
         yield* drain()
         yield* TestClock.adjust(sweepMillis)
-        assert.deepStrictEqual([Object.keys(outcomes), flow.refusedSessions], [[...refused], 0])
+        assert.deepStrictEqual([Object.keys(outcomes), flow.rejectedSessions], [[...rejected], 0])
       })
   )
 })

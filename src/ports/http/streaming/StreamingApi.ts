@@ -15,6 +15,7 @@ import { stopped } from "../../../server/locks/Drain.ts"
 import { countStreamResponse, Traffic } from "../../../server/metrics/TrafficCounters.ts"
 import { type ClientStream, type StreamObserver, waitingMax } from "../../../server/streams/ClientStream.ts"
 import * as StreamSet from "../../../server/streams/StreamSet.ts"
+import { monotonicMillis } from "../../../time/Timer.ts"
 import { Pacer, StreamPace } from "../../CpuPacer.ts"
 import * as IdleMonitor from "./IdleMonitor.ts"
 import * as NodeEvents from "./NodeEvents.ts"
@@ -68,7 +69,7 @@ const makeShared = Effect.gen(function*() {
   const responded: StreamObserver["responded"] = ({ _tag }, result, millis) =>
     countStreamResponse(traffic, opNames[_tag], statusOf(result), millis / 1000)
   return {
-    now: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6,
+    now: () => monotonicMillis(clock),
     responded,
     guard: yield* Guard,
     node: yield* LocalNode,

@@ -1,5 +1,5 @@
 /**
- * Refuses new sessions before renewals exceed the capacity, because each session adds lasting load. There are two
+ * Rejects new sessions before renewals exceed the capacity, because each session adds lasting load. There are two
  * signals: renewals keep the event loop busy, or they are late in the queue. The first leaves a margin, without which
  * one slow moment would make all clients switch nodes and renew everything at once.
  */
@@ -19,16 +19,16 @@ const saturation = { utilization: 1 / 2, shareOfRequests: 3 / 4, renewals: 2_000
 const heavyFlowRenewalsMin = 10
 
 /**
- * The delay of a renewal from which new sessions are refused: for its own flow, and for all flows. The latter is
+ * The delay of a renewal from which new sessions are rejected: for its own flow, and for all flows. The latter is
  * longer under a mixed load, because the start of a burst delays renewals only briefly.
  */
 export const lateRenewalMillis = { flow: 250, node: 1_000, mixed: 2_500 }
 
-export class SessionRefusal {
+export class SessionRejection {
   readonly #busyMillis: () => number
   #sample = newSample(-Infinity, 0)
   #previousSample = { renewals: 0, requests: 0 }
-  /** When the refusal of each flow ends. */
+  /** When the rejection of each flow ends. */
   readonly #flows = new Map<Flow, number>()
   #allUntilMillis = -Infinity
 
@@ -50,22 +50,22 @@ export class SessionRefusal {
     sample.renewalsByFlow.set(flow, (sample.renewalsByFlow.get(flow) ?? 0) + 1)
   }
 
-  /** The refusal lasts as long as the delay, so waves of renewals make it continuous once they take half the time. */
+  /** The rejection lasts as long as the delay, so waves of renewals make it continuous once they take half the time. */
   renewalAdmitted({ flow, wasAlone }: QueuedRequest, delayMillis: number, nowMillis: number): void {
     if (delayMillis < lateRenewalMillis.flow) return
     const untilMillis = nowMillis + delayMillis
     // The renewals of a flow with a backlog may have waited only for each other. A single one has waited for others.
     const isNodeLate = wasAlone && delayMillis >= lateRenewalMillis[this.#isMostlyRenewals ? "node" : "mixed"]
     if (isNodeLate) this.#allUntilMillis = untilMillis
-    else if (!wasAlone || !flow.isQuiet(nowMillis)) this.#refuse(flow, untilMillis)
+    else if (!wasAlone || !flow.isQuiet(nowMillis)) this.#reject(flow, untilMillis)
   }
 
-  /** Returns whether a new session of the flow is refused, and counts it if so. */
-  refuses(flow: Flow, nowMillis: number): boolean {
+  /** Returns whether a new session of the flow is rejected, and counts it if so. */
+  rejects(flow: Flow, nowMillis: number): boolean {
     const untilMillis = Math.max(this.#allUntilMillis, this.#flows.get(flow) ?? -Infinity)
     if (nowMillis >= untilMillis) return false
     this.#flows.set(flow, untilMillis)
-    flow.refusedSessions += 1
+    flow.rejectedSessions += 1
     return true
   }
 
@@ -73,7 +73,7 @@ export class SessionRefusal {
     for (const [flow, untilMillis] of this.#flows) {
       if (untilMillis > nowMillis) continue
       this.#flows.delete(flow)
-      flow.refusedSessions = 0
+      flow.rejectedSessions = 0
     }
   }
 
@@ -82,7 +82,7 @@ export class SessionRefusal {
     return previous.renewals + current.renewals >= saturation.shareOfRequests * (previous.requests + current.requests)
   }
 
-  #refuse(flow: Flow, untilMillis: number): void {
+  #reject(flow: Flow, untilMillis: number): void {
     this.#flows.set(flow, Math.max(untilMillis, this.#flows.get(flow) ?? 0))
   }
 
@@ -94,8 +94,8 @@ export class SessionRefusal {
       this.#sample.busyMillis - busyMillis >= saturation.utilization * (nowMillis - startedAtMillis)
     if (!isSaturated) return
     for (const [flow, count] of renewalsByFlow) {
-      // The refusal overlaps the next sample, which may extend it.
-      if (count >= heavyFlowRenewalsMin) this.#refuse(flow, nowMillis + 1.5 * sampleMillis)
+      // The rejection overlaps the next sample, which may extend it.
+      if (count >= heavyFlowRenewalsMin) this.#reject(flow, nowMillis + 1.5 * sampleMillis)
     }
   }
 }
