@@ -70,10 +70,11 @@ interface Dependencies {
 
 /**
  * The lowest latency of a period. Reading a flood delays even a probe, so the value exceeds that of the previous period
- * at most by the time for which the event loop was idle during that request.
+ * at most by the time for which the event loop was idle during that request. It starts at zero, because the first
+ * requests of a node can already be part of a flood.
  */
 class BaseLatency {
-  #previousMillis = Infinity
+  #previousMillis = 0
   #lowestMillis = Infinity
   #idleMillis = 0
 

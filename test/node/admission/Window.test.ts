@@ -64,11 +64,19 @@ it("if commits become slow because the event loop is flooded, the window does no
   assert.isAtMost(simulate(1, 5, (now) => now < 15_000 ? 2 : 500, 1).limit, defaultWindowSize.initial)
 })
 
+it("if the event loop is flooded from the first request, the window does not grow", () => {
+  assert.isAtMost(simulate(1, 5, () => 500, 1).limit, defaultWindowSize.initial)
+})
+
+it("if commits are slow and the event loop is mostly busy from the first request, the window grows", () => {
+  assert.isAbove(simulate(1, 5, () => 200, 0.8).utilization, 0.9)
+})
+
 it("if commits become slow while the event loop is mostly busy, the window still grows", () => {
   assert.isAbove(simulate(1, 5, (now) => now < 15_000 ? 2 : 200, 0.8).utilization, 0.9)
 })
 
-/** Returns the limit after 1,000 requests have taken 500 ms in an idle node whose base latency was 1 ms. */
+/** Returns the limit after 1,000 requests have taken 500 ms in an idle node whose first request took 1 ms. */
 const limitAfterSlowCommit = (first: string, others: string, leaderLagMillis: number): number => {
   let now = 0
   const window = windowOf(() => now, () => 0, leaderLagMillis)
@@ -87,14 +95,14 @@ const limitAfterSlowCommit = (first: string, others: string, leaderLagMillis: nu
 it("a follower's window grows with slow commits, except for the time that the leader's lag explains", () => {
   assert.deepStrictEqual([0, 25, 200].map((lag) => limitAfterSlowCommit("Acquire", "Acquire", lag)), [
     2_096,
-    1_700,
-    100
+    1_696,
+    96
   ])
 })
 
 it("a slow renewal keeps the initial slack only if no other request has ended its batch", () => {
   const limits = ["RenewSession", "Acquire"].map((others) => limitAfterSlowCommit("RenewSession", others, 200))
-  assert.deepStrictEqual(limits, [260, 100])
+  assert.deepStrictEqual(limits, [256, 96])
 })
 
 it("an open occupies four slots until it leaves the window", () => {
