@@ -151,6 +151,9 @@ const freeDefaults = { withinMs: defaultWithinMillis, label: "", scope: "lock" }
 const request = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
   Schema.Struct({ id: Schema.Natural, op: Schema.String, ...fields })
 
+const hasAllFields = (decoded: Unchecked, sent: Unchecked): boolean =>
+  Object.keys(sent).every((field) => decoded[field] === sent[field])
+
 const makeDecoder = (limits: Limits) => {
   const sentences = {
     ...describeConstraints(limits),
@@ -158,12 +161,15 @@ const makeDecoder = (limits: Limits) => {
     key: "an access key or an identity token",
     traceparent: "a W3C Trace Context header, as a string"
   }
-  return <A>(schema: Schema.Codec<A, unknown>, toRequest: (decoded: A) => Request) => {
+  return <A extends Unchecked>(schema: Schema.Codec<A, unknown>, toRequest: (decoded: A) => Request) => {
     const decode = SchemaParser.decodeUnknownResult(compiled(schema), { onExcessProperty: "error" })
+    const decodeKnown = SchemaParser.decodeUnknownResult(schema)
     const unsetValues = unsetValuesByField([schema])
     return (sent: Unchecked): Request => {
-      const asSent = decode(sent)
-      const result = Result.isSuccess(asSent) ? asSent : decode(withoutUnset(sent, unsetValues))
+      // Effect's check for unknown fields costs more than the decoding, so it runs only if the result differs.
+      const known = decodeKnown(sent)
+      const isComplete = Result.isSuccess(known) && hasAllFields(known.success, sent)
+      const result = isComplete ? known : decode(withoutUnset(sent, unsetValues))
       return Result.isSuccess(result)
         ? toRequest(result.success)
         : rejected(sent, toInvalidRequest(result.failure, sentences, ""))

@@ -47,6 +47,7 @@ it.each(
     ["traceparent", "a W3C Trace Context header", { op: "acquire", ...onLock, traceparent: 1 }],
     ["key", "an access key or an identity token", { op: "authenticate", key: "k".repeat(16_385) }],
     ["f0", "`f0`", pingWith(64)],
+    ["x", "`x`", { op: "report", losses: [{ name: "a", token: 1, cause: "slow", detail: "", agoMs: 0, x: 1 }] }],
     ["request", "more than 64 fields", pingWith(65)]
   ] as const
 )("An invalid %s is rejected with a message that contains %j", (field, detail, request) => {
