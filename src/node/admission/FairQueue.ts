@@ -1,6 +1,6 @@
 /**
- * The order in which queued requests are admitted: by the shares of the priorities, and within a priority, one request
- * of each flow in turn. Every operation takes constant time.
+ * The order in which queued requests are admitted: by the shares of the priorities, and within a priority, round-robin
+ * among the flows. Every operation takes constant time.
  */
 import { IntrusiveList, type Linked } from "../../data/IntrusiveList.ts"
 import type { Flow } from "./Flow.ts"
@@ -14,11 +14,20 @@ export interface Item<T> extends Linked<T> {
   readonly isSingle: boolean
 }
 
+/**
+ * A flow with a backlog gets several turns in a row, so that its responses share a message, as do the requests that
+ * follow them. With many flows, this quantum shrinks, because each flow waits for a whole cycle.
+ */
+const quantumMax = 16
+const cycleWeightMax = 512
+
 /** The items of one flow at one priority, oldest first. */
 class Lane<T extends Item<T>> extends IntrusiveList<T> implements Linked<Lane<T>> {
   older: Lane<T> | undefined = undefined
   newer: Lane<T> | undefined = undefined
   isBacklogged = false
+  /** The part of the quantum that the lane has used. */
+  admittedWeight = 0
 }
 
 /**
@@ -58,11 +67,18 @@ class Level<T extends Item<T>> {
   takeTurn(): Lane<T> {
     const lane = (this.#prefersNew ? this.#new.first : undefined) ?? this.#backlogged.first ?? this.#new.first!
     this.#prefersNew = lane.isBacklogged
+    this.credit -= lane.first!.weight
+    lane.admittedWeight += lane.first!.weight
+    if (lane.isBacklogged && lane.admittedWeight < this.#quantum) return lane
     this.#listOf(lane).remove(lane)
     lane.isBacklogged = true
+    lane.admittedWeight = 0
     this.#backlogged.add(lane)
-    this.credit -= lane.first!.weight
     return lane
+  }
+
+  get #quantum(): number {
+    return Math.min(quantumMax, Math.floor(cycleWeightMax / this.lanes.size))
   }
 
   #listOf({ isBacklogged }: Lane<T>): IntrusiveList<Lane<T>> {

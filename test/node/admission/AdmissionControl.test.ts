@@ -116,7 +116,7 @@ describe("The order of admission", () => {
       assert.deepStrictEqual(counts, Object.values(shares))
     }))
 
-  it.effect("flows with a backlog take turns, and a single request of another flow precedes them", () =>
+  it.effect("a single request precedes the flows with a backlog, even within a quantum", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
       for (const session of ["a", "b", "c"]) {
@@ -126,7 +126,7 @@ describe("The order of admission", () => {
       const admitted = yield* drain(6)
       offer(acquire("single", "d"), new Flow())
       admitted.push(...yield* drain())
-      assert.deepStrictEqual(admitted, ["a0", "a1", "b0", "a2", "c0", "b1", "single", "c1", "b2", "c2"])
+      assert.deepStrictEqual(admitted, ["a0", "a1", "b0", "a2", "c0", "b1", "single", "b2", "c1", "c2"])
     }))
 
   it.effect("the single request of a quiet flow precedes that of a flow with a recent backlog", () =>
