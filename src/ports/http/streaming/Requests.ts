@@ -151,6 +151,7 @@ const freeDefaults = { withinMs: defaultWithinMillis, label: "", scope: "lock" }
 const request = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
   Schema.Struct({ id: Schema.Natural, op: Schema.String, ...fields })
 
+/** A nested value that has lost an unknown field is a copy, so it also differs. */
 const hasAllFields = (decoded: Unchecked, sent: Unchecked): boolean =>
   Object.keys(sent).every((field) => decoded[field] === sent[field])
 
@@ -162,14 +163,13 @@ const makeDecoder = (limits: Limits) => {
     traceparent: "a W3C Trace Context header, as a string"
   }
   return <A extends Unchecked>(schema: Schema.Codec<A, unknown>, toRequest: (decoded: A) => Request) => {
-    const decode = SchemaParser.decodeUnknownResult(compiled(schema), { onExcessProperty: "error" })
-    const decodeKnown = SchemaParser.decodeUnknownResult(schema)
+    const decode = SchemaParser.decodeUnknownResult(compiled(schema))
     const unsetValues = unsetValuesByField([schema])
     return (sent: Unchecked): Request => {
-      // Effect's check for unknown fields costs more than the decoding, so it runs only if the result differs.
-      const known = decodeKnown(sent)
+      // Effect's check for unknown fields costs more than decoding, so a request that decodes unchanged skips it.
+      const known = decode(sent)
       const isComplete = Result.isSuccess(known) && hasAllFields(known.success, sent)
-      const result = isComplete ? known : decode(withoutUnset(sent, unsetValues))
+      const result = isComplete ? known : decode(withoutUnset(sent, unsetValues), { onExcessProperty: "error" })
       return Result.isSuccess(result)
         ? toRequest(result.success)
         : rejected(sent, toInvalidRequest(result.failure, sentences, ""))
