@@ -69,7 +69,7 @@ class Level<T extends Item<T>> {
     this.#prefersNew = lane.isBacklogged
     this.credit -= lane.first!.weight
     lane.admittedWeight += lane.first!.weight
-    if (lane.isBacklogged && lane.admittedWeight < this.#quantum) return lane
+    if (lane.isBacklogged && lane.admittedWeight < this.#quantumOf(lane.first!)) return lane
     this.#listOf(lane).remove(lane)
     lane.isBacklogged = true
     lane.admittedWeight = 0
@@ -77,8 +77,9 @@ class Level<T extends Item<T>> {
     return lane
   }
 
-  get #quantum(): number {
-    return Math.min(quantumMax, Math.floor(cycleWeightMax / this.lanes.size))
+  /** A renewal must not wait for a longer cycle, and no request follows it. */
+  #quantumOf({ priority }: T): number {
+    return priority === "renewal" ? 1 : Math.min(quantumMax, Math.floor(cycleWeightMax / this.lanes.size))
   }
 
   #listOf({ isBacklogged }: Lane<T>): IntrusiveList<Lane<T>> {
