@@ -9,12 +9,14 @@ interface Request extends Item<Request> {
 }
 
 it.each(
-  [[2, "acquire", 1, 16], [2, "acquire", 8, 2], [2, "release", 100, 1], [50, "open", 1, 10], [600, "acquire", 1, 1], [
-    2,
-    "renewal",
-    1,
-    1
-  ]] as const
+  [
+    [2, "acquire", 1, 16],
+    [2, "acquire", 8, 2],
+    [2, "release", 100, 1],
+    [50, "open", 1, 10],
+    [600, "acquire", 1, 1],
+    [2, "renewal", 1, 1]
+  ] as const
 )(
   "each of %d flows with %s requests of weight %d admits %d in a row, in every cycle",
   (flows, priority, weight, quantum) => {
