@@ -58,6 +58,11 @@ export class ConnectionLimiter {
     return this.#options.connectionsMax
   }
 
+  /** Whether the port could accept a replacement for every open connection, with a margin for extra dials. */
+  get hasHeadroom(): boolean {
+    return !this.#isClosed && 3 * this.count <= this.countMax
+  }
+
   /** The number of connections and streams that were rejected at the limit. */
   get rejections(): number {
     return this.#rejections

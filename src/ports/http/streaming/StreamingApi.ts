@@ -36,6 +36,8 @@ export interface Connection {
   /** The client's messages. The stream ends when the client disconnects. */
   readonly messages: Stream.Stream<string | Uint8Array>
   readonly send: (message: string) => void
+  /** Receives a function that returns whether a disconnect could leave operations to withdraw. */
+  readonly onOpen?: (hasOperations: () => boolean) => void
 }
 
 export class StreamingApi extends Context.Service<StreamingApi, {
@@ -131,6 +133,7 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
   yield* shared.subscribe(caller, (event) => stream.send(event))
   streams.flush()
   const handler = new RequestHandler(shared, yield* shared.decoder, stream, caller)
+  connection.onOpen?.(() => handler.isReceiving || undelivered.pendingCount(stream) > 0)
   const close = (code: number, problem: Problem) => {
     streams.flush()
     send(`[${closingEvent(problem)}]`)
@@ -156,6 +159,7 @@ class RequestHandler {
   readonly #caller: Caller
   readonly #decode: Decode
   readonly #pace: StreamPace
+  #isReceiving = false
 
   constructor(shared: Shared, decode: Decode, stream: ClientStream<string>, caller: Caller & { readonly flow: Flow }) {
     this.#shared = shared
@@ -165,7 +169,13 @@ class RequestHandler {
     this.#pace = new StreamPace(shared.pacer, caller.flow)
   }
 
+  /** Whether the connection may have requests that have arrived but not started. */
+  get isReceiving(): boolean {
+    return this.#isReceiving
+  }
+
   receive(message: string | Uint8Array): Effect.Effect<void, InvalidRequest> {
+    this.#isReceiving = true
     if (!this.#pace.mustWait(requestsPerTurn)) return this.#decodeAndStart(message)
     return Effect.flatMap(this.#pace.wait(message.length / typicalRequestBytes), () => this.#decodeAndStart(message))
   }
@@ -191,6 +201,7 @@ class RequestHandler {
       }
       this.#stream.start(request, request.session, request.seqDone)
     }
+    this.#isReceiving = false
     // Requests that need no consensus have completed already.
     streams.flush()
     return Effect.void

@@ -43,9 +43,14 @@ export class UndeliveredAcquires {
     this.#attempts.splice(0, firstRecent < 0 ? Infinity : firstRecent)
   }
 
+  /** The number of these acquires, plus the operations that the stream has in flight. */
+  pendingCount(stream: ClientStream<string>): number {
+    return stream.inFlightCount + this.#attempts.length
+  }
+
   /** Waits for the grace period, and then withdraws these acquires and those that the closed stream has in flight. */
   withdrawAfterGrace(stream: ClientStream<string>): Effect.Effect<void> {
-    const count = () => stream.inFlightCount + this.#attempts.length
+    const count = () => this.pendingCount(stream)
     const pause = Effect.repeat(Effect.sleep(batchMillis), { until: () => this.#hasLeader })
     return Effect.gen({ self: this }, function*() {
       for (let leftMillis = graceMillis + count(); leftMillis > 0 && count() > 0;) {
@@ -59,7 +64,7 @@ export class UndeliveredAcquires {
 
   /** Completed attempts come first, because each may hold a lock. More can complete during the withdrawal. */
   *#takeAll(stream: ClientStream<string>): Iterable<Cancel> {
-    while (stream.inFlightCount + this.#attempts.length > 0) {
+    while (this.pendingCount(stream) > 0) {
       for (const { cancel } of this.#attempts.splice(0)) yield cancel
       yield* Iterable.take(stream.takeInFlight(), batchSize)
     }

@@ -4,6 +4,7 @@
  */
 import { type ServerOptions, WebSocket } from "@effect/platform-node/NodeWS"
 import { Cause, Context, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
+import { constFalse } from "effect/Function"
 import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
 import { Socket } from "effect/socket"
 import { IncomingMessage } from "node:http"
@@ -17,6 +18,7 @@ import { type Caller, CurrentCaller } from "../../../server/access/Caller.ts"
 import { Authenticate } from "../AuthMiddleware.ts"
 import { runtimeOnly } from "../RequestContext.ts"
 import { buffersOf } from "../SocketBuffers.ts"
+import { deferEnd, Disconnects } from "./Disconnects.ts"
 import { messageBytesMax } from "./Requests.ts"
 import { closeCodes, StreamingApi } from "./StreamingApi.ts"
 
@@ -25,15 +27,13 @@ export const route = { method: "GET", path: "/v1/stream" } as const
 /** The `streamingApi` setting. */
 export class StreamingEnabled extends Context.Service<StreamingEnabled, boolean>()("server/http/StreamingEnabled") {}
 
-export class StreamLimit
-  extends Context.Service<StreamLimit, Pick<ConnectionLimiter, "admitStream">>()("server/http/StreamLimit")
-{}
+export class StreamLimit extends Context.Service<
+  StreamLimit,
+  Pick<ConnectionLimiter, "admitStream" | "hasHeadroom">
+>()("server/http/StreamLimit") {}
 
 /** Twice the TLS handshakes of a batch, so that the clients whose handshake is complete form no lasting backlog. */
 const upgradesPerBatch = 8
-
-/** A load balancer that restarts closes all connections at once. Ending them together would delay heartbeats. */
-export const disconnectsPerBatch = 32
 
 /** The node stops reading from a client that has this many unread bytes, and disconnects the client at the maximum. */
 const unreadBytesToPause = 1024 * 1024
@@ -64,16 +64,6 @@ const hasHttpResponse = (socket: NetSocket): boolean => "_httpMessage" in socket
 /** Closes the socket of a rejected handshake. Effect only half-closes it, and HTTP timeouts no longer apply. */
 export const closeIfRejected = (socket: NetSocket): void => {
   socket.once("finish", () => hasHttpResponse(socket) && socket.destroy())
-}
-
-/** Delays the end of a socket's input, and with it the TLS shutdown and the closing of the socket. */
-const deferEnd = (socket: NetSocket, schedule: (end: () => void) => void): void => {
-  const { push } = socket
-  socket.push = (chunk, encoding) => {
-    if (chunk !== null) return push.call(socket, chunk, encoding)
-    schedule(() => push.call(socket, null))
-    return false
-  }
 }
 
 /** Limits the frames that would otherwise accumulate in memory while a client is not reading. */
@@ -120,7 +110,7 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   const fork = yield* Effect.updateContext(FiberSet.makeRuntime<never>(), runtimeOnly)
   const limit = yield* StreamLimit
   const upgrades = new TimeShare(upgradesPerBatch)
-  const disconnectTurn = new TimeShare(disconnectsPerBatch).admit()
+  const disconnects = new Disconnects(limit)
   const upgrade = Effect.gen(function*() {
     const request = yield* HttpServerRequest.HttpServerRequest
     const caller = yield* identify
@@ -131,7 +121,7 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
     if (!limit.admitStream(net)) return yield* tooManyStreams
     const isOpen = yield* Deferred.make<boolean>()
     // The connection outlives its request, whose metrics and span thus cover only the handshake.
-    const served = serve({ api, disconnectTurn }, caller, socket, net, isOpen)
+    const served = serve({ api, disconnects }, caller, socket, net, isOpen)
     fork(Effect.onError(served, () => Deferred.succeed(isOpen, false)))
     return HttpServerResponse.empty({ status: (yield* Deferred.await(isOpen)) ? 101 : 400 })
   })
@@ -139,7 +129,7 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
 })).pipe(Layer.provide(Authenticate.layer))
 
 const serve = Effect.fnUntraced(function*(
-  { api, disconnectTurn }: { readonly api: StreamingApi["Service"]; readonly disconnectTurn: Effect.Effect<void> },
+  { api, disconnects }: { readonly api: StreamingApi["Service"]; readonly disconnects: Disconnects },
   caller: Caller,
   socket: Socket.Socket,
   net: NetSocket,
@@ -160,9 +150,12 @@ const serve = Effect.fnUntraced(function*(
   const next: typeof pull = Effect.suspend(() =>
     net.writable && net.writableLength > unreadBytesToPause ? Effect.delay(next, "50 millis") : read
   )
+  let hasOperations = constFalse
+  const disconnectTurn = Effect.suspend(() => disconnects.admit(hasOperations()))
   deferEnd(net, (end) => run(Effect.map(disconnectTurn, end)))
   // After a reset, Node.js has closed the socket, and only the remaining cleanup can wait.
   const onClosed = () => net.errored ? Effect.andThen(disconnectTurn, Cause.done()) : Cause.done()
   const messages = Stream.fromPull(Effect.succeed(next.pipe(Effect.catch(onClosed))))
-  yield* write(new Socket.CloseEvent(yield* api.serve({ caller, messages, send })))
+  const onOpen = (isBusy: () => boolean) => hasOperations = isBusy
+  yield* write(new Socket.CloseEvent(yield* api.serve({ caller, messages, send, onOpen })))
 }, Effect.scoped)

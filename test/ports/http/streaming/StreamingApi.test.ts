@@ -19,13 +19,14 @@ const connect = Effect.fnUntraced(function*(api: StreamingApi["Service"]) {
   const inbox = yield* Queue.unbounded<string, Cause.Done>()
   const items: Array<Item> = []
   const receive = (message: string) => void items.push(...JSON.parse(message))
+  const onOpen = vi.fn<(hasOperations: () => boolean) => void>()
   const served = yield* Effect.forkScoped(
-    api.serve({ caller: noCredentials, messages: Stream.fromQueue(inbox), send: receive })
+    api.serve({ caller: noCredentials, messages: Stream.fromQueue(inbox), send: receive, onOpen })
   )
   const itemsIn = (millis: number) => Effect.map(TestClock.adjust(millis), () => items.splice(0))
   const send = (requests: ReadonlyArray<Item>, length = 0) =>
     void Queue.offerUnsafe(inbox, JSON.stringify(requests).padEnd(length))
-  return { first: yield* itemsIn(0), itemsIn, send, served, close: Queue.end(inbox) }
+  return { first: yield* itemsIn(0), itemsIn, onOpen, send, served, close: Queue.end(inbox) }
 })
 
 const setUp = Effect.gen(function*() {
@@ -63,6 +64,28 @@ const acquires = (length: number, name = "a") =>
   Array.from({ length }, (_, id) => ({ id, op: "acquire", session: "s", name, seq: id + 1, waitMs: 1_000 }))
 
 const containing = (text: string): unknown => expect.stringContaining(text)
+
+it.effect("A connection reports that it has operations once an acquire is in flight", () =>
+  Effect.gen(function*() {
+    const { itemsIn, onOpen, send } = yield* setUp
+    const [hasOperations] = onOpen.mock.lastCall!
+    expect(hasOperations()).toBe(false)
+    send(acquires(1))
+    yield* itemsIn(0)
+    expect(hasOperations()).toBe(true)
+  }))
+
+it.effect("A connection reports that it has operations until it has processed its messages", () =>
+  Effect.gen(function*() {
+    const { itemsIn, node, onOpen, send } = yield* setUp
+    const [hasOperations] = onOpen.mock.lastCall!
+    node.verifyMillis = 100
+    send([{ id: 1, op: "authenticate", key: "eyJa.b.c" }])
+    yield* itemsIn(99)
+    expect(hasOperations()).toBe(true)
+    yield* itemsIn(1)
+    expect(hasOperations()).toBe(false)
+  }))
 
 describe("The node event", () => {
   it.effect.each(

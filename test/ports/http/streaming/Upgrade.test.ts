@@ -5,6 +5,7 @@ import { Effect, Fiber, Layer, Stream } from "effect"
 import { HttpRouter, HttpServerRequest } from "effect/http"
 import { TestClock } from "effect/testing"
 import { Socket } from "node:net"
+import { disconnectsPerBatch } from "../../../../src/ports/http/streaming/Disconnects.ts"
 import { type Connection, StreamingApi } from "../../../../src/ports/http/streaming/StreamingApi.ts"
 import * as WebSocketRoute from "../../../../src/ports/http/streaming/WebSocketRoute.ts"
 import { Logins } from "../../../../src/server/access/BrowserLogins.ts"
@@ -64,7 +65,7 @@ const handshake = Effect.fnUntraced(
     const route = yield* HttpRouter.toHttpEffect(Layer.provide(WebSocketRoute.layer, [
       Layer.succeed(StreamingApi, stub({ serve })),
       Layer.succeed(Logins, stub({})),
-      Layer.succeed(WebSocketRoute.StreamLimit, { admitStream: () => true }),
+      Layer.succeed(WebSocketRoute.StreamLimit, { admitStream: () => true, hasHeadroom: true }),
       FakeGuard.layer(),
       serverDefaults
     ]))
@@ -95,21 +96,29 @@ it.effect("A handshake whose client has disconnected is not upgraded", () =>
     expect(yield* handshake(Effect.void, false)).toMatchObject({ connection: undefined, status: 499 })
   }))
 
-it.effect("Simultaneous disconnects close one batch of sockets per iteration of the event loop", () =>
-  Effect.gen(function*() {
-    const { net, push } = yield* handshake()
-    for (let count = 0; count <= WebSocketRoute.disconnectsPerBatch; count++) net.push(null)
-    expect(push).toHaveBeenCalledTimes(WebSocketRoute.disconnectsPerBatch)
-    yield* Effect.replicateEffect(Effect.yieldNow, 3)
-    expect(push).toHaveBeenCalledTimes(WebSocketRoute.disconnectsPerBatch + 1)
-  }))
+it.effect.each([
+  { hasOperations: true, batch: disconnectsPerBatch },
+  { hasOperations: false, batch: 1 }
+])(
+  "Simultaneous disconnects close one batch per iteration of the event loop: %j",
+  ({ batch, hasOperations }) =>
+    Effect.gen(function*() {
+      const { connection, net, push } = yield* handshake()
+      connection!.onOpen!(() => hasOperations)
+      for (let count = 0; count <= batch; count++) net.push(null)
+      expect(push).toHaveBeenCalledTimes(batch)
+      yield* Effect.replicateEffect(Effect.yieldNow, 3)
+      expect(push).toHaveBeenCalledTimes(batch + 1)
+    })
+)
 
-it.effect("Simultaneous resets end one batch of connections per iteration of the event loop", () =>
+it.effect("Simultaneous resets end one batch of connections with operations per iteration of the event loop", () =>
   Effect.gen(function*() {
     const { connection, net } = yield* handshake(Effect.void, true, Effect.fail("closed"))
+    connection!.onOpen!(() => true)
     Object.assign(net, { errored: new Error("reset") })
     const read = Effect.forkChild(Stream.runDrain(connection!.messages), { startImmediately: true })
-    const readers = yield* Effect.replicateEffect(read, WebSocketRoute.disconnectsPerBatch + 1)
+    const readers = yield* Effect.replicateEffect(read, disconnectsPerBatch + 1)
     assert.lengthOf(readers.filter((fiber) => fiber.pollUnsafe() === undefined), 1)
     yield* Fiber.joinAll(readers)
   }))

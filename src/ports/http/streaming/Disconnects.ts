@@ -1,0 +1,45 @@
+/**
+ * Paces the cleanup of connections that their clients have closed. A load balancer that restarts closes all of them at
+ * once, and the clients must then reconnect before their leases expire. Node.js accepts one connection per iteration of
+ * the event loop, so any cleanup that can wait must keep the iterations short.
+ */
+import { Effect } from "effect"
+import type { Socket } from "node:net"
+import type { ConnectionLimiter } from "../../../net/ConnectionLimiter.ts"
+import { TimeShare } from "../../../net/TimeShare.ts"
+
+/** A larger batch would delay heartbeats. */
+export const disconnectsPerBatch = 32
+
+/** Bounds the backlog while connections open faster than deferred ones close. */
+export const deferralMillisMax = 15_000
+
+type Port = Pick<ConnectionLimiter, "hasHeadroom">
+
+export class Disconnects {
+  readonly #port: Port
+  readonly #urgent = new TimeShare(disconnectsPerBatch).admit()
+  readonly #deferred = Effect.timeoutOrElse(new TimeShare(1).admit(), {
+    duration: deferralMillisMax,
+    orElse: () => this.#urgent
+  })
+
+  constructor(port: Port) {
+    this.#port = port
+  }
+
+  /** Waits until a connection may be cleaned up. A deferred cleanup would delay the withdrawal of its operations. */
+  admit(hasOperations: boolean): Effect.Effect<void> {
+    return hasOperations || !this.#port.hasHeadroom ? this.#urgent : this.#deferred
+  }
+}
+
+/** Delays the end of a socket's input, and with it the TLS shutdown and the closing of the socket. */
+export const deferEnd = (socket: Socket, schedule: (end: () => void) => void): void => {
+  const { push } = socket
+  socket.push = (chunk, encoding) => {
+    if (chunk !== null) return push.call(socket, chunk, encoding)
+    schedule(() => push.call(socket, null))
+    return false
+  }
+}

@@ -1,0 +1,37 @@
+/** The limits on deferring the cleanup of idle connections. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { TestClock } from "effect/testing"
+import {
+  deferralMillisMax,
+  Disconnects,
+  disconnectsPerBatch
+} from "../../../../src/ports/http/streaming/Disconnects.ts"
+
+/** Closes the connections at once. The result counts those that have been cleaned up. */
+const close = Effect.fnUntraced(function*(disconnects: Disconnects, count: number, hasOperations: boolean) {
+  const start = Effect.forkChild(disconnects.admit(hasOperations), { startImmediately: true })
+  const fibers = yield* Effect.replicateEffect(start, count)
+  return () => fibers.filter((fiber) => fiber.pollUnsafe() !== undefined).length
+})
+
+it.effect("A connection with operations is cleaned up before a backlog of idle connections", () =>
+  Effect.gen(function*() {
+    const disconnects = new Disconnects({ hasHeadroom: true })
+    const idle = yield* close(disconnects, 49, false)
+    const busy = yield* close(disconnects, 1, true)
+    assert.deepStrictEqual([idle(), busy()], [1, 1])
+  }))
+
+it.effect("A port without headroom does not defer idle connections", () =>
+  Effect.gen(function*() {
+    const idle = yield* close(new Disconnects({ hasHeadroom: false }), 50, false)
+    assert.strictEqual(idle(), disconnectsPerBatch)
+  }))
+
+it.effect("Idle connections are cleaned up in full batches after the maximum deferral", () =>
+  Effect.gen(function*() {
+    const idle = yield* close(new Disconnects({ hasHeadroom: true }), disconnectsPerBatch, false)
+    yield* TestClock.adjust(deferralMillisMax)
+    assert.strictEqual(idle(), disconnectsPerBatch)
+  }))
