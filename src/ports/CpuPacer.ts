@@ -7,6 +7,8 @@ import * as FairScheduler from "../net/FairScheduler.ts"
 import { type Flow, lateReadMillis } from "../node/admission/Flow.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 
+export const stepsPerMilli = 5_000
+
 /** The cost of parsing and answering a small request. */
 export const requestSteps = 200
 

@@ -13,12 +13,14 @@ import { InvalidRequest } from "../../api/Problems.ts"
 import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
+import { monotonicMillis } from "../../time/Timer.ts"
 import { type Certificate, OwnCertificate } from "../../transport/keys/OperatorCertificate.ts"
 import { cannotListen } from "../ListenError.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import { apiVersion } from "./ApiVersion.ts"
 import { Pipelining } from "./PipeliningThrottle.ts"
 import { withRuntimeOnly } from "./RequestContext.ts"
+import { RequestPacer } from "./RequestPacer.ts"
 import * as SocketBuffers from "./SocketBuffers.ts"
 import { closeIfRejected, StreamLimit, UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
 
@@ -88,7 +90,10 @@ const makeServer = (keepAliveMillis: number): Server => {
 
 /** Accepts connections, and passes each one to the Node.js HTTP parser only after TLS detection. */
 const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: ConnectionLimiter, served: Set<Socket>) {
-  const pipelining = new Pipelining(server, yield* FairScheduler.make, yield* FairScheduler.make)
+  const clock = yield* Clock.Clock
+  // Time slices and pipelines have separate schedulers, so that neither waits for the other.
+  const pacer = new RequestPacer(yield* FairScheduler.make, () => monotonicMillis(clock))
+  const pipelining = new Pipelining(server, yield* FairScheduler.make, pacer)
   const trackBuffers = SocketBuffers.makeTracker(server, yield* CurrentClientMemory, pipelining)
   const [parse, ...others] = server.listeners("connection")
   if (parse === undefined) throw new Error("broken invariant: a node:http server has a connection listener")

@@ -3,46 +3,26 @@
  * fails each one separately when the connection breaks. One client could thus delay heartbeats and cause an election.
  *
  * The parser is therefore fed one request at a time, yielding to other clients in between. A burst on many connections
- * would have the same effect, so lock requests are also charged to a `Pacer`, in which new work is bulk work.
+ * would have the same effect, so each request also passes through the `RequestPacer`.
  */
 import { Buffer } from "node:buffer"
 import type { IncomingMessage, Server, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import type { TakeTurn } from "../../net/FairScheduler.ts"
-import { Pacer } from "../CpuPacer.ts"
+import type { PacedConnection, RequestPacer } from "./RequestPacer.ts"
 
 /** The maximum number of requests queued behind the current response. Further requests are left unread. */
 const queuedMax = 32
 
-/** The cost of an HTTP request and its response. */
-const httpRequestSteps = 1_500
-
-/** Probes and WebSocket upgrades are not paced. */
-const pacedRequest = /^(?:POST \/v1\/|GET \/v1\/lock)/
-const keepsOrFreesLock = /^POST \S*\/(?:renew|renew-many|release|end|free)[ ?]/
-
-/** How many connections may be accepted between two time slices. */
-const acceptsPerSliceMax = 64
-
 export class Pipelining {
   readonly #pipelines = new WeakMap<Socket, Pipeline>()
   readonly #takeTurn: TakeTurn
-  readonly #pacer: Pacer
-  #hasAccepted = false
+  readonly #pacer: RequestPacer
 
-  /** Pipelines and time slices have separate schedulers, so that neither waits for the other. */
-  constructor(server: Server, takeTurn: TakeTurn, takeSlice: TakeTurn) {
+  constructor(server: Server, takeTurn: TakeTurn, pacer: RequestPacer) {
     this.#takeTurn = takeTurn
-    // Node.js accepts one connection per iteration of the event loop. With a slice in each iteration, probes and
-    // renewals would wait in the kernel's accept queue for as long as the burst lasts.
-    const afterAccepts = (resume: () => void, left = acceptsPerSliceMax): void =>
-      takeSlice(() => {
-        const mayHaveMore = this.#hasAccepted && left > 0
-        this.#hasAccepted = false
-        return mayHaveMore ? afterAccepts(resume, left - 1) : resume()
-      })
-    this.#pacer = new Pacer(afterAccepts)
-    server.on("connection", () => this.#hasAccepted = true)
+    this.#pacer = pacer
+    server.on("connection", () => pacer.connectionAccepted())
     // An upgraded connection no longer has an HTTP parser.
     server.on("upgrade", ({ socket }: IncomingMessage) => {
       this.#pipelines.get(socket)?.detach()
@@ -70,11 +50,11 @@ export class Pipelining {
 }
 
 /** One connection and its queued responses. */
-class Pipeline {
+class Pipeline implements PacedConnection {
   readonly #socket: Socket
   readonly #parse: (bytes: Buffer) => void
   readonly #takeTurn: TakeTurn
-  readonly #pacer: Pacer
+  readonly #pacer: RequestPacer
   readonly #responses = new Set<ServerResponse>()
   /** Whether reading is paused until the scheduler resumes this connection or its response queue shrinks. */
   #isHeld = false
@@ -82,7 +62,7 @@ class Pipeline {
   #isCharged = false
   #isDetached = false
 
-  constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn, pacer: Pacer) {
+  constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn, pacer: RequestPacer) {
     this.#pacer = pacer
     this.#socket = socket
     this.#parse = parse
@@ -98,6 +78,15 @@ class Pipeline {
     let bytes = 0
     for (const { writableLength } of this.#responses) bytes += writableLength
     return bytes
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.#socket.remoteAddress
+  }
+
+  admitted(): void {
+    this.#isCharged = true
+    this.#resume()
   }
 
   enqueue(response: ServerResponse): void {
@@ -116,8 +105,9 @@ class Pipeline {
   readonly #onClose = (): void => this.#responses.forEach(abort)
 
   readonly #onData = (bytes: Buffer): void => {
-    // Reading a request body also resumes the socket.
-    if (this.#isHeld || !(this.#isCharged || this.#admit(bytes))) return this.#putBack(bytes)
+    // Reading a request body also resumes the socket, even while the connection is held.
+    this.#isHeld ||= !this.#isCharged && !this.#pacer.offer(this, bytes)
+    if (this.#isHeld) return this.#putBack(bytes)
     this.#isCharged = false
     const length = firstRequestLength(bytes)
     this.#parse(bytes.subarray(0, length))
@@ -130,23 +120,6 @@ class Pipeline {
       if (!isFull) this.#resumeInTurn()
     }
     this.#putBack(bytes.subarray(length))
-  }
-
-  /** Returns whether the input may be parsed now. If not, holds the connection until a later time slice. */
-  #admit(bytes: Buffer): boolean {
-    const line = bytes.toString("latin1", 0, Math.max(0, bytes.indexOf(carriageReturn)))
-    if (!pacedRequest.test(line)) return true
-    if (!this.#pacer.isExhausted) {
-      this.#pacer.charge(httpRequestSteps)
-      return true
-    }
-    this.#isHeld = true
-    this.#pacer.enqueue(keepsOrFreesLock.test(line) ? "normal" : "bulk", () => {
-      this.#pacer.charge(httpRequestSteps)
-      this.#isCharged = true
-      this.#resume()
-    })
-    return false
   }
 
   #putBack(bytes: Buffer): void {
@@ -164,7 +137,6 @@ class Pipeline {
   }
 }
 
-const carriageReturn = 13
 const headEnd = Buffer.from("\r\n\r\n")
 
 /** Returns how many bytes to parse next: up to the end of the first header block if there are several, else all. */
