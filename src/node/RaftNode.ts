@@ -33,6 +33,7 @@ import { timeoutsFor } from "../transport/Timeouts.ts"
 import { Transport } from "../transport/Transport.ts"
 import type { Sender } from "./admission/Flow.ts"
 import { BusyMillis } from "./admission/SessionRejection.ts"
+import { UnreadRequests } from "./admission/UnreadRequests.ts"
 import { WindowSize } from "./admission/Window.ts"
 import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
@@ -308,7 +309,11 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
   }
   const limits = { memoryLimit: yield* MemoryLimit, unpacedMax: yield* UnpacedMax, windowSize: yield* WindowSize }
   const [busyMillis, startupCorruption] = [yield* BusyMillis, yield* StartupCorruption]
-  return ReplicaAssembly.make({ env, inbox, ...stores, ...limits, busyMillis, startupCorruption }, state, snapshot)
+  return ReplicaAssembly.make(
+    { env, inbox, ...stores, ...limits, unreadRequests: yield* UnreadRequests, busyMillis, startupCorruption },
+    state,
+    snapshot
+  )
 })
 
 const openTransport = Effect.fnUntraced(

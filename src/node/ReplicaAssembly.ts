@@ -9,6 +9,7 @@ import type { PeerVersionStore } from "../storage/PeerVersionStore.ts"
 import type { SnapshotStore } from "../storage/SnapshotStore.ts"
 import { Administration } from "./Administration.ts"
 import { AdmissionControl, queueBytesFor } from "./admission/AdmissionControl.ts"
+import type { UnreadRequests } from "./admission/UnreadRequests.ts"
 import { defaultWindowSize, type WindowSize } from "./admission/Window.ts"
 import { Applier } from "./Applier.ts"
 import { Comparison } from "./comparison/Comparison.ts"
@@ -59,6 +60,7 @@ export interface ReplicaOptions {
   readonly unpacedMax?: number
   readonly busyMillis?: () => number
   readonly windowSize?: WindowSize
+  readonly unreadRequests?: UnreadRequests | undefined
 }
 
 export interface Replica extends ReplicaOptions {
@@ -181,7 +183,8 @@ const makeRequests = (
     now,
     queueBytesMax: queueBytesFor(memoryLimit),
     replicatedTime,
-    size: windowSize
+    size: windowSize,
+    unread: options.unreadRequests ?? new Map()
   })
   const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax, progress: admissionControl })
   const renewalPace = new RenewalPace(now, lockStore, options.unpacedMax, admissionControl.isFull)

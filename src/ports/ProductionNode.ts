@@ -6,6 +6,7 @@ import { Context, Effect, Layer } from "effect"
 import { Limits } from "../api/Limits.ts"
 import { NodeConfig } from "../config/NodeConfig.ts"
 import { clientMemoryFor, CurrentClientMemory } from "../net/ClientMemory.ts"
+import { UnreadRequests } from "../node/admission/UnreadRequests.ts"
 import { LockStore } from "../node/LockStore.ts"
 import { MemoryLimit } from "../node/MemoryQuota.ts"
 import { RaftNode } from "../node/RaftNode.ts"
@@ -143,7 +144,7 @@ const layer = leadershipTransfer.pipe(
       )
     )
   ),
-  Layer.provide(Layer.sync(FileStates, () => new Map())),
+  Layer.provide([Layer.sync(FileStates, () => new Map()), Layer.sync(UnreadRequests, () => new Map())]),
   Layer.provide(PooledRandom.layer)
 )
 

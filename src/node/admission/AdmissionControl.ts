@@ -15,6 +15,7 @@ import { Backlog, type QueuedRequest } from "./Backlog.ts"
 import { Flow, type Sender } from "./Flow.ts"
 import { acquireIn, isNewWork, mustComplete, opensSession, type Priority, priorityOf } from "./Priority.ts"
 import { lateRenewalMillis, SessionRejection } from "./SessionRejection.ts"
+import type { UnreadRequests } from "./UnreadRequests.ts"
 import { Window, type WindowSize } from "./Window.ts"
 
 export interface AdmissionReadings {
@@ -63,6 +64,7 @@ interface Dependencies {
   readonly now: () => number
   readonly replicatedTime: () => number
   readonly size: WindowSize
+  readonly unread: UnreadRequests
   /** The limit for new work. Other requests may use twice as much, and flows with few requests three times as much. */
   readonly queueBytesMax: number
 }
@@ -87,11 +89,12 @@ export class AdmissionControl implements Progress {
   get readings(): AdmissionReadings {
     const now = this.#deps.now()
     const [oldest] = this.#backlog.receivedBy(now)
+    const [unreadSince = now] = this.#deps.unread.values()
     return {
       window: this.#window.limit,
       inProgress: this.#window.inProgress,
-      queued: this.#backlog.size,
-      delayMillis: Math.floor(now - (oldest?.pending.receivedAtMillis ?? now)),
+      queued: this.#backlog.size + this.#deps.unread.size,
+      delayMillis: Math.floor(now - Math.min(unreadSince, oldest?.pending.receivedAtMillis ?? now)),
       rejected: this.#rejected,
       sinceRejectionMillis: now - this.#rejectedAtMillis
     }

@@ -13,6 +13,7 @@ import { InvalidRequest } from "../../api/Problems.ts"
 import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
+import { UnreadRequests } from "../../node/admission/UnreadRequests.ts"
 import { monotonicMillis } from "../../time/Timer.ts"
 import { type Certificate, OwnCertificate } from "../../transport/keys/OperatorCertificate.ts"
 import { cannotListen } from "../ListenError.ts"
@@ -92,7 +93,7 @@ const makeServer = (keepAliveMillis: number): Server => {
 const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: ConnectionLimiter, served: Set<Socket>) {
   const clock = yield* Clock.Clock
   // Time slices and pipelines have separate schedulers, so that neither waits for the other.
-  const pacer = new RequestPacer(yield* FairScheduler.make, () => monotonicMillis(clock))
+  const pacer = new RequestPacer(yield* FairScheduler.make, () => monotonicMillis(clock), yield* UnreadRequests)
   const pipelining = new Pipelining(server, yield* FairScheduler.make, pacer)
   const trackBuffers = SocketBuffers.makeTracker(server, yield* CurrentClientMemory, pipelining)
   const [parse, ...others] = server.listeners("connection")

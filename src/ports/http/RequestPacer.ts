@@ -5,6 +5,7 @@
 import type { Buffer } from "node:buffer"
 import { keyHeader } from "../../api/Authentication.ts"
 import type { TakeTurn } from "../../net/FairScheduler.ts"
+import type { UnreadRequests } from "../../node/admission/UnreadRequests.ts"
 import { Pacer, stepsPerMilli } from "../CpuPacer.ts"
 
 /**
@@ -34,15 +35,17 @@ export class RequestPacer {
   readonly #pacer = new Pacer((runSlice) => this.#scheduleSlice(runSlice, acceptsPerSliceMax))
   readonly #takeTurn: TakeTurn
   readonly #now: () => number
+  readonly #unread: UnreadRequests
   /** The connections with new work, by client. The first client has the next turn. */
   readonly #waiting = new Map<string, Array<PacedConnection>>()
   #newWorkSteps = requestStepsMin
   #admitted = 0
   #hasAccepted = false
 
-  constructor(takeTurn: TakeTurn, now: () => number) {
+  constructor(takeTurn: TakeTurn, now: () => number, unread: UnreadRequests = new Map()) {
     this.#takeTurn = takeTurn
     this.#now = now
+    this.#unread = unread
   }
 
   connectionAccepted(): void {
@@ -58,6 +61,7 @@ export class RequestPacer {
       this.#pacer.charge(isNewWork ? this.#newWorkSteps : requestStepsMin)
       return true
     }
+    this.#unread.set(connection, this.#now())
     if (isNewWork) this.#enqueue(clientOf(connection, input), connection)
     else this.#pacer.enqueue("normal", () => this.#admit(connection, requestStepsMin))
     return false
@@ -80,6 +84,7 @@ export class RequestPacer {
   #admit(connection: PacedConnection, steps: number): void {
     this.#pacer.charge(steps)
     this.#admitted += 1
+    this.#unread.delete(connection)
     connection.admitted()
   }
 

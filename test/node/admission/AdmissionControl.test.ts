@@ -30,6 +30,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
   const clock = yield* Clock.Clock
   const now = () => monotonicMillis(clock)
   const leaderTracker = { leaderlessSince: null as number | null }
+  const unread = new Map<object, number>()
   const control = new AdmissionControl({
     busyMillis: () => 0,
     health: { leaderLagMillis: 0 },
@@ -43,7 +44,8 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
     now,
     queueBytesMax: requestsMax * requestBytes,
     replicatedTime: () => 0,
-    size: { initial: 1, max: 1, reserve }
+    size: { initial: 1, max: 1, reserve },
+    unread
   })
   const inProgress: Array<Pending> = []
   const outcomes: Record<string, string> = {}
@@ -76,7 +78,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
   })
   yield* Effect.forkScoped(control.run(start), { startImmediately: true })
   offer(renew("first"))
-  return { control, drain, inProgress, leaderTracker, offer, outcomes }
+  return { control, drain, inProgress, leaderTracker, offer, unread, outcomes }
 })
 
 const read: Query = { _tag: "Lock", lock: name("l") }
@@ -347,6 +349,15 @@ describe("The limits of the queue", () => {
       yield* TestClock.adjust(sweepMillis)
       assert.deepStrictEqual(yield* drain(), ["release"])
       assert.deepStrictEqual([control.readings.rejected, flow.rejected], [1_500, 1_500])
+    }))
+
+  it.effect("the readings include the requests that a port has not read yet", () =>
+    Effect.gen(function*() {
+      const { control, offer, unread } = yield* setUp()
+      unread.set({}, 0)
+      yield* TestClock.adjust(300)
+      offer(acquire("a", "s"))
+      assert.include(control.readings, { queued: 2, delayMillis: 300 })
     }))
 
   it.effect("the time in the queue shortens a wait, but never to zero", () =>

@@ -10,7 +10,8 @@ const setUp = (requestMillis: number) => {
   const machine = { now: 0, requestMillis }
   const turns: Array<() => void> = []
   const admitted: Array<string> = []
-  const pacer = new RequestPacer((resume) => turns.push(resume), () => machine.now)
+  const unread = new Map<object, number>()
+  const pacer = new RequestPacer((resume) => turns.push(resume), () => machine.now, unread)
   const offer = (name: string, { header = "User-Agent: burst", line = acquire, remoteAddress = "192.0.2.1" } = {}) =>
     pacer.offer(
       { remoteAddress, admitted: () => admitted.push(name) },
@@ -25,7 +26,7 @@ const setUp = (requestMillis: number) => {
       return Promise.resolve(admitted.splice(0))
     })
   const settledSlice = (otherMillis = 0) => Effect.repeat(iterate(otherMillis), { times: 60 })
-  return { iterate, machine, offer, pacer, settledSlice }
+  return { iterate, machine, offer, pacer, settledSlice, unread }
 }
 
 it.effect.each([
@@ -78,6 +79,14 @@ it.effect.each([
     const { iterate, offer } = setUp(0.1)
     offer("other", client)
     assert.strictEqual((yield* iterate()).indexOf("other"), 1)
+  }))
+
+it.effect("A postponed request counts as unread from its arrival until it is admitted", () =>
+  Effect.gen(function*() {
+    const { iterate, offer, unread } = setUp(0)
+    yield* iterate(7)
+    offer("late")
+    assert.deepStrictEqual([...unread.values()], [...Array<number>(3_000 - 2 * 34).fill(0), 7])
   }))
 
 it.effect("New connections postpone a time slice, up to a limit", () =>
