@@ -16,13 +16,14 @@ export const pauseMillisMax = 50
 
 export class TimeShare {
   readonly #waiters = new WaitQueue<number>()
-  readonly #batchSize: number
+  readonly #batchSizeAfter: (backlogMillis: number) => number
   /** What remains of the current batch; null while no work has started recently. */
   #remaining: number | null = null
   #servesOldest = true
 
-  constructor(batchSize: number) {
-    this.#batchSize = batchSize
+  /** The batch size may depend on how long the backlog has lasted. */
+  constructor(batchSize: number | ((backlogMillis: number) => number)) {
+    this.#batchSizeAfter = typeof batchSize === "number" ? () => batchSize : batchSize
   }
 
   /** Waits until work of this size may start. The last work of a batch may exceed the batch size. */
@@ -30,7 +31,7 @@ export class TimeShare {
     return Effect.contextWith((context) =>
       this.#waiters.waitUnless(() => {
         if (this.#remaining === null) {
-          this.#remaining = this.#batchSize
+          this.#remaining = this.#batchSizeAfter(0)
           // This fiber ends by itself, at most one pause after the last waiter has left.
           Effect.runForkWith(context)(Effect.clockWith((clock) => Effect.gen(() => this.#runBatches(clock))))
         }
@@ -42,9 +43,10 @@ export class TimeShare {
   }
 
   *#runBatches(clock: Clock.Clock): Effect.fn.Return<void> {
+    const since = monotonicMillis(clock)
     do {
       const startedAt = monotonicMillis(clock)
-      this.#startBatch()
+      this.#startBatch(this.#batchSizeAfter(startedAt - since))
       yield* Effect.yieldNow
       this.#remaining = 0
       const excessMillis = monotonicMillis(clock) - startedAt - delayMillisTarget
@@ -53,8 +55,8 @@ export class TimeShare {
     this.#remaining = null
   }
 
-  #startBatch(): void {
-    this.#remaining = this.#batchSize
+  #startBatch(size: number): void {
+    this.#remaining = size
     while (this.#remaining > 0) {
       const waiter = this.#servesOldest ? this.#waiters.oldest : this.#waiters.newest
       if (waiter === undefined) return

@@ -3,7 +3,7 @@
  * once, and the clients must then reconnect before their leases expire. Node.js accepts one connection per iteration of
  * the event loop, so any cleanup that can wait must keep the iterations short.
  */
-import { Effect } from "effect"
+import type { Effect } from "effect"
 import type { Socket } from "node:net"
 import type { ConnectionLimiter } from "../../../net/ConnectionLimiter.ts"
 import { TimeShare } from "../../../net/TimeShare.ts"
@@ -14,23 +14,18 @@ export const disconnectsPerBatch = 32
 /** Bounds the backlog while connections open faster than deferred ones close. */
 export const deferralMillisMax = 15_000
 
-type Port = Pick<ConnectionLimiter, "hasHeadroom">
-
 export class Disconnects {
-  readonly #port: Port
   readonly #urgent = new TimeShare(disconnectsPerBatch).admit()
-  readonly #deferred = Effect.timeoutOrElse(new TimeShare(1).admit(), {
-    duration: deferralMillisMax,
-    orElse: () => this.#urgent
-  })
+  readonly #deferred: Effect.Effect<void>
 
-  constructor(port: Port) {
-    this.#port = port
+  constructor(port: Pick<ConnectionLimiter, "hasHeadroom">) {
+    const batchSize = (millis: number) => port.hasHeadroom && millis < deferralMillisMax ? 1 : disconnectsPerBatch
+    this.#deferred = new TimeShare(batchSize).admit()
   }
 
   /** Waits until a connection may be cleaned up. A deferred cleanup would delay the withdrawal of its operations. */
   admit(hasOperations: boolean): Effect.Effect<void> {
-    return hasOperations || !this.#port.hasHeadroom ? this.#urgent : this.#deferred
+    return hasOperations ? this.#urgent : this.#deferred
   }
 }
 

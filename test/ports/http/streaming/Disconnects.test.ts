@@ -2,11 +2,13 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { pauseMillisMax } from "../../../../src/net/TimeShare.ts"
 import {
   deferralMillisMax,
   Disconnects,
   disconnectsPerBatch
 } from "../../../../src/ports/http/streaming/Disconnects.ts"
+import { makeBusyClock } from "../../../support/BusyClock.ts"
 
 /** Closes the connections at once. The result counts those that have been cleaned up. */
 const close = Effect.fnUntraced(function*(disconnects: Disconnects, count: number, hasOperations: boolean) {
@@ -29,9 +31,19 @@ it.effect("A port without headroom does not defer idle connections", () =>
     assert.strictEqual(idle(), disconnectsPerBatch)
   }))
 
-it.effect("Idle connections are cleaned up in full batches after the maximum deferral", () =>
-  Effect.gen(function*() {
-    const idle = yield* close(new Disconnects({ hasHeadroom: true }), disconnectsPerBatch, false)
-    yield* TestClock.adjust(deferralMillisMax)
-    assert.strictEqual(idle(), disconnectsPerBatch)
-  }))
+it.effect.each([
+  { millis: deferralMillisMax - 1_000, batch: 1 },
+  { millis: deferralMillisMax, batch: disconnectsPerBatch }
+])(
+  "After a backlog of $millis ms, idle connections are cleaned up in batches of $batch",
+  ({ batch, millis }) =>
+    Effect.gen(function*() {
+      const { provide, work } = yield* makeBusyClock
+      const disconnects = new Disconnects({ hasHeadroom: true })
+      let count = 0
+      const cleanUp = Effect.map(disconnects.admit(false), () => work(++count === 1 ? millis : 100))
+      yield* Effect.replicateEffect(Effect.forkChild(provide(cleanUp), { startImmediately: true }), 50)
+      yield* TestClock.adjust(pauseMillisMax)
+      assert.strictEqual(count, 1 + batch)
+    })
+)
