@@ -3,7 +3,7 @@
  * once, and the clients must then reconnect before their leases expire. Node.js accepts one connection per iteration of
  * the event loop, so any cleanup that can wait must keep the iterations short.
  */
-import type { Effect } from "effect"
+import { Effect } from "effect"
 import type { Socket } from "node:net"
 import type { ConnectionLimiter } from "../../../net/ConnectionLimiter.ts"
 import { TimeShare } from "../../../net/TimeShare.ts"
@@ -19,8 +19,13 @@ export class Disconnects {
   readonly #deferred: Effect.Effect<void>
 
   constructor(port: Pick<ConnectionLimiter, "hasHeadroom">) {
-    const batchSize = (millis: number) => port.hasHeadroom && millis < deferralMillisMax ? 1 : disconnectsPerBatch
-    this.#deferred = new TimeShare(batchSize).admit()
+    let mayDefer = true
+    const idle = new TimeShare((backlogMillis) => {
+      mayDefer = port.hasHeadroom && backlogMillis < deferralMillisMax
+      return mayDefer ? 1 : disconnectsPerBatch
+    })
+    // A cleanup that cannot wait counts against the urgent batch, so that an iteration never has two full batches.
+    this.#deferred = Effect.flatMap(idle.admit(), () => mayDefer ? Effect.void : this.#urgent)
   }
 
   /** Waits until a connection may be cleaned up. A deferred cleanup would delay the withdrawal of its operations. */

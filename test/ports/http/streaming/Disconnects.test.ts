@@ -31,6 +31,14 @@ it.effect("A port without headroom does not defer idle connections", () =>
     assert.strictEqual(idle(), disconnectsPerBatch)
   }))
 
+it.effect("Idle connections and connections with operations share one batch", () =>
+  Effect.gen(function*() {
+    const disconnects = new Disconnects({ hasHeadroom: false })
+    const busy = yield* close(disconnects, 20, true)
+    const idle = yield* close(disconnects, 20, false)
+    assert.deepStrictEqual([busy(), idle()], [20, disconnectsPerBatch - 20])
+  }))
+
 it.effect.each([
   { millis: deferralMillisMax - 1_000, batch: 1 },
   { millis: deferralMillisMax, batch: disconnectsPerBatch }
