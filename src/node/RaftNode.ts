@@ -93,6 +93,8 @@ export class RaftNode extends Context.Service<RaftNode, {
     isPrompt?: boolean,
     sender?: Sender
   ) => Submitter.StopWaiting
+  /** The current limit on requests in progress. */
+  readonly admissionWindow: () => number
   /** Calls the listener after each batch of settled requests. Returns an unsubscribe function. */
   readonly onSettled: (listener: () => void) => () => void
   /**
@@ -206,18 +208,34 @@ const start = Effect.gen(function*() {
   return RaftNode.of({ ...operations, ...accessTable, handOver, needsKey, join: Fiber.join(roles) })
 })
 
+const makeLocalReads = ({ applier, freshness, lockStore, repair }: ReplicaAssembly.Replica) => ({
+  queryStale: (query) => Effect.sync(() => lockStore.answer(query, applier.time)),
+  freshness,
+  isDiverged: () => repair.isDiverged,
+  untilDiverged: repair.untilDiverged,
+  place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
+  hasSession: (session) => lockStore.hasSession(session),
+  revocationOf: lockStore.revocationOf,
+  hasClaim: lockStore.hasClaim,
+  readSize: lockStore.readSize,
+  isSmallRange: lockStore.isSmallRange,
+  heldBackMillis: () =>
+    Math.max(0, lockStore.heldBackMillis() - (freshness.staleness === "behind" ? freshness.ageMillis : 0))
+} satisfies Partial<RaftNode["Service"]>)
+
 const makeOperations = (
   replica: ReplicaAssembly.Replica,
   submitter: Submitter.Submitter,
   processId: string
 ): Omit<RaftNode["Service"], "access" | "join" | "needsKey" | "syncAccess"> => {
-  const { administration, applier, env, freshness, lockStore, repair } = replica
+  const { administration, applier, env, lockStore, repair } = replica
   let count = 0
   // The process id keeps a restarted node from reusing request ids.
   const prefix = `${env.config.nodeId}/${processId}/`
   const newRequestId = () => `${prefix}${(count += 1)}` as RequestId
   const nextRequest = Effect.sync(newRequestId)
   return {
+    ...makeLocalReads(replica),
     nextRequest,
     submit: (command, waitMillis = 0, sender) => {
       const run = (parent?: Tracer.AnySpan) =>
@@ -230,21 +248,10 @@ const makeOperations = (
       const operation = isPrompt ? { command, isPrompt } : { command }
       return submitter.start(command.request, operation, waitMillis, settle, parent, sender)
     },
+    admissionWindow: () => replica.admissionControl.windowSize,
     onSettled: (listener) => replica.requests.onSettled(listener),
     onNotice: (listener) => applier.onNotice(listener),
     query: (query, sender) => Effect.suspend(() => submitter.run(newRequestId(), { query }, 0, undefined, sender)),
-    queryStale: (query) => Effect.sync(() => lockStore.answer(query, applier.time)),
-    freshness,
-    isDiverged: () => repair.isDiverged,
-    untilDiverged: repair.untilDiverged,
-    place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
-    hasSession: (session) => lockStore.hasSession(session),
-    revocationOf: lockStore.revocationOf,
-    hasClaim: lockStore.hasClaim,
-    readSize: lockStore.readSize,
-    isSmallRange: lockStore.isSmallRange,
-    heldBackMillis: () =>
-      Math.max(0, lockStore.heldBackMillis() - (freshness.staleness === "behind" ? freshness.ageMillis : 0)),
     compatPorts: () => compatPortsOf(replica),
     appliedAccessChanges: () => lockStore.access().changes,
     changeAccess: (commandOf) =>

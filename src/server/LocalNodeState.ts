@@ -14,6 +14,7 @@ export class LocalNode extends Context.Service<
   LocalNode,
   Pick<
     RaftNode["Service"],
+    | "admissionWindow"
     | "compatPorts"
     | "events"
     | "freshness"
@@ -41,6 +42,7 @@ export class LocalNode extends Context.Service<
 
 export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => ({
   status: node.status,
+  admissionWindow: node.admissionWindow,
   compatPorts: node.compatPorts,
   heldBackMillis: node.heldBackMillis,
   events: node.events,

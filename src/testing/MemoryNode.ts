@@ -86,6 +86,7 @@ const readsOf = (table: LockTable, now: () => number) =>
     revocationOf: table.revocationOf,
     hasClaim: table.hasClaim,
     hasSession: (session) => table.hasSession(session),
+    admissionWindow: () => Infinity,
     heldBackMillis: () => table.heldBackMillis,
     lockSummaries: (after) => table.summaries(after, now())
   }) satisfies Partial<RaftNode["Service"]>

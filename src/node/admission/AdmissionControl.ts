@@ -100,6 +100,10 @@ export class AdmissionControl implements Progress {
     }
   }
 
+  get windowSize(): number {
+    return this.#window.limit
+  }
+
   /** A batcher must not hold requests back in a full window, which would block the request that flushes it. */
   readonly isFull = (): boolean => !this.#window.hasCapacity
 

@@ -5,8 +5,8 @@
  * resent after a leader change or a reconnect can reach the log after a later one.
  */
 import { Cause, Deferred, Effect } from "effect"
-import type { Budget } from "../../net/Budget.ts"
 import { type Pacer, requestSteps } from "../CpuPacer.ts"
+import type { BatchQuota } from "./BatchQuota.ts"
 import { type CommandDispatcher, type Prepared, sizeOf } from "./CommandDispatcher.ts"
 import { requiresFailover } from "./Errors.ts"
 import { type Pushes, RedisError, type Reply } from "./Reply.ts"
@@ -14,7 +14,6 @@ import { type Command, oversized } from "./Resp.ts"
 import type { CommandTurn } from "./Transaction.ts"
 
 export const batchCommandsMax = 256
-const smallBatchCommands = 8
 
 /** The estimated memory of a waiting command, without its words. */
 const entryBytes = 64
@@ -24,8 +23,7 @@ export type Replies = ReadonlyArray<Reply | Pushes>
 export interface SequencerOptions {
   readonly dispatcher: Pick<CommandDispatcher, "execute" | "executeBatch" | "prepare">
   readonly pacer: Pacer
-  /** The commands in the running batches of all connections. Beyond the limit, batches become small. */
-  readonly batched: Budget
+  readonly batchQuota: BatchQuota
   /** Called with the replies to the oldest commands, in order. */
   readonly onReplies: (replies: Replies) => void
   /** Called if the client should use another node, after the commands that failed have been answered. */
@@ -104,7 +102,7 @@ export class CommandSequencer {
       if (this.#isStopped) break
       let started = 1
       const execution = Effect.suspend(() => {
-        const batch = this.#prepare(Math.min(limit, Math.max(smallBatchCommands, this.#options.batched.available)))
+        const batch = this.#prepare(Math.min(limit, this.#options.batchQuota.available))
         started = Math.max(1, batch.length)
         return this.#execute(batch)
       })
@@ -135,13 +133,15 @@ export class CommandSequencer {
   }
 
   #execute(batch: ReadonlyArray<Prepared>): Effect.Effect<Replies> {
-    const { batched, dispatcher } = this.#options
+    const { batchQuota, dispatcher } = this.#options
     if (batch.length === 0) {
       return Effect.map(dispatcher.execute(this.#entries[0]!.command, this.#turn), (reply) => [reply])
     }
     const replies = dispatcher.executeBatch(batch, this.#turn)
-    batched.retain(batch.length)
-    return Effect.ensuring(replies, Effect.sync(() => batched.release(batch.length)))
+    // A single command may wait in a lock's queue, where it does not occupy the window.
+    if (batch.length === 1) return replies
+    batchQuota.retain(batch.length)
+    return Effect.ensuring(replies, Effect.sync(() => batchQuota.release(batch.length)))
   }
 
   readonly #turn: CommandTurn = {

@@ -6,9 +6,9 @@
  */
 import { Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
-import type { Budget } from "../../net/Budget.ts"
 import type { Buffers, ClientMemory } from "../../net/ClientMemory.ts"
 import { type Pacer, parseSteps } from "../CpuPacer.ts"
+import type { BatchQuota } from "./BatchQuota.ts"
 import type { CommandDispatcher } from "./CommandDispatcher.ts"
 import { CommandSequencer, type Replies } from "./CommandSequencer.ts"
 import { overLimit, Rejection } from "./Errors.ts"
@@ -34,7 +34,7 @@ export interface ConnectionOptions {
   readonly commandBytesMax: number
   readonly pacer: Pacer
   readonly memory: ClientMemory
-  readonly batched: Budget
+  readonly batchQuota: BatchQuota
   readonly onCommand: () => void
   /** Called with the reason when the node closes the connection. */
   readonly onRejection: (rejection: Rejection) => void
@@ -60,7 +60,7 @@ export class RedisConnection implements Buffers {
     this.#sequencer = new CommandSequencer({
       dispatcher: options.dispatcher,
       pacer: options.pacer,
-      batched: options.batched,
+      batchQuota: options.batchQuota,
       onReplies: (replies) => this.#write(replies),
       // A sentinel client looks for another master only after it has lost its connection.
       onFailover: () => this.stop()

@@ -4,7 +4,6 @@
 import { Clock, Effect, Layer } from "effect"
 import { createServer, type Socket } from "node:net"
 import { Limits } from "../../api/Limits.ts"
-import { Budget } from "../../net/Budget.ts"
 import { ClientMemory } from "../../net/ClientMemory.ts"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import { readSocket } from "../../net/SocketReader.ts"
@@ -19,6 +18,7 @@ import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { makeRejectionLog } from "../../server/RejectedRequestLog.ts"
 import { Pacer } from "../CpuPacer.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
+import { BatchQuota } from "./BatchQuota.ts"
 import { type Client, makeClient } from "./ClientState.ts"
 import { CommandDispatcher } from "./CommandDispatcher.ts"
 import { Rejection, UnknownCommand } from "./Errors.ts"
@@ -29,9 +29,6 @@ import { RedisConnection } from "./RedisConnection.ts"
 import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
 
 const clientBytesMax = 32 * 1024 * 1024
-
-/** The plan of a command takes a few KiB. Plans are not client memory, because the node chooses their number. */
-const batchedCommandsMax = 16_384
 
 export const layer = (options: ListenerSetup.PortOptions) =>
   Layer.effectDiscard(Effect.gen(function*() {
@@ -47,6 +44,7 @@ export const layer = (options: ListenerSetup.PortOptions) =>
 
 const makeShared = Effect.gen(function*() {
   const clock = yield* Clock.Clock
+  const node = yield* LocalNode
   const traffic = yield* Traffic
   const guard = yield* Guard
   return {
@@ -56,10 +54,10 @@ const makeShared = Effect.gen(function*() {
     nowMillis: () => clock.currentTimeMillisUnsafe(),
     commandBytesMax: scriptBytesMax + (yield* Limits).valueBytesMax,
     scripts: new ScriptCache(),
-    failover: new Failover(yield* LocalNode),
+    failover: new Failover(node),
     pacer: yield* Pacer.make(),
     memory: new ClientMemory(clientBytesMax, "largest"),
-    batched: new Budget(batchedCommandsMax),
+    batchQuota: new BatchQuota(node.admissionWindow),
     flush: (yield* DevControl) === null ? null : yield* makeFlush,
     authenticateClient: yield* makeAuthenticate,
     logRejection: yield* makeRejectionLog("Redis", traffic.redisRefusals),

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Forbidden, NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
-import { Budget } from "../../../src/net/Budget.ts"
+import { batchedCommandsMax, BatchQuota } from "../../../src/ports/redis/BatchQuota.ts"
 import { batchCommandsMax } from "../../../src/ports/redis/CommandSequencer.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
@@ -227,10 +227,38 @@ describe("A batch", () => {
       assert.deepStrictEqual([replies, operations], [times(12, () => 1), times(3, () => "TransactBatch")])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("batches are small only while other connections use up the node's quota", () =>
+  it.effect.each([
+    { window: 256, used: 0, commits: 1 },
+    { window: 96, used: 0, commits: 3 },
+    { window: 256, used: 128, commits: 2 },
+    { window: 256, used: 1_000, commits: 4 },
+    { window: 1, used: 0, commits: 32 },
+    { window: 8_192, used: batchedCommandsMax, commits: 32 }
+  ])(
+    "256 acquires take $commits commits with a window of $window and $used commands in other batches",
+    ({ commits, used, window }) =>
+      Effect.gen(function*() {
+        const batchQuota = new BatchQuota(() => window)
+        batchQuota.retain(used)
+        const { operations, pipeline } = yield* connect({ batchQuota })
+        assert.lengthOf(yield* pipeline(...acquires(256)), 256)
+        assert.lengthOf(operations, commits)
+      }).pipe(Effect.provide(cluster))
+  )
+
+  it.effect("a single command in progress on another connection does not shrink a batch", () =>
     Effect.gen(function*() {
-      const batched = new Budget(32)
-      const [busy, client] = [yield* connect({ batched }), yield* connect({ batched })]
+      const batchQuota = new BatchQuota(() => 32)
+      const [other, client] = [yield* connect({ batchQuota }), yield* connect({ batchQuota })]
+      yield* Effect.andThen(other.pause, other.send(...acquires(1)))
+      yield* client.pipeline(...acquires(32))
+      assert.lengthOf(client.operations, 1)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("batches are small only while other connections fill the admission window", () =>
+    Effect.gen(function*() {
+      const batchQuota = new BatchQuota(() => 32)
+      const [busy, client] = [yield* connect({ batchQuota }), yield* connect({ batchQuota })]
       yield* Effect.andThen(busy.pause, busy.send(...acquires(32)))
       yield* client.pipeline(...acquires(32))
       assert.lengthOf(client.operations.splice(0), 4)

@@ -4,9 +4,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import { TestClock } from "effect/testing"
-import { Budget } from "../../../src/net/Budget.ts"
 import { ClientMemory } from "../../../src/net/ClientMemory.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
+import { BatchQuota } from "../../../src/ports/redis/BatchQuota.ts"
 import { RedisConnection } from "../../../src/ports/redis/RedisConnection.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { cluster, connect, type Line, release } from "./support/MemoryPort.ts"
@@ -123,7 +123,7 @@ describe("Reading ahead", () => {
         },
         pacer: new Pacer((resume) => resume()),
         memory: new ClientMemory(Infinity),
-        batched: new Budget(Infinity),
+        batchQuota: new BatchQuota(() => Infinity),
         protocol: () => 2,
         commandBytesMax: 500_000,
         onCommand: () => commandsRead += 1,

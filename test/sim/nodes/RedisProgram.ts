@@ -5,8 +5,8 @@ import { Deferred, Effect, Option } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Limits } from "../../../src/api/Limits.ts"
 import { LockName } from "../../../src/lock/Identifiers.ts"
-import { Budget } from "../../../src/net/Budget.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
+import { BatchQuota } from "../../../src/ports/redis/BatchQuota.ts"
 import { makeClient } from "../../../src/ports/redis/ClientState.ts"
 import { CommandDispatcher } from "../../../src/ports/redis/CommandDispatcher.ts"
 import { CommandSequencer } from "../../../src/ports/redis/CommandSequencer.ts"
@@ -190,7 +190,7 @@ const send = Effect.fnUntraced(function*(context: ProgramContext, ...text: Reado
   const sequencer = new CommandSequencer({
     dispatcher,
     pacer: new Pacer((resume) => resume()),
-    batched: new Budget(Infinity),
+    batchQuota: new BatchQuota(() => Infinity),
     onReplies: ([first]) => void Deferred.doneUnsafe(response, Effect.succeed(first ?? null)),
     onFailover: () => sequencer.stop()
   })

@@ -4,9 +4,9 @@
 import { type Cause, Effect, Fiber, Layer, Queue } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../../src/api/Limits.ts"
-import { Budget } from "../../../../src/net/Budget.ts"
 import { ClientMemory } from "../../../../src/net/ClientMemory.ts"
 import { Pacer } from "../../../../src/ports/CpuPacer.ts"
+import { BatchQuota } from "../../../../src/ports/redis/BatchQuota.ts"
 import { makeClient } from "../../../../src/ports/redis/ClientState.ts"
 import { CommandDispatcher, type DispatcherContext } from "../../../../src/ports/redis/CommandDispatcher.ts"
 import { Failover } from "../../../../src/ports/redis/Failover.ts"
@@ -33,7 +33,7 @@ export type Line = string | ReadonlyArray<string | number>
 export interface Options extends Partial<DispatcherContext> {
   readonly from?: string
   readonly memory?: ClientMemory
-  readonly batched?: Budget
+  readonly batchQuota?: BatchQuota
   readonly mayAcquire?: LockBackend.MayAcquire
   readonly onForeignRelease?: LockBackend.OnForeignRelease
   /** Replaces parts of the cluster as this connection sees it. */
@@ -68,7 +68,7 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
     dispatcher,
     pacer,
     memory: options.memory ?? new ClientMemory(Infinity),
-    batched: options.batched ?? new Budget(Infinity),
+    batchQuota: options.batchQuota ?? new BatchQuota(() => Infinity),
     protocol: () => client.protocol,
     commandBytesMax: 20_480,
     onCommand: () => {},
