@@ -198,7 +198,7 @@ export class AdmissionControl implements Progress {
   /** A queued request waits for at least one commit, and an acquire that opens a session would wait twice. */
   #takeReserve(pending: Pending, flow: Flow, priority: Priority): boolean {
     return (priority === "acquire" || priority === "open") && flow.isQuiet(pending.receivedAtMillis) &&
-      this.#backlog.isIndependent(pending, flow) && this.#window.takeReserve(pending)
+      this.#backlog.isIndependent(pending, flow) && this.#window.takeReserve(pending, flow)
   }
 
   #priorityOf({ operation }: Pending, flow: Flow): Priority | null {

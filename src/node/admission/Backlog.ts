@@ -29,6 +29,9 @@ const newestFirstMillis = 100
 /** How many requests of other owners a request can overtake in its session and lock. This bounds the search. */
 const overtakenMax = 4_096
 
+/** A request behind more requests of its flow has no precedence, because those would take its turns. */
+const predecessorsMax = 4
+
 /** A place in the queue. A retry can take over the place of its earlier attempt. */
 class Place implements Item<Place>, Due {
   request: QueuedRequest
@@ -54,8 +57,9 @@ class Place implements Item<Place>, Due {
     this.order = order
   }
 
-  get isSingle(): boolean {
-    return this.weight === 1 && this.request.wasAlone && this.flow.isQuiet(this.request.pending.receivedAtMillis)
+  get hasPrecedence(): boolean {
+    return this.weight === 1 && this.flow.queued <= predecessorsMax &&
+      this.flow.isQuiet(this.request.pending.receivedAtMillis)
   }
 }
 

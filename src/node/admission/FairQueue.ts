@@ -10,8 +10,8 @@ export interface Item<T> extends Linked<T> {
   readonly flow: Flow
   readonly priority: Priority
   readonly weight: number
-  /** Whether the item is the only request of a quiet flow. */
-  readonly isSingle: boolean
+  /** Whether the item is one request of a quiet flow, which has few others in the queue. */
+  readonly hasPrecedence: boolean
 }
 
 /**
@@ -50,7 +50,7 @@ class Level<T extends Item<T>> {
     let lane = this.lanes.get(item.flow)
     if (lane === undefined) {
       this.lanes.set(item.flow, lane = new Lane())
-      lane.isBacklogged = !item.isSingle
+      lane.isBacklogged = !item.hasPrecedence
       this.#listOf(lane).add(lane)
     }
     lane.add(item)
@@ -71,9 +71,10 @@ class Level<T extends Item<T>> {
     lane.admittedWeight += lane.first!.weight
     if (lane.isBacklogged && lane.admittedWeight < this.#quantumOf(lane.first!)) return lane
     this.#listOf(lane).remove(lane)
-    lane.isBacklogged = true
+    // A lane with one item stays new, because its turn may go to a request on which that item depends.
+    lane.isBacklogged ||= lane.first !== lane.last
     lane.admittedWeight = 0
-    this.#backlogged.add(lane)
+    this.#listOf(lane).add(lane)
     return lane
   }
 

@@ -10,6 +10,7 @@ import { Context } from "effect"
 import type { ClusterHealth } from "../health/ClusterHealth.ts"
 import type { Pending } from "../requests/PendingRequests.ts"
 import { isRenewal } from "../requests/RenewalPace.ts"
+import type { Flow } from "./Flow.ts"
 import { weightOf } from "./Priority.ts"
 
 export interface WindowSize {
@@ -20,7 +21,7 @@ export interface WindowSize {
 }
 
 /** The initial size exceeds what the batchers hold back, including those of the leader. */
-export const defaultWindowSize: WindowSize = { initial: 256, max: 8_192, reserve: 16 }
+export const defaultWindowSize: WindowSize = { initial: 256, max: 8_192, reserve: 32 }
 
 /** Only tests override the size. */
 export const WindowSize = Context.Reference("node/admission/WindowSize", { defaultValue: () => defaultWindowSize })
@@ -54,6 +55,9 @@ const slotsPerOpen = 4
 
 /** Each finished request refills the reserve by this fraction of a request, so the queue keeps the rest. */
 export const reserveShare = 1 / 8
+
+/** A Redis connection submits one batch at a time, so its flow is quiet even during a long pipeline. */
+const reserveWeightMax = 4
 
 const slotsOf = ({ operation }: Pending): number =>
   "command" in operation && operation.command._tag === "OpenSession" ? slotsPerOpen : weightOf(operation)
@@ -97,6 +101,8 @@ class BaseLatency {
 
 export class Window {
   readonly #deps: Dependencies
+  /** The flows that have used the reserve since a request last finished. */
+  readonly #reserveUsers = new Set<Flow>()
   #limit: number
   #reserve: number
   #inProgress = 0
@@ -132,11 +138,15 @@ export class Window {
     return this.#inProgress < this.#limit
   }
 
-  /** Returns whether the request may enter regardless of the limit. */
-  takeReserve({ operation }: Pending): boolean {
+  /**
+   * Returns whether the request may enter regardless of the limit. A flow is still quiet when its burst starts, so of
+   * the requests that it sends together, only the first qualifies.
+   */
+  takeReserve({ operation }: Pending, flow: Flow): boolean {
     const weight = weightOf(operation)
-    if (this.#reserve < weight) return false
+    if (weight > Math.min(this.#reserve, reserveWeightMax) || this.#reserveUsers.has(flow)) return false
     this.#reserve -= weight
+    this.#reserveUsers.add(flow)
     return true
   }
 
@@ -157,6 +167,7 @@ export class Window {
   leave(pending: Pending, isDecided: boolean): void {
     this.#inProgress -= slotsOf(pending)
     this.#reserve = Math.min(this.#deps.size.reserve, this.#reserve + reserveShare * weightOf(pending.operation))
+    if (this.#reserveUsers.size > 0) this.#reserveUsers.clear()
     if (pending !== this.#timed) return
     this.#timed = null
     if (isDecided) this.#resize(pending)

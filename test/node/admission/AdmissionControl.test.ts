@@ -271,6 +271,35 @@ describe("A request whose caller has left", () => {
     }))
 })
 
+describe("A quiet flow behind the backlogs of other flows", () => {
+  it.effect.each([
+    { after: "a renewal", earlier: [renew("t")] },
+    { after: "the end of a session", earlier: [end("u")] },
+    { after: "three session ends", earlier: [end("u"), end("v"), end("w")] }
+  ])("its acquire after $after does not wait for a cycle", ({ earlier }) =>
+    Effect.gen(function*() {
+      const { drain, offer } = yield* setUp()
+      for (const [name, flow] of Arr.makeBy(20, () => new Flow()).entries()) {
+        for (let at = 0; at < 50; at++) offer(acquire(`a${name}/${at}`, `s${name}/${at}`), flow)
+        for (let at = 0; at < 50; at++) offer(end(`e${name}/${at}`), flow)
+      }
+      yield* drain(200)
+      const own = [...earlier, acquire("single", "t")].map((command) => offer(command).request)
+      assert.deepStrictEqual((yield* drain(40)).filter((request) => own.includes(request)), own)
+    }))
+
+  it.effect("its acquire does not wait for acquires that follow long backlogs of releases", () =>
+    Effect.gen(function*() {
+      const { drain, offer } = yield* setUp()
+      for (const [name, flow] of Arr.makeBy(20, () => new Flow()).entries()) {
+        for (let at = 0; at < 50; at++) offer(end(`e${name}/${at}`), flow)
+        offer(acquire(`a${name}`, `s${name}`), flow)
+      }
+      offer(acquire("single", "t"))
+      assert.include(yield* drain(40), "single")
+    }))
+})
+
 describe("The reserve of the window", () => {
   it.effect.each([acquire("a", "s"), open("s", 1_000, "o")])(
     "a quiet flow's $_tag starts in a full window, until the reserve is used up",
@@ -309,10 +338,27 @@ describe("The reserve of the window", () => {
       })
   )
 
-  it.effect("a Redis pipeline that exceeds the reserve is queued, and the next command does not overtake it", () =>
+  it.effect("the burst of a quiet flow leaves the reserve to other flows", () =>
     Effect.gen(function*() {
-      const { control, offer } = yield* setUp(undefined, 1)
-      offer(redis("Take", "Take"))
+      const { control, inProgress, offer } = yield* setUp(undefined, 4)
+      for (let at = 0; at < 10; at++) offer(acquire(`a${at}`, `s${at}`))
+      assert.strictEqual(control.readings.queued, 9)
+      assert.include(inProgress, offer(acquire("b", "t"), new Flow()))
+    }))
+
+  it.effect("a flow may use the reserve again after a request has finished", () =>
+    Effect.gen(function*() {
+      const { control, inProgress, offer } = yield* setUp(undefined, 4)
+      control.finished(offer(acquire("a", "s")), true)
+      assert.isTrue(control.isFull())
+      assert.include(inProgress, offer(acquire("b", "s")))
+    }))
+
+  it.effect("only a short Redis pipeline uses the reserve, and the next command does not overtake a long one", () =>
+    Effect.gen(function*() {
+      const { control, inProgress, offer } = yield* setUp(undefined, 32)
+      assert.include(inProgress, offer(redis("Take", "Take"), new Flow()))
+      offer(redis("Take", "Take", "Take", "Take", "Take"))
       offer(redis("Take"))
       assert.strictEqual(control.readings.queued, 2)
     }))

@@ -23,7 +23,7 @@ it.each(
     const queue = new FairQueue<Request>()
     const senders = Arr.range(1, flows)
     for (const sender of senders) {
-      const request = { sender, flow: new Flow(), priority, weight, isSingle: false }
+      const request = { sender, flow: new Flow(), priority, weight, hasPrecedence: false }
       for (let at = 0; at < 3 * quantum; at++) queue.add({ ...request, older: undefined, newer: undefined })
     }
     const admitted = Arr.makeBy(2 * flows * quantum, () => {
