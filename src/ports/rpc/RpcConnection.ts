@@ -171,15 +171,19 @@ export class RpcConnection {
   }
 
   #startFairly(batch: ReadonlyArray<CheckedGroup>, start: StartBatch): Effect.Effect<void> {
+    return this.#pace.mustWait(this.#perTurn)
+      ? Effect.flatMap(this.#pace.wait(operationCount(batch)), () => this.#startInParts(batch, start))
+      : this.#startInParts(batch, start)
+  }
+
+  #startInParts(batch: ReadonlyArray<CheckedGroup>, start: StartBatch): Effect.Effect<void> {
     const startPart = (part: ReadonlyArray<CheckedGroup>) => {
       start(part)
       return this.#yieldAfter(operationCount(part))
     }
-    const count = operationCount(batch)
-    const mustWait = this.#pace.mustWait(this.#perTurn)
-    if (count <= this.#perTurn && !mustWait) return startPart(batch)
-    const startParts = Effect.forEach(splitBatch(batch, this.#perTurn), startPart, { discard: true })
-    return mustWait ? Effect.andThen(this.#pace.wait(count), startParts) : startParts
+    return operationCount(batch) <= this.#perTurn
+      ? startPart(batch)
+      : Effect.forEach(splitBatch(batch, this.#perTurn), startPart, { discard: true })
   }
 
   /** The number of requests or operations that this connection may start before yielding to other clients. */
