@@ -102,7 +102,7 @@ export class CommandSequencer {
       if (this.#isStopped) break
       let started = 1
       const execution = Effect.suspend(() => {
-        const batch = this.#prepare(Math.min(limit, this.#options.batchQuota.available))
+        const batch = this.#prepare(Math.min(limit, this.#options.batchQuota.nextBatchMax))
         started = Math.max(1, batch.length)
         return this.#execute(batch)
       })
