@@ -363,6 +363,13 @@ describe("The reserve of the window", () => {
       assert.strictEqual(control.readings.queued, 2)
     }))
 
+  it.effect("a short Redis pipeline that exceeds the remaining reserve is queued", () =>
+    Effect.gen(function*() {
+      const { control, offer } = yield* setUp(undefined, 1)
+      offer(redis("Take", "Take"))
+      assert.strictEqual(control.readings.queued, 1)
+    }))
+
   it.effect("if quiet flows keep arriving, only their share overtakes the queue", () =>
     Effect.gen(function*() {
       const { drain, inProgress, offer } = yield* setUp(undefined, 1)
