@@ -10,7 +10,7 @@ import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Group, Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
 import * as FairScheduler from "../../src/net/FairScheduler.ts"
-import { Pacer } from "../../src/ports/CpuPacer.ts"
+import { Pacer, sliceMillis, stepsPerMilli } from "../../src/ports/CpuPacer.ts"
 import { batchDecoder } from "../../src/ports/rpc/BatchSchema.ts"
 import type { StartBatch } from "../../src/ports/rpc/ClientStreams.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
@@ -40,11 +40,16 @@ const socketOf = (pace: Pace) =>
   ({ writable: true, writableLength: 0, remoteAddress: "127.0.0.1", write: () => pace.begin() }) as unknown as Socket
 
 /** A connection whose `effect/rpc` parser returns `requests` for every chunk. */
-const rpcConnection = (pace: Pace, requests: ReadonlyArray<unknown> = []) => {
+const rpcConnection = (pace: Pace, requests: ReadonlyArray<unknown> = [], pacer = new Pacer(pace.takeTurn)) => {
   const serialization = { makeUnsafe: () => ({ encode: () => undefined, decode: () => requests }) } as never
-  const pacer = new Pacer(pace.takeTurn)
   return new RpcConnection(socketOf(pace), { limits, serialization, traffic: makeTraffic(), pacer })
 }
+
+const streamsOf = (start: StartBatch) => ({
+  decode: batchDecoder(defaults),
+  open: () => Effect.succeed(start),
+  end: Effect.void
+})
 
 const ping = (id: number): Operation => ({ _tag: "Ping", id })
 const pings = Array.from({ length: 10_000 }, (_, id) => ping(id))
@@ -67,8 +72,7 @@ describe("a client that pipelines 10,000 requests", () => {
           if (batch instanceof Uint8Array) return assert.fail("the connection decodes each batch")
           for (const { operations } of batch) pace.begin(operations.length)
         }
-        const streams = { decode: batchDecoder(defaults), open: () => Effect.succeed(start), end: Effect.void }
-        yield* rpcConnection(pace).serveStream(Stream.make(Buffer.concat(frames)), 2, streams)
+        yield* rpcConnection(pace).serveStream(Stream.make(Buffer.concat(frames)), 2, streamsOf(start))
         assert.strictEqual(pace.total, 10_000)
         assert.isAtMost(pace.most, 256)
       })
@@ -90,6 +94,18 @@ describe("a client that pipelines 10,000 requests", () => {
       assert.isAtMost(pace.most, 256)
     }))
 })
+
+it.effect("An RPC stream starts a small batch as a whole after waiting for a time slice", () =>
+  Effect.gen(function*() {
+    const pace = new Pace()
+    const pacer = new Pacer(pace.takeTurn)
+    pacer.charge(sliceMillis * stepsPerMilli)
+    const started: Array<{ groups: number; slice: number }> = []
+    const start: StartBatch = (batch) => void started.push({ groups: batch.length, slice: pacer.slice })
+    const frame = packed([{ operations: [ping(1)] }, { operations: [ping(2)] }])
+    yield* rpcConnection(pace, [], pacer).serveStream(Stream.make(frame), 2, streamsOf(start))
+    assert.deepStrictEqual(started, [{ groups: 2, slice: 1 }])
+  }))
 
 it("FairScheduler.perClient starts requests in order, and only a limited number per event-loop turn", () => {
   const later: Array<() => void> = []

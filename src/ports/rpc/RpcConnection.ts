@@ -172,11 +172,12 @@ export class RpcConnection {
 
   #startFairly(batch: ReadonlyArray<CheckedGroup>, start: StartBatch): Effect.Effect<void> {
     return this.#pace.mustWait(this.#perTurn)
-      ? Effect.flatMap(this.#pace.wait(operationCount(batch)), () => this.#startInParts(batch, start))
-      : this.#startInParts(batch, start)
+      ? Effect.flatMap(this.#pace.wait(operationCount(batch)), () => this.#startBatch(batch, start))
+      : this.#startBatch(batch, start)
   }
 
-  #startInParts(batch: ReadonlyArray<CheckedGroup>, start: StartBatch): Effect.Effect<void> {
+  /** A small batch stays whole, because splitting copies the operations of each session. */
+  #startBatch(batch: ReadonlyArray<CheckedGroup>, start: StartBatch): Effect.Effect<void> {
     const startPart = (part: ReadonlyArray<CheckedGroup>) => {
       start(part)
       return this.#yieldAfter(operationCount(part))
