@@ -3,10 +3,7 @@
  */
 import { Clock, Context, Effect, Equal, type Layer, Schema, type Scope } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, HttpClientRequest } from "effect/http"
-import { HttpApi, HttpApiClient } from "effect/http-api"
-import { makeApi } from "../../api/Api.ts"
 import type { SessionId } from "../../api/FieldSchemas.ts"
-import { defaults } from "../../api/Limits.ts"
 import { type Grant, Waiting } from "../../api/LockEndpoints.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import {
@@ -18,7 +15,6 @@ import {
   Problem,
   type Release
 } from "../../api/rpc/StreamProtocol.ts"
-import { lazy } from "../../data/Lazy.ts"
 import { isWorkerd } from "../../net/Runtime.ts"
 import { make as makeVerifiedClient } from "../../net/ServerVerifyingHttpClient.ts"
 import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
@@ -29,21 +25,11 @@ import { withUniqueBody } from "./CacheBypass.ts"
 import { longPollMillis } from "./ClientTransport.ts"
 import { unverifiableInWorkerd } from "./ConnectionErrorHints.ts"
 import { type Credentials, CurrentCredentials } from "./Credentials.ts"
+import { bindEndpoints } from "./HttpEndpoints.ts"
 import { type HeadersError, withKey } from "./NodeUrl.ts"
 import { dialVerified } from "./TlsDial.ts"
 
-// Nodes enforce their own limits, so the client enforces none.
-const unlimited = Object.fromEntries(
-  Object.keys(defaults).map((limit) => [limit, limit.endsWith("Min") ? 0 : Number.MAX_SAFE_INTEGER])
-) as unknown as typeof defaults
-
 const { setHeader, setHeaders } = HttpClientRequest
-
-// A request that failed local validation would look like a lost request, and would be retried.
-const api = lazy(() =>
-  makeApi({ ...unlimited, pageLengthDefault: defaults.pageLengthDefault })
-    .annotate(HttpApi.PayloadParseOptions, { disableChecks: true })
-)
 
 type HeadersOf = Effect.Effect<Readonly<Record<string, string>>, HeadersError>
 
@@ -66,17 +52,16 @@ export const makeApiClient = Effect.fnUntraced(function*(
   { ip, scope }: ConnectionOptions = {}
 ) {
   const { headers: all, verifiers } = yield* accessTo(baseUrl, headers)
-  const transformClient = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
-    client.pipe(
-      untraced,
-      comparedByReference,
-      withVersionListener,
-      HttpClient.mapRequestEffect((request) => withHeaders(request, all))
-    )
   const unverified = ip === undefined ? plainHttp : httpVia(ip, scope)
-  return yield* HttpApiClient.make(api(), { baseUrl, transformClient }).pipe(
-    Effect.provide(verifiers === null ? unverified : verifiedHttp(verifiers, ip, scope))
-  )
+  const layer = verifiers === null ? unverified : verifiedHttp(verifiers, ip, scope)
+  const http = yield* Effect.provide(HttpClient.HttpClient, layer)
+  return bindEndpoints(http.pipe(
+    untraced,
+    comparedByReference,
+    withVersionListener,
+    HttpClient.mapRequestEffect((request) => withHeaders(request, all)),
+    HttpClient.mapRequest(HttpClientRequest.prependUrl(baseUrl))
+  ))
 })
 
 /** Returns the credentials that must verify the node, or null, and the headers. Only a verified node gets the key. */
