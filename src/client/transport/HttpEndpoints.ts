@@ -16,7 +16,7 @@ class CurrentHttpClient
   extends Context.Service<CurrentHttpClient, HttpClient.HttpClient>()("client/transport/CurrentHttpClient")
 {}
 
-type UnboundEndpoint = (request: never) => Effect.Effect<unknown, unknown, CurrentHttpClient>
+type UnboundEndpoint = (request: never) => Effect.Effect<unknown, Error, CurrentHttpClient>
 
 // Nodes enforce their own limits, so the client enforces none.
 const unlimited = Object.fromEntries(
