@@ -14,6 +14,7 @@ from ._async import AsyncClient, AsyncLock
 from ._block import current_lock
 from ._claim import LockOptions
 from ._errors import (
+    Aborted,
     Cancelled,
     ClientClosed,
     ConfigError,
@@ -35,6 +36,7 @@ from ._sync import Client, Lock
 from ._types import Diagnosis, Holder, LockEvent, LossReason, Notice
 
 __all__ = [
+    "Aborted",
     "AsyncClient",
     "AsyncLock",
     "Cancelled",

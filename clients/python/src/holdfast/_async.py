@@ -13,9 +13,9 @@ from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
 from ._claim import LockOptions
 from ._engine import Stream
-from ._errors import LockHeld, LockLost
+from ._errors import Aborted, LockHeld, LockLost
 from ._host import lease_clock
-from ._latch import post
+from ._latch import Latch, post
 from ._lock import BaseLock
 from ._override import OverrideCalls, is_genuine, uses_override
 from ._runtime import CANCEL_GRACE, Admit, Job, call_soon, is_loop_available, warn
@@ -29,8 +29,8 @@ T = TypeVar("T")
 class AsyncLock(BaseLock):
     """A lock that was granted. Callbacks run on the event loop that acquired it.
 
-    As a context manager, it works like `asyncio.timeout`: a loss cancels the block, which then raises `LockLost`. The
-    lock is released after the block has finished its cleanup.
+    As a context manager, it works like `asyncio.timeout`: a loss cancels the block, which then raises `LockLost`. An
+    abort does the same with `Aborted`. The lock is released after the block has finished its cleanup.
     """
 
     _block: "_AsyncBlock"
@@ -53,10 +53,10 @@ class AsyncLock(BaseLock):
         await self._block.exit(error)
 
     async def sleep(self, duration: Duration) -> None:
-        """Like `asyncio.sleep`, but raises `LockLost` as soon as the lock is lost."""
+        """Like `asyncio.sleep`, but raises `LockLost` as soon as the lock is lost, and `Aborted` after an abort."""
         self.check()
         stopped = asyncio.Event()
-        alarm = _Alarm(self, stopped.set)
+        alarm = _Alarm(self, stopped.set, on_abort=True)
         try:
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds("duration", duration)):
@@ -84,36 +84,40 @@ class AsyncLock(BaseLock):
         return functools.partial(post, loop)
 
     def _when_stopped(self, callback: Callable[[], object]) -> None:
-        self._dispatcher()(lambda: _Alarm(self, callback))
+        self._dispatcher()(lambda: _Alarm(self, callback, on_abort=False))
 
 
 class _Alarm:
     """Calls back on the running loop when a lock is no longer held. Its timer does not depend on the I/O loop."""
 
-    def __init__(self, lock: BaseLock, callback: Callable[[], object]) -> None:
+    def __init__(self, lock: BaseLock, callback: Callable[[], object], *, on_abort: bool) -> None:
         self._lock = lock
         self._callback: Callable[[], object] | None = callback
         self._loop = asyncio.get_running_loop()
         self._timer = self._loop.call_later(lock.remaining, self._check)
-        self._unsubscribe = lock._session.stopped.subscribe(functools.partial(post, self._loop, self._check))
+        latches: list[Latch[Any]] = [lock._session.stopped, *([lock._session.aborted] if on_abort else [])]
+        self._subscriptions = [latch.subscribe(functools.partial(post, self._loop, self._fire)) for latch in latches]
 
     def cancel(self) -> None:
         self._callback = None
-        self._unsubscribe()
+        for unsubscribe in self._subscriptions:
+            unsubscribe()
         self._timer.cancel()
 
     def _check(self) -> None:
-        if (callback := self._callback) is None:
-            return
         if self._lock.held:
             self._timer = self._loop.call_later(self._lock.remaining, self._check)
         else:
+            self._fire()
+
+    def _fire(self) -> None:
+        if (callback := self._callback) is not None:
             self.cancel()
             callback()
 
 
 class _AsyncBlock(Block):
-    """A block whose task is cancelled when one of its locks is lost."""
+    """A block whose task is cancelled when one of its locks is lost, or the client is aborted."""
 
     def __init__(self, locks: Sequence[AsyncLock]) -> None:
         super().__init__(locks)
@@ -124,10 +128,12 @@ class _AsyncBlock(Block):
         task = asyncio.current_task()
         assert task is not None
         self._task, self._earlier_cancellations, self._has_cancelled = task, task.cancelling(), False
-        self._alarms = [_Alarm(lock, functools.partial(self._cancel, lock)) for lock in self.locks if lock.held]
+        self._alarms = [
+            _Alarm(lock, functools.partial(self._cancel, lock), on_abort=True) for lock in self.locks if lock.held
+        ]
         try:
             self.begin(_worker())
-        except LockLost as error:
+        except (LockLost, Aborted) as error:
             await self.exit(error)
             raise
         return self
@@ -139,7 +145,7 @@ class _AsyncBlock(Block):
         self.end()
         is_ours = self._has_cancelled and self._task.uncancel() <= self._earlier_cancellations
         await _wait_for_release(self.locks)
-        self.raise_if_lost(None if is_ours and isinstance(error, asyncio.CancelledError) else error)
+        self.raise_if_stopped(None if is_ours and isinstance(error, asyncio.CancelledError) else error)
 
     def _cancel(self, lock: BaseLock) -> None:
         if self.is_open and not self._has_cancelled and lock._loss is not LossReason.RELEASED:
@@ -238,7 +244,8 @@ class AsyncClient(BaseClient):
         """Shuts down gracefully: ends all waits, marks all locks as lost, and stops renewing them.
 
         A lock is released only when its work ends, and is otherwise left to expire. This method waits for either, up to
-        `timeout`. It does not wait for the locks of the calling task, so the work can call it.
+        `timeout`. It does not wait for the locks of the calling task, so the work can call it. A step that outlasts
+        the TTL then overlaps with the next holder, so a signal handler should call `abort` instead.
         """
         if job := self._close(_worker(), timeout):
             await job.done.wait_async()

@@ -108,6 +108,15 @@ class BaseClient:
         """A spawned process gets the configuration, but no locks or connections."""
         return {**self.__dict__, "_engines": {}}
 
+    def abort(self) -> None:
+        """Asks all work under this client's locks to stop. It does not block, so a signal handler can call it.
+
+        Waiting and later acquires raise `Aborted`. So do `check`, `sleep` and the end of each running block, and an
+        `async with` block is cancelled. Unlike `close`, it keeps renewing each lock until its block has ended, so no
+        other client starts while a step is still running. The lock is then released without its minimum hold.
+        """
+        self._engine.abort()
+
     @property
     def _engine(self) -> Engine:
         """Returns the engine of this process. A forked child must not share connections or sessions with its parent."""

@@ -17,6 +17,7 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any, Generic, TypeVar
 
+from ._errors import Aborted
 from ._lock import BaseLock
 from ._runtime import call_soon, log
 from ._types import LossReason
@@ -60,7 +61,7 @@ class Block:
         self.owner = _task_or_thread()
         self.substitutes: Any = None
         """An exit stack with the context managers that an override of `acquire` has returned instead of locks."""
-        self._has_ended = False
+        self._has_ended = self._was_aborted = False
 
     @property
     def is_open(self) -> bool:
@@ -68,7 +69,7 @@ class Block:
         return not (self._has_ended or any(lock._session.is_abandoned() for lock in self.locks))
 
     def begin(self, worker: object) -> None:
-        """Raises `LockLost` if a lock is not held. In that case, the caller must still call `end`."""
+        """Raises `LockLost` or `Aborted` if the work must not start. In that case, the caller must still call `end`."""
         for lock in self.locks:
             lock.check()
         for lock in self.locks:
@@ -76,15 +77,22 @@ class Block:
         _blocks.set((*(block for block in _blocks.get() if block.is_open), self))
 
     def end(self) -> None:
-        """Starts to release the locks."""
+        """Starts to release the locks. An abort cancels the minimum hold, so that another host can run the job."""
+        aborted = [lock for lock in self.locks if lock._is_aborted and lock.held]
+        self._was_aborted = bool(aborted)
+        for lock in aborted:
+            lock._release_now()
         for lock in self.locks:
             lock._release()
         self._has_ended = True
         if self in (blocks := _blocks.get()):
             _blocks.set(tuple(block for block in blocks if block is not self))
 
-    def raise_if_lost(self, error: BaseException | None) -> None:
-        """Raises `LockLost` after the block, unless the block has raised it or the program is exiting."""
+    def raise_if_stopped(self, error: BaseException | None) -> None:
+        """Raises `LockLost` after the block, unless the block has raised it or the program is exiting.
+
+        An aborted block that returns normally raises `Aborted`, because its work may be incomplete.
+        """
         if (error is None or isinstance(error, Exception)) and not any(lock._is_own_loss(error) for lock in self.locks):
             for lock in self.locks:
                 if (loss := lock._loss) is not None and loss not in (LossReason.RELEASED, LossReason.FORKED):
@@ -92,6 +100,8 @@ class Block:
                     if error is None:
                         raise lost
                     raise lost from error
+        if error is None and self._was_aborted:
+            raise Aborted
 
 
 B = TypeVar("B", bound=Block)

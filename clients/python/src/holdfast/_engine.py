@@ -1,4 +1,4 @@
-"""The core that `Client` and `AsyncClient` share. Its methods run on the I/O loop."""
+"""The core that `Client` and `AsyncClient` share. Its methods run on the I/O loop, except for `abort`."""
 
 import math
 import os
@@ -42,7 +42,7 @@ class Engine:
     async def acquire(self, claim: Claim, caller: Caller, held_back: float = 0) -> list[Session]:
         """`held_back` is the time since `admit`, which counts toward the timeouts."""
         acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, self._label, claim, caller, held_back)
-        return await self._lifetime.while_open(acquisition.run)
+        return await self._lifetime.while_open(acquisition.run, is_abortable=True)
 
     async def holders(self, name: str, timeout: float = REQUEST_TIMEOUT) -> list[Holder]:
         get = Operation("get", {"name": name})
@@ -66,6 +66,9 @@ class Engine:
         for session in sessions:
             if session.loss is not None:
                 session.stop(session.loss)
+
+    def abort(self) -> None:
+        self._lifetime.abort()
 
     async def close(self, worker: object = None, timeout: float = math.inf) -> None:
         """Marks all locks as lost, and waits for their work to end, except for the work of the calling `worker`."""

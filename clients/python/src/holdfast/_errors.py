@@ -19,6 +19,13 @@ class Cancelled(HoldfastError):
     """The `cancel` event was set before the lock was granted."""
 
 
+class Aborted(HoldfastError):
+    """The client's `abort` was called. Stop the work. Its lock stays held until the block ends."""
+
+    def __str__(self) -> str:
+        return "the client was aborted"
+
+
 class Unavailable(HoldfastError):
     """No node gave a definite response in time, so the outcome is unknown.
 

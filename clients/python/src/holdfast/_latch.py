@@ -1,11 +1,11 @@
-"""A value that the I/O loop sets once, and that any thread, greenlet, task or signal handler can wait for."""
+"""A value that is set once, and that any thread, greenlet, task or signal handler can wait for."""
 
 import asyncio
 import math
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterable
+from contextlib import ExitStack, suppress
 from functools import partial
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ._host import current_host
 
@@ -62,6 +62,15 @@ class Latch(Generic[T]):
     def _notify(self, key: object) -> None:
         if (callback := self._subscribers.pop(key, None)) is not None:
             callback()
+
+
+def wait_for_any(latches: Iterable[Latch[Any]], timeout: float) -> None:
+    """Like `Latch.wait`, until one of the latches is set."""
+    first: Latch[bool] = Latch()
+    with ExitStack() as subscriptions:
+        for latch in latches:
+            subscriptions.callback(latch.subscribe(partial(first.set, True)))
+        first.wait(timeout)
 
 
 def _resolve(future: asyncio.Future[None]) -> None:

@@ -1,12 +1,13 @@
-"""Ties the calls and background tasks of a client to that client, so that `close` can end and await them."""
+"""Ties the calls and background tasks of a client to that client, so that `abort` and `close` can end them."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any, TypeVar
 
-from ._errors import ClientClosed
+from ._errors import Aborted, ClientClosed
 from ._latch import Latch
-from ._runtime import spawn, unless
+from ._runtime import call_soon, spawn, unless
 
 T = TypeVar("T")
 
@@ -14,19 +15,31 @@ T = TypeVar("T")
 class Lifetime:
     def __init__(self) -> None:
         self.closed: Latch[bool] = Latch()
+        self.aborted: Latch[bool] = Latch()
+        """Set in the thread that calls `abort`, so that its next check fails. Subscribers must be thread-safe."""
+        self._aborted_on_loop: Latch[bool] = Latch()
         self._pending: set[asyncio.Future[Any]] = set()
 
-    async def while_open(self, work: Callable[[], Awaitable[T]]) -> T:
-        """Runs `work`. If the client is closed, cancels the work and raises `ClientClosed`."""
+    def abort(self) -> None:
+        """Any thread or signal handler can call this."""
+        self.aborted.set(True)
+        call_soon(partial(self._aborted_on_loop.set, True))
+
+    async def while_open(self, work: Callable[[], Awaitable[T]], *, is_abortable: bool = False) -> T:
+        """Runs `work`. If the client is closed, cancels the work and raises `ClientClosed`.
+
+        If the work is abortable, `abort` cancels it too, and the error is `Aborted`.
+        """
 
         async def boxed() -> tuple[T]:
             return (await work(),)
 
         finished = asyncio.get_running_loop().create_future()
         self._track(finished)
+        latches = [self.closed, self._aborted_on_loop] if is_abortable else [self.closed]
         try:
-            if self.closed.value or (result := await unless([self.closed], boxed())) is None:
-                raise ClientClosed("the client is closed")
+            if self.closed.value or latches[-1].value or (result := await unless(latches, boxed())) is None:
+                raise ClientClosed("the client is closed") if self.closed.value else Aborted()
             return result[0]
         finally:
             finished.set_result(None)

@@ -4,7 +4,7 @@ import os
 from collections.abc import Callable
 from functools import partial
 
-from ._errors import LockLost
+from ._errors import Aborted, LockLost
 from ._host import lease_clock
 from ._runtime import call_soon, can_wait, log, warn
 from ._session import Session
@@ -46,9 +46,14 @@ class BaseLock:
         return self._session.noticed.value
 
     def check(self) -> None:
-        """Raises `LockLost` unless the lock is held. It only reads the clock, so call it before every step."""
+        """Raises `LockLost` unless the lock is held, and `Aborted` after the client's `abort`.
+
+        It only reads the clock, so call it before every step.
+        """
         if (reason := self._loss) is not None:
             raise self._session.error(reason)
+        if self._is_aborted:
+            raise Aborted
 
     def beat(self) -> None:
         """Reports that the work has made progress. See the `progress` option."""
@@ -84,6 +89,10 @@ class BaseLock:
         return self._session.loss if os.getpid() == self._pid else LossReason.FORKED
 
     @property
+    def _is_aborted(self) -> bool:
+        return self._session.aborted.value is not None
+
+    @property
     def _is_releasing(self) -> bool:
         return os.getpid() == self._pid and self._session.ended.value is None
 
@@ -103,7 +112,7 @@ class BaseLock:
         if is_held:
             session.keeps = bool(keep)
         self._release()
-        if cuts_hold_short and keep is None:
+        if cuts_hold_short and keep is None and not self._is_aborted:
             message = (
                 "release() frees lock %r before the end of its minimum hold (at_least), so another client can repeat "
                 "the work; pass keep=True to keep the hold, or keep=False to free the lock without this warning"

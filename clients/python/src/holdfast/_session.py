@@ -52,6 +52,7 @@ class Session:
         """The thread or task that works under the lock."""
         self.is_abandoned: Callable[[], bool] = lambda: False
         """Whether the `with` statement that requested the lock has ended."""
+        self.aborted = dispatcher.lifetime.aborted
         self.noticed: Latch[Notice] = Latch()
         self.stopped: Latch[LossReason] = Latch()
         """Set when the I/O loop has observed the loss or the release."""

@@ -12,8 +12,9 @@ from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
 from ._claim import LockOptions
 from ._engine import Stream
-from ._errors import LockHeld, LockLost
+from ._errors import Aborted, LockHeld, LockLost
 from ._host import current_host, lease_clock
+from ._latch import wait_for_any
 from ._lock import BaseLock
 from ._override import OverrideCalls, is_genuine, uses_override
 from ._runtime import can_wait
@@ -41,10 +42,10 @@ class Lock(BaseLock):
         _end(self._block, error)
 
     def sleep(self, duration: Duration) -> None:
-        """Like `time.sleep`, but raises `LockLost` as soon as the lock is lost."""
+        """Like `time.sleep`, but raises `LockLost` as soon as the lock is lost, and `Aborted` after an abort."""
         until = lease_clock() + seconds("duration", duration)
-        while self.held:
-            self._session.stopped.wait(min(until - lease_clock(), self.remaining))
+        while self.held and not self._is_aborted:
+            wait_for_any([self._session.stopped, self._session.aborted], min(until - lease_clock(), self.remaining))
             if lease_clock() >= until:
                 break
         self.check()
@@ -99,6 +100,7 @@ class Client(BaseClient):
             LockHeld: `wait` is 0, and the lock is not available.
             Deadlock: The holder is waiting for a lock of an enclosing block.
             Cancelled: `cancel` was set.
+            Aborted: `abort` was called.
             Overloaded: A limit of the account or the cluster still applied at the end of `wait`.
             Unavailable: No node responded within `wait`.
         """
@@ -175,7 +177,8 @@ class Client(BaseClient):
         """Shuts down gracefully: ends all waits, marks all locks as lost, and stops renewing them.
 
         A lock is released only when its work ends, and is otherwise left to expire. This method waits for either, up to
-        `timeout`. It does not wait for the locks of the calling thread, so the work or a signal handler can call it.
+        `timeout`. It does not wait for the locks of the calling thread, so the work can call it. A step that outlasts
+        the TTL then overlaps with the next holder, so a signal handler should call `abort` instead.
         """
         if (job := self._close(threading.current_thread(), timeout)) and can_wait():
             job.done.wait()
@@ -254,7 +257,7 @@ def _begin(locks: Sequence[Lock]) -> Block:
         lock._block = block
     try:
         block.begin(threading.current_thread())
-    except LockLost as error:
+    except (LockLost, Aborted) as error:
         _end(block, error)
         raise
     return block
@@ -263,7 +266,7 @@ def _begin(locks: Sequence[Lock]) -> Block:
 def _end(block: Block, error: BaseException | None) -> None:
     block.end()
     _wait_for_release(block.locks)
-    block.raise_if_lost(error)
+    block.raise_if_stopped(error)
 
 
 def _wait_for_release(locks: Sequence[BaseLock]) -> None:
