@@ -79,10 +79,18 @@ func New(config Config) (*Client, error) {
 // queue, or 100 ms if the node has sent nothing since the call began. The withdrawal then continues in the background,
 // and [Client.Close] waits for it.
 //
-// Locks are not reentrant. If ctx comes from the [Work] of another lock, and this wait closes a cycle of waits that
-// includes that lock, Acquire fails with [ErrDeadlock], even if another wait in the cycle has a limit.
+// Acquire is not reentrant; see [WithReentrant]. If ctx comes from the [Work] of a lock, and this wait closes a cycle
+// of waits that includes that lock, Acquire fails with [ErrDeadlock], even if another wait in the cycle has a limit.
 func (c *Client) Acquire(ctx context.Context, name string, options ...Option) (*Lock, error) {
-	lock, err := c.acquire(ctx, c.newClaim(name, options))
+	claim := c.newClaim(name, options)
+	if claim.reentrant {
+		return nil, misplacedReentrant()
+	}
+	return c.acquireOne(ctx, claim)
+}
+
+func (c *Client) acquireOne(ctx context.Context, claim *claim) (*Lock, error) {
+	lock, err := c.acquire(ctx, claim)
 	if err == nil {
 		lock.Beat()
 	}
@@ -110,7 +118,7 @@ func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 			claim.name, claim.atLeast, claim.maxHold)
 	}
 	if !claim.hasHolding {
-		claim.holding, _ = ctx.Value(enclosingLocks{}).(lockSet)
+		claim.holding = enclosing(ctx)
 	}
 	waitUntil := c.cluster.now() + claim.wait
 	deadline, heldBackMax := waitUntil+waitGrace, claim.wait
@@ -213,11 +221,14 @@ func (c *Client) Refresh(ctx context.Context) error {
 	return firstErr
 }
 
-// Close shuts down gracefully: it ends all waits, cancels the contexts of all locks, and stops renewing them.
+// Close ends all waits, cancels the contexts of all locks, and stops renewing them.
 //
 // A lock is released only when its work ends, by Release or by returning from a [Work], and is otherwise left to
 // expire. Close waits for either, or until ctx ends. Inside the work, pass the lock's context: Close then returns at
 // once, instead of waiting for the caller's own lease to expire. A closed client retries each release for 5 seconds.
+//
+// Work that outlasts its lease can overlap with the next holder, and the client then logs a warning. To shut down
+// safely, cancel the context of the work, wait until the work has returned, and call Close last.
 func (c *Client) Close(ctx context.Context) error {
 	c.closeOnce.Do(func() { close(c.closed) })
 	c.renewer.close()

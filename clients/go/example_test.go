@@ -70,6 +70,51 @@ func ExampleWithAtLeast() {
 	// already done by web1
 }
 
+// An aborted job keeps its lock until it has stopped, and then lets another host run it again.
+func ExampleLock_ReleaseNow() {
+	client := newClient()
+	defer client.Close(context.Background())
+	ctx, abort := context.WithCancel(context.Background()) // A program uses signal.NotifyContext.
+	defer abort()
+	report := func(ctx context.Context) error {
+		abort()
+		return ctx.Err()
+	}
+
+	err := client.Do(ctx, "nightly", func(ctx context.Context, lock *holdfast.Lock) error {
+		err := report(ctx)
+		if err != nil && ctx.Err() != nil {
+			lock.ReleaseNow(context.Background())
+		}
+		return err
+	}, holdfast.WithWait(0), holdfast.WithAtLeast(time.Hour))
+	holders, _ := client.Holders(context.Background(), "nightly")
+	fmt.Println(err, "- holders:", len(holders))
+	// Output: context canceled - holders: 0
+}
+
+// A function that needs a lock works whether or not its caller holds it.
+func ExampleWithReentrant() {
+	client := newClient()
+	addEntry := func(ctx context.Context) error {
+		return client.Do(ctx, "ledger", func(_ context.Context, lock *holdfast.Lock) error {
+			fmt.Println("adding an entry with token", lock.Token())
+			return nil
+		}, holdfast.WithReentrant())
+	}
+
+	err := client.Do(context.Background(), "ledger", func(ctx context.Context, lock *holdfast.Lock) error {
+		fmt.Println("closing the month with token", lock.Token())
+		return addEntry(ctx)
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output:
+	// closing the month with token 1
+	// adding an entry with token 1
+}
+
 func ExampleClient_Lead() {
 	client := newClient()
 

@@ -11,6 +11,7 @@ type Lock struct {
 	ctx       context.Context
 	token     int64
 	keepUntil time.Duration // When the minimum hold (WithAtLeast) ends.
+	block     blockState
 }
 
 // A Notice is a request to release a lock.
@@ -85,16 +86,17 @@ func (l *Lock) Notice() (Notice, bool) {
 //
 // It waits for the cluster for up to 5 seconds or until ctx ends, and then keeps trying in the background. An error
 // means only that the lock may stay taken until its TTL ends.
-func (l *Lock) Release(ctx context.Context) error {
-	if l.session.claim.atLeast == 0 {
-		return l.ReleaseNow(ctx)
-	}
-	l.session.end(l.keepUntil - l.session.now())
-	return l.session.awaitEnd(ctx)
-}
+//
+// If other blocks share the lock through [WithReentrant], Release returns at once, and takes effect after they end.
+func (l *Lock) Release(ctx context.Context) error { return l.release(ctx, false) }
 
-// ReleaseNow is like Release, but ignores [WithAtLeast], so that another host can retry a job that has failed.
-func (l *Lock) ReleaseNow(ctx context.Context) error {
-	l.session.end(0)
+// ReleaseNow is like Release, but ignores [WithAtLeast], so that another host can retry a job that has failed or was
+// aborted. A [Work] can call it as its last step.
+func (l *Lock) ReleaseNow(ctx context.Context) error { return l.release(ctx, true) }
+
+func (l *Lock) release(ctx context.Context, skipsMinimumHold bool) error {
+	if !l.requestRelease(skipsMinimumHold) {
+		return nil
+	}
 	return l.session.awaitEnd(ctx)
 }

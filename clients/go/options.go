@@ -25,7 +25,7 @@ type claim struct {
 	maxHold, progress             time.Duration
 	holding                       lockSet
 	hasHolding                    bool // Whether holding replaces the enclosing locks.
-	shared                        bool
+	shared, reentrant             bool
 	permits, take                 int
 	ticket                        ticket
 }
@@ -78,6 +78,25 @@ func WithHolding(locks ...*Lock) Option {
 	return func(c *claim) { c.holding, c.hasHolding = locks, true }
 }
 
+// WithReentrant lets [Client.Do] enter a lock that an enclosing block already holds. A block is a call of Do,
+// [Client.DoAll] or [Client.Lead] on the same client. It encloses the calls that use the context of its work, until
+// that work returns.
+//
+// If such a block holds the lock exclusively, or both are shared, the work runs at once, with the same token and no
+// request. Otherwise, Do acquires the lock as usual. The lock is released when all its blocks have ended, and a loss
+// cancels the contexts of all. If the enclosing block has lost or released the lock, Do fails with a [*LostError].
+//
+// Goroutines that share the context all enter, so the lock does not exclude them from each other.
+//
+// Only Do accepts this option, and not together with [WithPermits], [WithAtLeast], [WithProgress], [WithMaxHold] or
+// [WithLockDelay]. The permit of a semaphore is never reentered.
+func WithReentrant() Option { return func(c *claim) { c.reentrant = true } }
+
+// covers reports whether a grant for c also satisfies another claim to the same lock.
+func (c *claim) covers(inner *claim) bool {
+	return c.permits == 1 && inner.permits == 1 && (inner.shared || !c.shared)
+}
+
 // lacksUnit reports whether a duration was probably written as a plain number of seconds or milliseconds.
 func lacksUnit(d time.Duration) bool { return 0 < d && d < time.Millisecond }
 
@@ -95,11 +114,17 @@ func (c *claim) validate() error {
 		detail = "a duration must not be negative"
 	case c.permits < 1 || c.take < 1:
 		detail = "the number of permits must be at least 1"
+	case c.reentrant && (c.permits > 1 || c.take > 1 || c.atLeast > 0 ||
+		c.progress > 0 || c.maxHold > 0 || c.lockDelay > 0):
+		detail = "WithReentrant cannot be combined with WithPermits, WithTake, WithAtLeast, WithProgress, WithMaxHold " +
+			"or WithLockDelay"
 	default:
 		return nil
 	}
 	return invalidRequest(detail)
 }
+
+func misplacedReentrant() error { return invalidRequest("WithReentrant applies only to Do") }
 
 // holdMargin is how long before the end of the maximum hold the lock counts as lost.
 func (c *claim) holdMargin() time.Duration { return c.maxHold - usable(c.maxHold) }

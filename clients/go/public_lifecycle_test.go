@@ -124,6 +124,38 @@ func TestCloseWaitsForUnfinishedWorkUntilItsSessionExpires(t *testing.T) {
 	})
 }
 
+func TestCloseWarnsOnceIfALeaseEndsBeforeItsWork(t *testing.T) {
+	const warning = "ended before its work"
+	SimulateEach(t, map[string]bool{"Close waits": true, "Close returns at once": false}, func(s *Simulation, waits bool) {
+		prompt, late := s.MustAcquire(), s.MustAcquire()
+		time.AfterFunc(SimulatedTTL-time.Millisecond, func() { _ = prompt.Release(background) })
+		if waits {
+			WantError(s.T, s.Close(background), nil)
+			WantEqual(s.T, "warnings when Close returns", s.Logged(warning), 1)
+		} else {
+			WantError(s.T, s.Close(late.Context()), context.Canceled)
+		}
+		s.RunTo(SimulatedTTL + time.Second)
+		WantError(s.T, late.Release(background), nil)
+		WantEqual(s.T, "warnings", s.Logged(warning), 1)
+		WantEqual(s.T, "warnings for the late work", s.Logged(late.Name()), 1)
+	})
+}
+
+func TestAbortedWorkKeepsItsLockBeyondTheTTLAndCanThenSkipItsMinimumHold(t *testing.T) {
+	Simulate(t, func(s *Simulation) {
+		ctx, abort := context.WithCancel(background)
+		WantError(s.T, s.Do(ctx, "x", func(ctx context.Context, lock *Lock) error {
+			abort()
+			s.RunTo(3 * SimulatedTTL)
+			s.WantGranted(true, lock)
+			WantError(s.T, lock.ReleaseNow(background), nil)
+			s.WantGranted(false, lock)
+			return ctx.Err()
+		}, WithAtLeast(time.Hour)), context.Canceled)
+	})
+}
+
 func TestReadsAreRetriedForTenSeconds(t *testing.T) {
 	Simulate(t, func(s *Simulation) {
 		s.SetNetwork(s.Partitioned)

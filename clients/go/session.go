@@ -35,8 +35,10 @@ type session struct {
 	cancel    func(cause error)
 	noticed   chan struct{}
 	lastToken int64 // The token of the previous lock in a reused session.
+	blocks    blockGroup
 
 	hasLogged   atomic.Bool // Whether a rejected renewal was logged.
+	hasWarned   atomic.Bool // Whether a lease that ended under running work was logged.
 	isSingleUse atomic.Bool // Whether the session must end with its lock.
 
 	// Only the acquire and then the release use these fields.
@@ -319,9 +321,8 @@ func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Dur
 			s.seq++
 			continue
 		}
-		if errors.Is(err, ErrDeadlock) && s.claim.wait < forever/2 {
-			// A caller with a wait limit already handles a timeout, which is how this wait would end.
-			err = alsoMatching(&RejectedError{Type: "wait-timeout", Detail: resp.rejection().Detail}, ErrDeadlock)
+		if errors.Is(err, ErrDeadlock) {
+			return nil, s.explainDeadlock(resp.rejection())
 		}
 		if err != nil {
 			return nil, err
@@ -335,6 +336,20 @@ func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Dur
 		}
 		wasGranted = true
 	}
+}
+
+func (s *session) explainDeadlock(rejected *RejectedError) error {
+	for _, lock := range s.callersLocks() {
+		if lock.Name() == s.claim.name && lock.session.claim.covers(s.claim) {
+			rejected.Detail += " The caller itself holds this lock. To enter it again, nest calls of Do with WithReentrant."
+			break
+		}
+	}
+	if s.claim.wait >= forever/2 {
+		return rejected
+	}
+	// A caller with a wait limit already handles a timeout, which is how this wait would end.
+	return alsoMatching(&RejectedError{Type: "wait-timeout", Detail: rejected.Detail}, ErrDeadlock)
 }
 
 // checkMinimumHold fails now, and not after the work, if the cluster would not keep the lock. The node validates the TTL
@@ -366,12 +381,21 @@ func (s *session) sendAcquire(ctx context.Context, startedAt, waitUntil, deadlin
 	return acquire.await()
 }
 
-// holding lists the locks that the caller still holds on this client's cluster.
-func (s *session) holding() (held []fields) {
+// callersLocks returns the grants that the caller still holds on this client's cluster, each only once.
+func (s *session) callersLocks() (held lockSet) {
 	for _, lock := range s.claim.holding {
-		if lock.session.cluster == s.cluster && lock.Err() == nil && len(held) < maxHolding {
-			held = append(held, fields{"name": lock.Name(), "token": lock.token})
+		isHeld := lock.session.cluster == s.cluster && lock.Err() == nil && lock.blockState() != blockEnded
+		if isHeld && len(held) < maxHolding && !held.hasGrantOf(lock) {
+			held = append(held, lock)
 		}
+	}
+	return held
+}
+
+// holding returns the field of an acquire for deadlock detection.
+func (s *session) holding() (held []fields) {
+	for _, lock := range s.callersLocks() {
+		held = append(held, fields{"name": lock.Name(), "token": lock.token})
 	}
 	return held
 }
@@ -388,13 +412,16 @@ func (s *session) end(keep time.Duration) {
 		}
 		now := s.now()
 		keepUntil, deadline := now+keep, latest(s.renewedAt+s.claim.ttl, now)+maxOutage
-		wasGranted := s.token != 0
+		wasGranted, hasExpired := s.token != 0, now >= s.renewedAt+s.claim.ttl
 		s.mu.Unlock()
 		close(s.ending)
 		s.renewer.retain(s)
 		go func() {
 			defer close(s.ended)
 			defer s.renewer.remove(s)
+			if hasExpired {
+				s.warnOfOverlap() // Close may have returned early, because its context ended.
+			}
 			if wasGranted && s.releaseForReuse(deadline) {
 				return
 			}
@@ -500,7 +527,20 @@ func (s *session) drain(ctx context.Context) error {
 		_ = s.awaitEnd(ctx) // Release reports this error to the holder.
 		return ctx.Err()
 	}
+	s.warnOfOverlap()
 	return nil
+}
+
+// warnOfOverlap is called if the lease has ended before the work. It warns once, if Close had stopped the renewals.
+func (s *session) warnOfOverlap() {
+	s.mu.Lock()
+	isCausedByClose := s.reason == ReasonClosed && s.token != 0
+	s.mu.Unlock()
+	if isCausedByClose && !s.hasWarned.Swap(true) {
+		s.logf("holdfast: the lease of lock %q ended before its work, because Close stopped the renewals; "+
+			"another client can hold the lock during that work. Cancel the work and wait for it before you call Close",
+			s.claim.name)
+	}
 }
 
 // newCall returns a call that ends when the session stops.

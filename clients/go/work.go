@@ -15,8 +15,17 @@ type Work func(ctx context.Context, lock *Lock) error
 
 // Do acquires the lock, calls work, and releases the lock. If the lock was lost in the meantime, it returns a
 // [*LostError] that contains the error of work, and otherwise that error itself.
-func (c *Client) Do(ctx context.Context, name string, work Work, options ...Option) error {
-	lock, err := c.Acquire(ctx, name, options...)
+//
+// Canceling ctx asks the work to stop. The lock stays held and renewed until the work has returned.
+func (c *Client) Do(ctx context.Context, name string, work Work, options ...Option) (err error) {
+	var lock *Lock
+	claim := c.newClaim(name, options)
+	if claim.reentrant {
+		lock, err = c.reenter(ctx, claim)
+	}
+	if lock == nil && err == nil {
+		lock, err = c.acquireOne(ctx, claim)
+	}
 	if err != nil {
 		return err
 	}
@@ -79,11 +88,14 @@ func (c *Client) acquireAll(ctx context.Context, names []string, options []Optio
 			continue
 		}
 		claim := c.newClaim(name, options)
+		if claim.reentrant {
+			return nil, misplacedReentrant()
+		}
 		if claim.wait > 0 {
 			claim.wait = latest(claim.wait-(c.cluster.now()-startedAt), time.Millisecond)
 		}
 		if !claim.hasHolding {
-			claim.holding, _ = ctx.Value(enclosingLocks{}).(lockSet)
+			claim.holding = enclosing(ctx)
 		}
 		claim.holding, claim.hasHolding = append(reported[:len(reported):len(reported)], claim.holding...), true
 		lock, err := c.acquire(waiting, claim)
@@ -138,13 +150,21 @@ type lockSet []*Lock
 // enclosingLocks is the context key for the locks of all enclosing calls of Do, DoAll and Lead.
 type enclosingLocks struct{}
 
+// enclosing returns the locks of the enclosing blocks, innermost first. Some of those blocks may have ended.
+func enclosing(ctx context.Context) lockSet {
+	locks, _ := ctx.Value(enclosingLocks{}).(lockSet)
+	return locks
+}
+
 // run calls work and releases the locks. It returns the loss, if there was one, and otherwise the error of work.
 func (set lockSet) run(ctx context.Context, work func(context.Context) error) (lost *LostError, err error) {
 	release := (*Lock).ReleaseNow // The minimum hold applies only if the work has started.
+	set.setBlockState(blockRunning)
 	defer func() {
+		set.setBlockState(blockEnded)
 		set.release(release)
 		for _, lock := range set {
-			if _, reason := lock.session.status(); reason != ReasonReleased && lost == nil {
+			if _, reason := lock.session.status(); reason != "" && reason != ReasonReleased && lost == nil {
 				lost = &LostError{Name: lock.Name(), Token: lock.token, Reason: reason, WorkErr: err}
 				lost.Diagnosis, err = lock.session.diagnosis, lost
 			}
@@ -161,10 +181,9 @@ func (set lockSet) run(ctx context.Context, work func(context.Context) error) (l
 
 // context returns a copy of ctx that is also canceled when a lock is lost.
 func (set lockSet) context(ctx context.Context) (context.Context, func(error)) {
-	outer, _ := ctx.Value(enclosingLocks{}).(lockSet)
 	all := append(lockSet(nil), set...)
-	for _, lock := range outer {
-		if lock.Err() == nil {
+	for _, lock := range enclosing(ctx) {
+		if lock.blockState().isRunning() {
 			all = append(all, lock)
 		}
 	}
@@ -182,6 +201,21 @@ func (l *Lock) cancelOnLoss(ctx context.Context, cancel func(error)) {
 		cancel(l.Err())
 	case <-ctx.Done():
 	}
+}
+
+func (set lockSet) setBlockState(state blockState) {
+	for _, lock := range set {
+		lock.setBlockState(state)
+	}
+}
+
+func (set lockSet) hasGrantOf(other *Lock) bool {
+	for _, lock := range set {
+		if lock.session == other.session {
+			return true
+		}
+	}
+	return false
 }
 
 func (set lockSet) err() error {

@@ -41,6 +41,20 @@ func TestWithHoldingReplacesTheEnclosingLocks(t *testing.T) {
 	}), nil)
 }
 
+func TestAcquireReportsAReenteredLockOnceAndOnlyFromARunningBlock(t *testing.T) {
+	h := newHarness(t)
+	wantError(t, h.Do(background, "x", func(ctx context.Context, _ *Lock) error {
+		var inner *Lock
+		wantError(t, h.Do(ctx, "x", func(ctx context.Context, lock *Lock) error {
+			wantEqual(t, "locks in both blocks", len(must(h.Acquire(ctx, "y")).session.holding()), 1)
+			inner = lock
+			return nil
+		}, WithReentrant()), nil)
+		wantEqual(t, "locks of an ended block", len(h.acquire("z", WithHolding(inner)).session.holding()), 0)
+		return nil
+	}), nil)
+}
+
 func TestNestedAcquireThatIsRetriedEarlyPollsForTheMinimumThatNodesAccept(t *testing.T) {
 	c, holding := &claim{ttl: time.Minute, wait: forever}, []fields{{"name": "outer", "token": 1}}
 	for _, waited := range []time.Duration{0, 2 * time.Millisecond, 999 * time.Millisecond} {

@@ -19,18 +19,20 @@ import (
 type command struct {
 	Op, Name, Value, Prefix                 string
 	ID, Client, Permits, Take               int
+	Inside                                  *int
 	Token                                   int64
 	Nodes, Also                             []string
 	TTLMs, AtLeastMs, MaxHoldMs, ProgressMs float64
 	WaitMs                                  *float64
-	Shared, Lead                            bool
+	Shared, Lead, Reentrant                 bool
 }
 
 // A run is a command that lasts: a lock, or a stream.
 type run struct {
 	cancel context.CancelFunc
 	finish chan struct{}
-	nest   chan string
+	steps  chan func(context.Context) // The work calls each with its context.
+	nest   func(ctx context.Context, name string)
 	lock   atomic.Pointer[holdfast.Lock]
 }
 
@@ -69,6 +71,9 @@ func (c command) options() []holdfast.Option {
 	if c.Shared {
 		options = append(options, holdfast.WithShared())
 	}
+	if c.Reentrant {
+		options = append(options, holdfast.WithReentrant())
+	}
 	if c.Take > 0 {
 		options = append(options, holdfast.WithTake(c.Take))
 	}
@@ -78,20 +83,31 @@ func (c command) options() []holdfast.Option {
 	return options
 }
 
-// start runs a command in the background, and reports its end.
+// start runs a command in the background or in the work of another run, and reports its end.
 func (c command) start(execute func(*run, context.Context, *holdfast.Client, command) error, client *holdfast.Client) {
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &run{cancel: cancel, finish: make(chan struct{}), nest: make(chan string, 1)}
+	r := &run{cancel: cancel, finish: make(chan struct{}), steps: make(chan func(context.Context), 1)}
 	runs.Store(c.ID, r)
-	go func() {
+	step := func(ctx context.Context) {
 		defer cancel()
 		err := execute(r, ctx, client, c)
 		runs.Delete(c.ID)
 		c.emit("done", "error", errorName(err))
-	}()
+	}
+	if c.Inside == nil {
+		go step(ctx)
+	} else if outer, ok := runs.Load(*c.Inside); ok {
+		outer.(*run).steps <- step
+	} else {
+		log.Fatalf("run %d is not in progress", *c.Inside)
+	}
 }
 
 func (r *run) hold(ctx context.Context, client *holdfast.Client, c command) error {
+	r.nest = func(ctx context.Context, name string) {
+		nothing := func(context.Context, *holdfast.Lock) error { return nil }
+		c.emit("nested", "error", errorName(client.Do(ctx, name, nothing, holdfast.WithTTL(duration(c.TTLMs)))))
+	}
 	work := func(ctx context.Context, locks []*holdfast.Lock) error {
 		lock := locks[0]
 		r.lock.Store(lock)
@@ -105,9 +121,8 @@ func (r *run) hold(ctx context.Context, client *holdfast.Client, c command) erro
 			case <-done:
 				c.reportLoss(locks)
 				done = nil
-			case name := <-r.nest:
-				nothing := func(context.Context, *holdfast.Lock) error { return nil }
-				c.emit("nested", "error", errorName(client.Do(ctx, name, nothing, holdfast.WithTTL(duration(c.TTLMs)))))
+			case step := <-r.steps:
+				step(ctx)
 			case <-r.finish:
 				return nil
 			}
@@ -167,7 +182,9 @@ func (r *run) control(c command) {
 	case "beat":
 		r.lock.Load().Beat()
 	case "nest":
-		r.nest <- c.Name
+		r.steps <- func(ctx context.Context) { r.nest(ctx, c.Name) }
+	case "release":
+		go func() { c.reply(r.lock.Load().Release(context.Background()), "released") }()
 	case "finish":
 		close(r.finish)
 	case "cancel":
