@@ -84,7 +84,15 @@ export const releases = [
     peerProtocol: 7,
     httpApi: 6
   },
-  { name: "0.7.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 7, httpApi: 6 }
+  {
+    name: "0.7.0",
+    commit: "4b03cb6588cddca2e6a86992e19986ac9ab31072",
+    lockSnapshot: 6,
+    entries: [9],
+    peerProtocol: 7,
+    httpApi: 6
+  },
+  { name: "0.8.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 7, httpApi: 6 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!
