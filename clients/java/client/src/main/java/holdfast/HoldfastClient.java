@@ -59,8 +59,8 @@ public interface HoldfastClient extends AutoCloseable {
     /**
      * Waits for a lock in FIFO order. The caller must close the lock.
      *
-     * <p>Locks are not reentrant. For deadlock detection, the calling thread counts as the holder until the lock is
-     * released. If another thread will release it, use {@link #acquireAsync(String, LockOptions)}.
+     * <p>This method is not reentrant. For deadlock detection, the calling thread counts as the holder until the lock
+     * is released. If another thread will release it, use {@link #acquireAsync(String, LockOptions)}.
      *
      * @throws RejectedException if the wait limit has passed, or if the wait could never end because of a lock that
      *     this thread holds
@@ -118,6 +118,8 @@ public interface HoldfastClient extends AutoCloseable {
      * Acquires a lock, calls the work on this thread, and releases the lock. If the lock is lost, the thread is
      * interrupted. That interrupt is cleared before this method returns. A thread has one interrupt status, so an
      * interrupt by the application between the loss and the return is cleared with it.
+     *
+     * <p>To nest calls for the same lock, set {@link LockOptions.Builder#reentrant}.
      *
      * @throws LockLostException if the lock was lost before the work ended; an exception of the work is suppressed
      * @throws IllegalArgumentException if the work returns an unfinished future or job, a stream, a publisher, or a
@@ -240,6 +242,9 @@ public interface HoldfastClient extends AutoCloseable {
      * <p>A lock is released only when its work has ended, and is otherwise left to expire. This method waits up to a TTL
      * for the work of other threads, and then up to 5 seconds for the releases. If the thread is interrupted, it stops
      * waiting. Work that ends later still releases its lock.
+     *
+     * <p>If a lease ends under running work, another client can get the lock, and this client logs a warning. In a
+     * shutdown, therefore, stop the work and wait for it first.
      */
     @Override
     void close();

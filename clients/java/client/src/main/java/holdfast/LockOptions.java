@@ -92,6 +92,11 @@ public final class LockOptions {
         return values.renewUntilReleased;
     }
 
+    /** Returns whether a block may enter a lock that an enclosing block holds. */
+    public boolean isReentrant() {
+        return values.reentrant;
+    }
+
     /** Returns the caller's locks, unless those of the calling thread apply. */
     public Optional<List<HoldfastLock>> holding() {
         return Optional.ofNullable(values.holding);
@@ -117,6 +122,7 @@ public final class LockOptions {
         private @Nullable Duration maxHold;
         private @Nullable Duration progress;
         private boolean renewUntilReleased;
+        private boolean reentrant;
         private @Nullable List<HoldfastLock> holding;
 
         private Builder() {}
@@ -203,6 +209,24 @@ public final class LockOptions {
         }
 
         /**
+         * Lets {@code withLock} and {@code runWithLock} enter a lock that this thread holds in an enclosing {@code
+         * withLock}, {@code runWithLock}, {@code withLocks} or {@code lead} of the same client. That block must hold the
+         * lock exclusively, or both must be shared. The work then runs at once, with the token, TTL and value of the
+         * enclosing block. If that block has lost or released the lock, the call throws {@link LockLostException}. Without such a
+         * block, the call is an ordinary acquire.
+         *
+         * <p>A release through any handle returns, but takes effect only when every other block has ended.
+         *
+         * <p>Other methods reject this option. It cannot be combined with {@link #permits}, {@link #atLeast}, {@link
+         * #progress}, {@link #maxHold}, {@link #lockDelay} or {@link #renewUntilReleased}, which an inner block could not
+         * apply.
+         */
+        public Builder reentrant() {
+            this.reentrant = true;
+            return this;
+        }
+
+        /**
          * Names the locks that the caller holds until this acquire returns, for deadlock detection. For a blocking
          * acquire, the default is the locks that the calling thread has acquired with blocking methods. A lock of
          * another client is ignored with a warning.
@@ -223,7 +247,19 @@ public final class LockOptions {
             if (renewUntilReleased && progress != null) {
                 throw new IllegalArgumentException("renewUntilReleased cannot be combined with progress");
             }
+            rejectIfReentrant("permits", permits > 1);
+            rejectIfReentrant("atLeast", !atLeast.isZero());
+            rejectIfReentrant("progress", progress != null);
+            rejectIfReentrant("maxHold", maxHold != null);
+            rejectIfReentrant("lockDelay", !lockDelay.isZero());
+            rejectIfReentrant("renewUntilReleased", renewUntilReleased);
             return new LockOptions(copy());
+        }
+
+        private void rejectIfReentrant(String option, boolean isSet) {
+            if (reentrant && isSet) {
+                throw new IllegalArgumentException("reentrant cannot be combined with " + option);
+            }
         }
 
         private Builder copy() {
@@ -239,6 +275,7 @@ public final class LockOptions {
             copy.maxHold = maxHold;
             copy.progress = progress;
             copy.renewUntilReleased = renewUntilReleased;
+            copy.reentrant = reentrant;
             copy.holding = holding;
             return copy;
         }

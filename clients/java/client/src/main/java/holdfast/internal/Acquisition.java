@@ -195,15 +195,21 @@ final class Acquisition {
                 restart();
             } else if (error != null) {
                 result.completeExceptionally(error);
-            } else if (response.is("deadlock") && claim.maxWait() < Millis.FOREVER) {
-                // A caller with a wait limit already handles a timeout, which is how this wait would end.
-                result.completeExceptionally(response.rejection("wait-timeout"));
+            } else if (response.is("deadlock")) {
+                result.completeExceptionally(deadlock(response));
             } else if (response.isRejection()) {
                 result.completeExceptionally(response.rejection());
             } else {
                 onSuccess.accept(response);
             }
         });
+    }
+
+    private RejectedException deadlock(Response response) {
+        // A caller with a wait limit already handles a timeout, which is how this wait would end.
+        String type = claim.maxWait() < Millis.FOREVER ? "wait-timeout" : "deadlock";
+        String advice = " The caller holds this lock itself. To nest calls of withLock, set the option reentrant.";
+        return response.rejection(type, claim.isHeldByCaller() ? advice : "");
     }
 
     /** A retry can find that its waiter was dequeued, or that the grant which it missed has already ended. */

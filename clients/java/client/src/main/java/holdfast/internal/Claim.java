@@ -34,6 +34,17 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
         return maxHold() - Millis.usable(maxHold());
     }
 
+    /** Returns whether a block that holds this lock can be reentered with these arguments. A permit never can. */
+    boolean covers(String otherName, LockOptions other) {
+        boolean isSemaphore = options.permits() > 1 || other.permits() > 1;
+        return name.equals(otherName) && !isSemaphore && (!options.isShared() || other.isShared());
+    }
+
+    /** Returns whether the caller already holds this lock, in a mode that it could reenter. */
+    boolean isHeldByCaller() {
+        return holding.stream().anyMatch(held -> held.claim.covers(name, options));
+    }
+
     /** Returns the next acquire request, given the time waited so far and the time left until the wait limit. */
     Request request(String session, long seq, long waited, long left) {
         var body = new Json()

@@ -27,6 +27,7 @@ final class Cluster {
     final Set<Operation<?>> operations = new ConcurrentSkipListSet<>(Comparator.comparingLong(each -> each.number));
 
     private boolean isClosed;
+    private boolean hasWarnedOfRunningWork;
 
     Cluster(List<URI> urls, Scheduler scheduler, Transport transport) {
         this.scheduler = scheduler;
@@ -57,6 +58,16 @@ final class Cluster {
         idleSessions.endAll();
         cleanups.close();
         disconnectIfDone();
+    }
+
+    /** Warns once, because a client may be closed with thousands of locks. */
+    void warnOfRunningWork(String name) {
+        if (!hasWarnedOfRunningWork) {
+            hasWarnedOfRunningWork = true;
+            scheduler.warn("the lease of lock \"" + name + "\" has ended under running work, because the client was"
+                    + " closed: another client can get the lock. Stop the work, and wait for it, before you close the"
+                    + " client");
+        }
     }
 
     /** Work that outlasts the client still sends requests, so a closed client disconnects whenever it is idle. */

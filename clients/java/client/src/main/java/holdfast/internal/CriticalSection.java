@@ -4,11 +4,14 @@ import holdfast.HoldfastClient.Work;
 import holdfast.LockLostException;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Runs work under locks on the calling thread, interrupts it after a loss, and releases the locks. The interrupt never
  * outlives the work.
+ *
+ * <p>A section that reenters a lock leaves the interrupt to the section that acquired the lock.
  */
 final class CriticalSection {
     private static final ThreadLocal<@Nullable CriticalSection> INNERMOST = new ThreadLocal<>();
@@ -26,6 +29,18 @@ final class CriticalSection {
         this.locks = locks;
     }
 
+    /** Returns the innermost matching lock of this thread's running sections, or null. */
+    static @Nullable DefaultLock findEnclosing(Predicate<DefaultLock> matches) {
+        for (var section = INNERMOST.get(); section != null; section = section.enclosing) {
+            for (DefaultLock lock : section.locks) {
+                if (matches.test(lock)) {
+                    return lock;
+                }
+            }
+        }
+        return null;
+    }
+
     <L, T extends @Nullable Object, E extends Exception> T run(L argument, Work<L, T, E> work)
             throws E, InterruptedException {
         T result;
@@ -33,8 +48,10 @@ final class CriticalSection {
         try {
             INNERMOST.set(this);
             for (DefaultLock lock : locks) {
-                lock.beat(); // Progress timeouts start only now, because a waiting caller cannot report progress.
-                lock.onLost(loss -> interrupt());
+                if (!lock.isInner) {
+                    lock.beat(); // Progress timeouts start only now, because a waiting caller cannot report progress.
+                    lock.onLost(loss -> interrupt());
+                }
             }
             locks.forEach(DefaultLock::check);
             result = work.call(argument);
@@ -74,7 +91,7 @@ final class CriticalSection {
 
     /** Releases the locks, and returns the first loss. */
     private @Nullable LockLostException exit() {
-        locks.forEach(lock -> lock.release(false));
+        locks.forEach(DefaultLock::endBlock);
         synchronized (this) {
             isOver = true;
         }
@@ -89,12 +106,24 @@ final class CriticalSection {
                 outer.repeatInterrupt();
             }
         }
+        if (locks.get(0).isInner && locks.get(0).loss() != null) {
+            restoreInterrupt();
+        }
         locks.forEach(DefaultLock::awaitRelease);
         return locks.stream()
                 .map(DefaultLock::loss)
                 .filter(Objects::nonNull)
                 .findFirst()
                 .orElse(null);
+    }
+
+    /** A loss stops every block, even if the work of an inner block has consumed the interrupt. */
+    private void restoreInterrupt() {
+        for (var outer = enclosing; outer != null; outer = outer.enclosing) {
+            if (outer.ownsInterrupt()) {
+                thread.interrupt();
+            }
+        }
     }
 
     /** A thread has one interrupt status, so a nested section may have cleared this section's interrupt. */

@@ -55,6 +55,7 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public HoldfastLock acquire(String name, LockOptions options) throws InterruptedException {
+        rejectReentrant(options);
         DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER));
         lock.beat();
         return lock;
@@ -62,6 +63,7 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public Optional<HoldfastLock> tryAcquire(String name, LockOptions options) throws InterruptedException {
+        rejectReentrant(options);
         try {
             DefaultLock lock = acquireBlocking(name, options, maxWait(options, 0));
             lock.beat();
@@ -103,6 +105,7 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options) {
+        rejectReentrant(options);
         var result = new GrantFuture<HoldfastLock>();
         var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
         acquireUntil(result, claim, lock -> result.deliver(lock, lock), result::completeExceptionally);
@@ -111,6 +114,7 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options) {
+        rejectReentrant(options);
         var result = new GrantFuture<Optional<HoldfastLock>>();
         var claim = claim(name, options, maxWait(options, 0), List.of());
         acquireUntil(result, claim, lock -> result.deliver(Optional.of(lock), lock), error -> {
@@ -127,6 +131,7 @@ public final class DefaultClient implements HoldfastClient {
     public <T extends @Nullable Object> CompletableFuture<T> withLockAsync(
             String name, LockOptions options, Function<HoldfastLock, ? extends CompletionStage<T>> work) {
         Objects.requireNonNull(work, "work");
+        rejectReentrant(options);
         var result = new AcquireFuture<T>();
         var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
         Consumer<DefaultLock> onGrant = lock -> {
@@ -203,11 +208,32 @@ public final class DefaultClient implements HoldfastClient {
     @Override
     public <T extends @Nullable Object, E extends Exception> T withLock(
             String name, LockOptions options, Work<HoldfastLock, T, E> work) throws E, InterruptedException {
-        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER));
+        DefaultLock lock = options.isReentrant() ? reenter(name, options) : null;
+        if (lock == null) {
+            lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER));
+        }
         try {
             return new CriticalSection(List.of(lock)).run(lock, work);
         } finally {
-            lock.release(false); // The section cannot release the lock if memory has run out.
+            lock.endBlock(); // The section cannot release the lock if memory has run out.
+        }
+    }
+
+    /** Returns null unless an enclosing block holds the lock. */
+    private @Nullable DefaultLock reenter(String name, LockOptions options) throws InterruptedException {
+        DefaultLock held =
+                CriticalSection.findEnclosing(lock -> engine.owns(lock) && lock.session.claim.covers(name, options));
+        if (held == null) {
+            return null;
+        }
+        held.check(); // First, because a loss interrupts the thread too.
+        Futures.checkInterrupt();
+        return held.reenter();
+    }
+
+    private static void rejectReentrant(LockOptions options) {
+        if (options.isReentrant()) {
+            throw new IllegalArgumentException("reentrant applies only to withLock and runWithLock");
         }
     }
 
@@ -215,6 +241,7 @@ public final class DefaultClient implements HoldfastClient {
     public <T extends @Nullable Object, E extends Exception> T withLocks(
             List<String> names, LockOptions options, Work<List<HoldfastLock>, T, E> work)
             throws E, InterruptedException {
+        rejectReentrant(options);
         List<String> requested = List.copyOf(names);
         if (requested.isEmpty()) {
             throw new IllegalArgumentException("at least one lock name is required");
@@ -257,6 +284,7 @@ public final class DefaultClient implements HoldfastClient {
     @Override
     public <E extends Exception> void lead(String name, LockOptions options, Task<E> task)
             throws E, InterruptedException {
+        rejectReentrant(options);
         boolean isOver = false;
         while (!isOver) {
             var stop = new CompletableFuture<Boolean>();

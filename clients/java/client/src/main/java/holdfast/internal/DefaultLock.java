@@ -16,19 +16,33 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The application's view of a granted session. It is thread-safe. */
+/** The application's view of a granted session. Each block that reenters it has its own. It is thread-safe. */
 final class DefaultLock implements HoldfastLock {
     final Session session;
+    /** Whether this handle belongs to a block that has reentered the lock. */
+    final boolean isInner;
 
     private final Scheduler scheduler;
     private final Lease lease;
     private final long token;
     private final long progress;
-    private final AtomicReference<@Nullable Diagnosis> diagnosis = new AtomicReference<>();
+    private final AtomicReference<@Nullable Diagnosis> diagnosis;
+    private final Reentries reentries;
+    /** Only the thread of the block uses this field. */
+    private boolean isEntered;
+    /** Whether the lock was released through this handle. The release may be deferred. */
+    private volatile boolean isClosed;
 
     DefaultLock(Session session, long token) {
+        this(session, token, null);
+    }
+
+    private DefaultLock(Session session, long token, @Nullable DefaultLock outer) {
         this.session = session;
         this.token = token;
+        isInner = outer != null;
+        diagnosis = outer == null ? new AtomicReference<>() : outer.diagnosis;
+        reentries = outer == null ? new Reentries() : outer.reentries;
         scheduler = session.cluster.scheduler;
         lease = session.lease;
         progress = session.claim.options().progress().map(Millis::of).orElse(0L);
@@ -149,13 +163,16 @@ final class DefaultLock implements HoldfastLock {
 
     @Override
     public void releaseAfter(Duration hold) {
-        session.release(endOfHold("releaseAfter", hold));
+        releaseAt(endOfHold("releaseAfter", hold));
         awaitRelease();
     }
 
     @Override
     public CompletableFuture<Void> releaseAsync() {
         release(false);
+        if (!session.isReleased()) {
+            return CompletableFuture.completedFuture(null);
+        }
         return new Operation<>(session.cluster, Release.TIMEOUT, session.ended::copy)
                 .outlastingClose()
                 .start()
@@ -178,12 +195,42 @@ final class DefaultLock implements HoldfastLock {
         return end;
     }
 
-    /** Ends the lease now, and releases the lock in the background. */
+    /** Ends the lease now, and releases the lock in the background, unless another block is running. */
     void release(boolean isImmediate) {
-        session.release(isImmediate ? 0 : Session.AFTER_HOLD);
+        releaseAt(isImmediate ? 0 : Session.AFTER_HOLD);
     }
 
+    private void releaseAt(long time) {
+        isClosed = true;
+        if (reentries.release(!isInner, time)) {
+            session.release(reentries.releaseAt());
+        }
+    }
+
+    /** Returns the handle for an inner block, whose thread must call {@link #endBlock}. */
+    DefaultLock reenter() {
+        var inner = new DefaultLock(session, token, this);
+        if (isClosed || !reentries.enter()) {
+            throw lossFor(Reason.RELEASED);
+        }
+        inner.isEntered = true;
+        return inner;
+    }
+
+    /** Releases the lock, unless another block is running. It is idempotent, and needs no memory. */
+    void endBlock() {
+        if (isEntered) {
+            isEntered = false;
+            reentries.exit();
+        }
+        release(false);
+    }
+
+    /** Returns at once if the release is deferred. */
     void awaitRelease() {
+        if (!session.isReleased()) {
+            return;
+        }
         try {
             Futures.getUninterruptibly(session.ended, Release.TIMEOUT + Operation.GRACE);
         } catch (ExecutionException | TimeoutException e) {

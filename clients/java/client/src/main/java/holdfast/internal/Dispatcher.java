@@ -62,6 +62,9 @@ final class Dispatcher {
 
     void remove(Call call) {
         pending.remove(call);
+        if (pending.isEmpty()) {
+            disconnectedSince = Millis.FOREVER; // A closed client has no further tick.
+        }
         suspend(call);
         cluster.disconnectIfDone();
     }

@@ -174,10 +174,18 @@ final class Engine {
     }
 
     private void awaitWork(Session session) throws InterruptedException, ExecutionException {
+        // The warning comes before the expiry, because the process may exit as soon as the client is closed.
+        if (!hasEndedBy(session, session.lease.deadline() + 1)) {
+            scheduler.execute(session::warnIfWorkOutlivesLease);
+            hasEndedBy(session, session.lease.expiresAt()); // Work that ends later still releases the lock.
+        }
+    }
+
+    private boolean hasEndedBy(Session session, long time) throws InterruptedException, ExecutionException {
         try {
-            session.ending.get(session.lease.expiresAt() - scheduler.now(), MILLISECONDS);
+            return session.ending.get(time - scheduler.now(), MILLISECONDS);
         } catch (TimeoutException e) {
-            // The work still releases the lock when it ends.
+            return false;
         }
     }
 

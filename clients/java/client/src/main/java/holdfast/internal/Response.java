@@ -72,17 +72,18 @@ record Response(
     }
 
     RejectedException rejection() {
-        return rejection(problem());
+        return rejection(problem(), "");
     }
 
-    RejectedException rejection(String type) {
+    /** The advice, if any, follows the node's detail. */
+    RejectedException rejection(String type, String advice) {
         var detail = new StringBuilder(body.string("detail"));
         for (Json link : body.objects("circle")) {
             if (link.has("name") && link.has("label")) {
                 detail.append(" Lock \"%s\" is taken by \"%s\".".formatted(link.string("name"), link.string("label")));
             }
         }
-        return new RejectedException(type, detail.toString(), body.string("field"), holders());
+        return new RejectedException(type, detail + advice, body.string("field"), holders());
     }
 
     /** Frees the connection of a response that will not be used. */

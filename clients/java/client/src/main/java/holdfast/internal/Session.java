@@ -56,6 +56,9 @@ final class Session {
     private volatile Json latestNotice = new Json();
     private volatile @Nullable Json expiry;
 
+    /** When the last successful renewal was sent. Unlike the lease's, this time advances after a resignation. */
+    private long renewedAt;
+
     private long dueAt;
     private boolean isRenewing;
     private boolean hasWarned;
@@ -83,6 +86,7 @@ final class Session {
         seq = idle.seq();
         previousToken = idle.token();
         lease = new Lease(scheduler, claim.ttl(), idle.renewedAt());
+        renewedAt = idle.renewedAt();
         dueAt = idle.dueAt();
         lease.onStop(reason -> scheduler.execute(this::cancelObsoleteCalls));
     }
@@ -242,6 +246,7 @@ final class Session {
             grantEndsBy = Math.min(grantEndsBy, scheduler.now() + notice.number("endsInMs"));
         }
         lease.extend(sentAt, notices);
+        renewedAt = Math.max(renewedAt, sentAt);
         dueAt = (lease.isValid() ? lease.renewedAt() : sentAt) + claim.ttl() / 3;
         reschedule();
     }
@@ -326,9 +331,19 @@ final class Session {
     void end() {
         if (release == null) {
             lease.stop(Reason.RELEASED);
+            warnIfWorkOutlivesLease();
             cancelObsoleteCalls();
             release = new Release(this, keepUntil(), Math.max(lease.expiresAt(), reservedUntil));
             start(release);
+        }
+    }
+
+    /** Warns if closing the client has stopped the renewals, and the lease has ended before the work. */
+    void warnIfWorkOutlivesLease() {
+        boolean wasStoppedByClose = lease.stopReason() == Reason.CLOSED && !outlivesLease();
+        long endsAt = Math.max(renewedAt + Millis.usable(claim.ttl()), reservedUntil);
+        if (wasStoppedByClose && token != 0 && release == null && scheduler.now() >= endsAt) {
+            cluster.warnOfRunningWork(claim.name());
         }
     }
 

@@ -86,7 +86,11 @@ public final class Adapter {
             case "run", "observe", "watch" -> {
                 var run = new Run(command, clients.get((int) command.number("client")));
                 runs.put(command.id(), run);
-                run.thread.start();
+                if (command.fields.has("inside")) {
+                    runs.get((int) command.number("inside")).steps.add(command);
+                } else {
+                    run.thread.start();
+                }
             }
             default -> Optional.ofNullable(runs.get(command.id())).ifPresent(run -> run.control(command));
         }
@@ -161,6 +165,7 @@ public final class Adapter {
         private final HoldfastClient client;
         private final BlockingQueue<Command> steps = new LinkedBlockingQueue<>();
         private volatile List<HoldfastLock> locks = List.of();
+        private boolean hasReportedLoss;
 
         Run(Command command, HoldfastClient client) {
             this.command = command;
@@ -171,6 +176,12 @@ public final class Adapter {
             switch (step.string("op")) {
                 case "check" -> step.emit("checked", "held", locks.stream().allMatch(HoldfastLock::isHeld));
                 case "beat" -> locks.get(0).beat();
+                case "release" ->
+                    daemon(() -> {
+                                locks.forEach(HoldfastLock::close);
+                                step.emit("released");
+                            })
+                            .start();
                 case "cancel" -> thread.interrupt();
                 default -> steps.add(step);
             }
@@ -189,7 +200,7 @@ public final class Adapter {
 
         private void hold() throws InterruptedException {
             String name = command.string("name");
-            if (command.fields.has("lead") && command.fields.get("lead").getAsBoolean()) {
+            if (command.isTrue("lead")) {
                 client.lead(name, command.options(), lock -> work(List.of(lock), true));
             } else if (command.fields.has("also")) {
                 var names = new ArrayList<>(List.of(name));
@@ -203,6 +214,7 @@ public final class Adapter {
         /** Reports a loss only when the client interrupts the work. */
         private boolean work(List<HoldfastLock> held, boolean endsAtLoss) {
             locks = held;
+            hasReportedLoss = false;
             command.emit("granted", "token", held.get(0).token());
             held.get(0).onNotice(notice -> command.emit("notice", "by", notice.by()));
             while (true) {
@@ -211,12 +223,11 @@ public final class Adapter {
                     if (step.string("op").equals("finish")) {
                         return true;
                     }
-                    var options =
-                            LockOptions.builder().ttl(command.duration("ttlMs")).build();
-                    command.emit(
-                            "nested",
-                            "error",
-                            errorOf(() -> client.runWithLock(step.string("name"), options, lock -> {})));
+                    if (step.string("op").equals("run")) {
+                        runInside(runs.get(step.id()));
+                    } else {
+                        nest(step.string("name"));
+                    }
                 } catch (InterruptedException e) {
                     if (reportLoss() && endsAtLoss) {
                         return false;
@@ -225,11 +236,31 @@ public final class Adapter {
             }
         }
 
+        private void runInside(Run inner) {
+            inner.execute();
+            if (locks.stream().anyMatch(lock -> !lock.isHeld() && !inner.hasToken(lock.token()))) {
+                Thread.currentThread().interrupt(); // The work of another lock may have consumed the interrupt.
+            }
+        }
+
+        private boolean hasToken(long token) {
+            return locks.stream().anyMatch(lock -> lock.token() == token);
+        }
+
+        private void nest(String name) {
+            var options = LockOptions.builder().ttl(command.duration("ttlMs")).build();
+            command.emit("nested", "error", errorOf(() -> client.runWithLock(name, options, lock -> {})));
+        }
+
         private boolean reportLoss() {
             try {
                 locks.forEach(HoldfastLock::check);
                 return false;
             } catch (LockLostException e) {
+                if (hasReportedLoss || e.reason() == LockLostException.Reason.RELEASED) {
+                    return false;
+                }
+                hasReportedLoss = true;
                 command.emit(
                         "lost",
                         "reason",
@@ -276,6 +307,10 @@ public final class Adapter {
                     .toList();
         }
 
+        boolean isTrue(String name) {
+            return fields.has(name) && fields.get(name).getAsBoolean();
+        }
+
         double number(String name) {
             return fields.get(name).getAsDouble();
         }
@@ -293,8 +328,11 @@ public final class Adapter {
             ifPresent("permits", name -> options.permits((int) number(name)));
             ifPresent("take", name -> options.take((int) number(name)));
             ifPresent("value", name -> options.value(string(name)));
-            if (fields.has("shared") && fields.get("shared").getAsBoolean()) {
+            if (isTrue("shared")) {
                 options.shared();
+            }
+            if (isTrue("reentrant")) {
+                options.reentrant();
             }
             return options.build();
         }
