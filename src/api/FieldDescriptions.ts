@@ -5,11 +5,14 @@
  * checks that every field has an entry.
  */
 import { lossCauses } from "./LossReport.ts"
+import { overloadLimits } from "./OverloadLimits.ts"
 
 export const fieldDescription = (schema: string, field: string): string | undefined =>
   descriptions[`${schema}.${field}`] ?? descriptions[field]
 
 const libraryVersion = "The version of the client's library; empty if it is unknown."
+
+const limitsReached = Object.entries(overloadLimits).map(([limit, meaning]) => `\`${limit}\`: ${meaning}`)
 
 const causeOfLoss = `In a report: ${lossCauses.join(", ")}. In an expiry: session-expired, max-hold or force-released.`
 
@@ -26,6 +29,7 @@ const descriptions: Readonly<Record<string, string>> = {
     "waits for the first.",
   node: "The first node that does not support the request.",
   versionUnknown: "True if that node is down and its release is unknown.",
+  "Overloaded.limit": `The limit that was reached. Later releases may add values. ${limitsReached.join("; ")}.`,
   retryAfterMs: "Milliseconds to wait before retrying.",
   "retry-after": "Seconds to wait before retrying.",
 

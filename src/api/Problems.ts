@@ -4,8 +4,8 @@
  * Each error means either that the request had no effect, or that its outcome is unknown. No error contains a session
  * ID.
  *
- * The default `detail` strings of `SessionExpired`, `Overloaded` and `NoLeader` must not change: released CLIs compare
- * against them to distinguish the general case from specific causes.
+ * The default `detail` strings of `SessionExpired`, `Overloaded` and `NoLeader` must not change: released clients
+ * compare against them to distinguish the general case from specific causes.
  *
  * Clients of the first release cannot decode `Deadlock`, `NodeTooOld` or the access errors (see `src/older/`). A node
  * therefore returns them only for requests that use newer features.
@@ -169,7 +169,11 @@ export class SessionExpired extends HttpApiError.Problem<SessionExpired>()("Sess
 export class Overloaded extends HttpApiError.Problem<Overloaded>()("Overloaded", kind("overloaded"), {
   detail: detail("There is more to do than the limits allow. Nothing was done."),
   /** The suggested delay before a retry, in milliseconds. */
-  retryAfterMs: Schema.Natural.pipe(Schema.withConstructorDefault(Effect.succeed(1000)))
+  retryAfterMs: Schema.Natural.pipe(Schema.withConstructorDefault(Effect.succeed(1000))),
+  /**
+   * The limit that was reached, such as `load` or `account`. Later releases may add values. Nodes before 0.8.0 omit it.
+   */
+  limit: Schema.optionalKey(Schema.String)
 }) {}
 
 /**

@@ -6,7 +6,7 @@ import { Flag } from "effect/cli"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import { forLock } from "../../access/PermissionHints.ts"
 import type { HostAndPort } from "../../api/Address.ts"
-import { Forbidden, type InvalidRequest, Overloaded } from "../../api/Problems.ts"
+import { Forbidden, type InvalidRequest, type Overloaded } from "../../api/Problems.ts"
 import { statusOf } from "../../client/AdminClient.ts"
 import { connectionOptions } from "../../client/BooleanOption.ts"
 import type { AcquireError } from "../../client/ClientErrors.ts"
@@ -17,6 +17,7 @@ import { heldMessage } from "../../client/LockErrorMessages.ts"
 import { CurrentCredentials, withCredentials } from "../../client/transport/Credentials.ts"
 import { makeIdentity } from "../../client/transport/Identity.ts"
 import * as RpcTransport from "../../client/transport/RpcTransport.ts"
+import { limitOf } from "../../older/api/OverloadLimit.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, noCluster, notAllowed, notInTime } from "../ExitCodes.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
@@ -144,8 +145,8 @@ const conflict = ({ message }: { readonly message: string }): ExitWith =>
   new ExitWith({ code: notInTime, message, isConflict: true })
 
 /** Formats an `Overloaded` error. For an account or session limit, the node's message names the limit and remedy. */
-export const overloadMessage = ({ detail }: Overloaded): string =>
-  detail === new Overloaded({}).detail ? "the cluster is overloaded. Nothing was changed" : escapeForTerminal(detail)
+export const overloadMessage = (error: Overloaded): string =>
+  limitOf(error) === "load" ? "the cluster is overloaded. Nothing was changed" : escapeForTerminal(error.detail)
 
 /** Rephrases an error about a request's duration field in terms of the corresponding flag. */
 const asFlag = ({ detail, field }: InvalidRequest): string => {

@@ -268,7 +268,7 @@ class ClusterBackend implements Backend {
       // The lock is known to be held, so an account's limit must not turn this optional wait into an error.
       const acquire = this.#acquire(take, session, { waitMs: waitMillis, implicitSession: this.#implicitSession(take) })
         .pipe(
-          Effect.catchIf(isAccountLimit, () => Effect.succeed(null))
+          Effect.catchIf(isLimitOtherThanLoad, () => Effect.succeed(null))
         )
       const waiter = yield* Effect.forkChild(acquire, { startImmediately: true })
       yield* Effect.raceFirst(Fiber.await(waiter), until)
@@ -463,9 +463,7 @@ const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && e
 const isSuperseded = (error: Failure): boolean =>
   error instanceof OutcomeUnknown && error.detail !== new OutcomeUnknown({}).detail
 
-/** An overloaded node or a full lock table gives the default detail, whereas an account's limit is named. */
-const isAccountLimit = (error: Failure): boolean =>
-  error instanceof Overloaded && error.detail !== new Overloaded({}).detail
+const isLimitOtherThanLoad = (error: Failure): boolean => error instanceof Overloaded && error.limit !== "load"
 
 interface Used {
   readonly name: string

@@ -8,7 +8,8 @@
  * A late probe alone delays no renewal. A second round trip over a slow link could cost a holder its lock.
  */
 import { Clock, Effect, FiberSet } from "effect"
-import { NoLeader, Overloaded, type Unreadable } from "../../api/Problems.ts"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import { NoLeader, type Unreadable } from "../../api/Problems.ts"
 import { currentAgeMillisMax } from "../../node/Freshness.ts"
 import type { RequestFailed } from "../../node/NodeErrors.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
@@ -75,7 +76,7 @@ export const makeAccessConfirmation = Effect.gen(function*() {
     isFollowing,
     confirm: (callback, keepsLease = false) => {
       if (keepsLease && isFollowing()) return callback("confirmed")
-      if (waiting >= (keepsLease ? 2 * waitingMax : waitingMax)) return callback(new Overloaded({}))
+      if (waiting >= (keepsLease ? 2 * waitingMax : waitingMax)) return callback(overloaded("load"))
       waiting += 1
       const last = rounds.at(-1)
       if (last !== undefined && now() - last.sentAtMillis < sharingMillis) return void last.callbacks.push(callback)
@@ -88,4 +89,4 @@ export const makeAccessConfirmation = Effect.gen(function*() {
 
 /** The waiting requests were never sent, so their outcome is known even if that of the query is not. */
 const problemOf = ({ reason }: RequestFailed): Unreadable =>
-  reason === "overloaded" ? new Overloaded({}) : new NoLeader({})
+  reason === "overloaded" ? overloaded("load") : new NoLeader({})

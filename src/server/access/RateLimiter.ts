@@ -2,7 +2,8 @@
  * Enforces each account's acquire rate limit on this node, using a token bucket that allows a burst of one second.
  */
 import { type Account, accountsMax } from "../../access/AccessState.ts"
-import { Overloaded } from "../../api/Problems.ts"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import type { Overloaded } from "../../api/Problems.ts"
 
 interface Bucket {
   tokens: number
@@ -31,7 +32,7 @@ export class RateLimiter {
     this.#byAccount.set(name, bucket)
     bucket.tokens = Math.min(max, bucket.tokens + Math.max(0, now - bucket.at) * max / 1_000)
     bucket.at = now
-    if (bucket.tokens < 1) return new Overloaded({ detail: detailOf(name, max) })
+    if (bucket.tokens < 1) return overloaded("account", detailOf(name, max))
     bucket.tokens -= 1
     return null
   }

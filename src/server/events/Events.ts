@@ -7,7 +7,8 @@
  */
 import { type Array, Cause, Context, Effect, Layer, type Pull, Stream } from "effect"
 import type { WatchEvent, WatchOptions } from "../../api/Events.ts"
-import { Overloaded } from "../../api/Problems.ts"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import type { Overloaded } from "../../api/Problems.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { makeView, type View } from "./BatchReader.ts"
 import { type Batch, positionOf } from "./EventBatch.ts"
@@ -51,7 +52,7 @@ export const makeEvents = Effect.fnUntraced(function*(log: Log) {
   return Events.of({
     watch: (options, audience = unrestricted(options)) =>
       Effect.suspend(() => {
-        if (!limits.hasCapacity(audience.quota)) return Effect.fail(new Overloaded({ detail: tooManyWatchers }))
+        if (!limits.hasCapacity(audience.quota)) return Effect.fail(overloaded("watchers", tooManyWatchers))
         const { after } = options
         const watcher = makeWatcher(log, viewOf(options, audience), after === undefined ? undefined : positionOf(after))
         const slot = Effect.acquireRelease(

@@ -6,7 +6,8 @@
  */
 import { Clock, Deferred, Effect, Latch, type Scope } from "effect"
 import { createLocalJWKSet, type JWTVerifyGetKey } from "jose"
-import { Overloaded } from "../../api/Problems.ts"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import type { Overloaded } from "../../api/Problems.ts"
 import type { PublishedKeys } from "./IssuerClient.ts"
 import type { SavedKeys } from "./IssuerKeysFile.ts"
 
@@ -124,7 +125,7 @@ export class IssuerKeys {
     const cause = this.#failure === null
       ? `has not yet checked the issuer ${this.name} for the signing key of this identity token`
       : `cannot download the signing keys of the issuer ${this.name}: see its log`
-    return Effect.fail(new Overloaded({ detail: `This node ${cause}. Nothing was done.` }))
+    return Effect.fail(overloaded("authentication", `This node ${cause}. Nothing was done.`))
   }
 
   #withId(kid: string | undefined): ReadonlyArray<Candidate> {

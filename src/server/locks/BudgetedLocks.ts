@@ -3,7 +3,8 @@
  * Renewals and releases are never rejected, nor is the resumption or cancellation of a wait in this node's state.
  */
 import { Effect, flow, Layer } from "effect"
-import { Overloaded } from "../../api/Problems.ts"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import type { Overloaded } from "../../api/Problems.ts"
 import { bytesOf } from "../../data/StringMemorySize.ts"
 import { type ClientMemory, CurrentClientMemory } from "../../net/ClientMemory.ts"
 import { type LockPrimitives, Locks, makeLocks } from "./Locks.ts"
@@ -78,5 +79,5 @@ export const bytesOfAcquire = ({ holding, lock, owner, value = "" }: AcquireOper
 
 const reject = (memory: ClientMemory): Overloaded => {
   memory.rejections += 1
-  return new Overloaded({ detail: "This node has no memory for more requests in flight. Nothing was done." })
+  return overloaded("memory", "This node has no memory for more requests in flight. Nothing was done.")
 }

@@ -2,6 +2,7 @@
  * Maps the node's failures and the state machine's rejections to API errors.
  */
 import { Effect } from "effect"
+import { overloaded } from "../../api/OverloadLimits.ts"
 import * as Problems from "../../api/Problems.ts"
 import { Forbidden, type NotAllowed } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
@@ -19,12 +20,12 @@ export const orUnavailable = <A, E, R>(
   ) as never
 
 /** A node can reject many thousands of requests per second, and an error is expensive to construct. */
-let overloaded: Problems.Overloaded | undefined
+let overloadedByLoad: Problems.Overloaded | undefined
 
 /** The errors for requests that got no reply from the cluster. */
 export const unavailable = {
   "no-leader": () => new Problems.NoLeader({}),
-  overloaded: () => overloaded ??= new Problems.Overloaded({}),
+  overloaded: () => overloadedByLoad ??= overloaded("load"),
   "outcome-unknown": () => new Problems.OutcomeUnknown({})
 } as const
 
@@ -42,7 +43,7 @@ export const orUnreadable = <A, R>(
     effect,
     ({ reason }) =>
       reason === "overloaded"
-        ? new Problems.Overloaded({ detail: "The load exceeds the configured limits." })
+        ? overloaded("load", "The load exceeds the configured limits.")
         : new Problems.NoLeader({ detail: "The cluster has had no leader for too long, and this read requires one." })
   )
 
@@ -115,13 +116,14 @@ export const problemOf = (reply: LockReply): Problem | NotAllowed | null => {
     case "SessionExpired":
       return new Problems.SessionExpired(reply.lives === undefined ? {} : { detail: liveSessionDetails[reply.lives] })
     case "TooManyOutcomes":
-      return new Problems.Overloaded({
-        detail: "The session has too many unacknowledged outcomes: send `seqDone`. Nothing was done."
-      })
+      return overloaded(
+        "session",
+        "The session has too many unacknowledged outcomes: send `seqDone`. Nothing was done."
+      )
     case "LimitReached": {
       const { account, limit, max } = reply
       const more = `To raise it: holdfast key set-permissions ${account} PERMISSION… --${limit} N`
-      return new Problems.Overloaded({ detail: `${account} has reached its limit of ${limit}: ${max}. ${more}` })
+      return overloaded("account", `${account} has reached its limit of ${limit}: ${max}. ${more}`)
     }
     case "WaitTimedOut":
       return new Problems.WaitTimeout({})

@@ -5,7 +5,8 @@
  * node therefore limits the total size of its reads in flight, and the share of its own time that their results take.
  */
 import { Effect } from "effect"
-import { Overloaded, type Unreadable } from "../../api/Problems.ts"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import type { Unreadable } from "../../api/Problems.ts"
 import { FifoSemaphore } from "../../net/FifoSemaphore.ts"
 import { TimeShare } from "../../net/TimeShare.ts"
 
@@ -46,5 +47,5 @@ export class ReadLimiter {
 const withTimeout = <A>(read: Read<A>): Read<A> =>
   Effect.timeoutOrElse(read, {
     duration: largeReadMillisMax,
-    orElse: () => Effect.fail(new Overloaded({ detail: "This node has too many large reads in progress." }))
+    orElse: () => Effect.fail(overloaded("reads", "This node has too many large reads in progress."))
   })

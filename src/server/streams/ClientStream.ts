@@ -8,7 +8,8 @@
 import { Effect, type Fiber, Function, Struct } from "effect"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
 import type { LossReport } from "../../api/LossReport.ts"
-import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import { InvalidRequest } from "../../api/Problems.ts"
 import type { Operation, Problem, Release } from "../../api/rpc/StreamProtocol.ts"
 import type { SessionOpened } from "../../api/SessionEndpoints.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
@@ -267,9 +268,9 @@ const exceedsFrame = ({ holders }: LockView): boolean => {
 }
 
 const responseTooLarge = () =>
-  new Overloaded({ detail: "The lock has too many holders with long values to fit into one response." })
+  overloaded("response", "The lock has too many holders with long values to fit into one response.")
 
 const tooManyOperations = () =>
-  new Overloaded({ detail: "This connection has too many operations in flight. Nothing was done." })
+  overloaded("connection", "This connection has too many operations in flight. Nothing was done.")
 
 const noSession = new InvalidRequest({ field: "session", detail: "`session` is missing, and must be a session id." })

@@ -5,7 +5,8 @@
 import { Clock, Context, Data, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
 import { Limits } from "../../../api/Limits.ts"
 import { lossesPerRequestMax } from "../../../api/LossReport.ts"
-import { Forbidden, InvalidRequest, type NotAllowed, Overloaded, Unauthenticated } from "../../../api/Problems.ts"
+import { overloaded } from "../../../api/OverloadLimits.ts"
+import { Forbidden, InvalidRequest, type NotAllowed, Unauthenticated } from "../../../api/Problems.ts"
 import type { Problem } from "../../../api/rpc/StreamProtocol.ts"
 import { Flow } from "../../../node/admission/Flow.ts"
 import { denialDelayMillis, Guard } from "../../../server/access/AuthorizationGuard.ts"
@@ -242,7 +243,7 @@ const replaceCredential = Effect.fnUntraced(function*({ guard, node }: Shared, c
   const next = withCredential(caller, credential)
   yield* Effect.timeoutOrElse(guard.catchUpFor(next), {
     duration: verificationMillisMax,
-    orElse: () => Effect.fail(new Overloaded({ detail: "This node could not verify the credential in time." }))
+    orElse: () => Effect.fail(overloaded("authentication", "This node could not verify the credential in time."))
   })
   const denial = guard.authorize(next, "whoAmI")
   if (denial !== null) return yield* denial

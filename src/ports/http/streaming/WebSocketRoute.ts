@@ -9,7 +9,8 @@ import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerRespons
 import { Socket } from "effect/socket"
 import { IncomingMessage } from "node:http"
 import type { Socket as NetSocket } from "node:net"
-import { InvalidRequest, NotFound, Overloaded } from "../../../api/Problems.ts"
+import { overloaded } from "../../../api/OverloadLimits.ts"
+import { InvalidRequest, NotFound } from "../../../api/Problems.ts"
 import { untilEnded } from "../../../net/AbandonedConnections.ts"
 import type { ConnectionLimiter } from "../../../net/ConnectionLimiter.ts"
 import { TimeShare } from "../../../net/TimeShare.ts"
@@ -96,9 +97,10 @@ const notUpgraded = new InvalidRequest({
 /** Nodes without the streaming API also return 404, so every client falls back to plain HTTP. */
 const disabled = new NotFound({ detail: "This node's `streamingApi` setting is `disabled`. Use the HTTP API." })
 
-const tooManyStreams = new Overloaded({
-  detail: "This node has reached its `connectionsMax` setting. Use another node."
-})
+const tooManyStreams = overloaded(
+  "connections",
+  "This node has reached its `connectionsMax` setting. Use another node."
+)
 
 export const layer = Layer.unwrap(Effect.gen(function*() {
   if (!(yield* StreamingEnabled)) {
