@@ -25,7 +25,7 @@ import { nodeBehind, withDiagnosis } from "../locks/ErrorMapping.ts"
 import { type Confirmation, makeAccessConfirmation } from "./AccessConfirmation.ts"
 import { makeAccessSync } from "./AccessTableCatchUp.ts"
 import { type AuditEntry, callerFields, logAuditEntry, makeDenialLog } from "./Audit.ts"
-import { type Caller, CurrentCaller } from "./Caller.ts"
+import { type Caller, CurrentCaller, Reauthorize } from "./Caller.ts"
 import * as DenialMessages from "./DenialMessages.ts"
 import { permissionsOf, type Principal, principalOf } from "./Principal.ts"
 import { RateLimiter } from "./RateLimiter.ts"
@@ -235,14 +235,14 @@ export const allowed = <A, E, R>(
 ): Effect.Effect<A, E, R> =>
   Effect.flatMap(CurrentCaller, (caller) => {
     if (guard.isExempt(caller) && !isForAdministrators(operation)) return effect
+    const all = typeof names === "object" ? names : [names]
+    const authorize = () =>
+      all.reduce<NotAllowed | null>((denial, name) => denial ?? guard.authorize(caller, operation, name), null)
     const authorized = () => {
-      const all = typeof names === "object" ? names : [names]
-      for (const name of all) {
-        const denial = guard.authorize(caller, operation, name)
-        if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
-      }
+      const denial = authorize()
+      if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
       const denials = all.map((name) => failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>)
-      return Effect.raceAllFirst([effect, ...denials])
+      return Effect.raceAllFirst([Effect.provideService(effect, Reauthorize, authorize), ...denials])
     }
     if (consistency === "stale" || isLocalRead(operation) || guard.isConfirmed(caller)) return authorized()
     return Effect.flatMap(guard.awaitConfirmation(caller, operation) as Effect.Effect<void>, authorized)

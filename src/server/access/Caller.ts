@@ -6,6 +6,7 @@ import { Context, Effect, Result } from "effect"
 import * as AccessKeyFormat from "../../access/AccessKeyFormat.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
+import type { NotAllowed, Overloaded } from "../../api/Problems.ts"
 import type { Tls } from "../../config/TlsSettings.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 import type { Flow } from "../../node/admission/Flow.ts"
@@ -103,3 +104,11 @@ export const unauthenticatedBytesMax = 16_384
 
 /** The caller of the current request. The default has no credentials. */
 export const CurrentCaller = Context.Reference<Caller>("server/access/Caller", { defaultValue: () => noCredentials })
+
+/** Checks the permissions for a request again, after it has waited for admission. Returns null if it may proceed. */
+export type Reauthorize = () => NotAllowed | Overloaded | null
+
+/** The check for the current request; null if its caller needs none. */
+export const Reauthorize = Context.Reference<Reauthorize | null>("server/access/Reauthorize", {
+  defaultValue: () => null
+})

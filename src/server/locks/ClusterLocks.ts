@@ -15,7 +15,7 @@ import { accountOf, CurrentCaller } from "../access/Caller.ts"
 import { Draining } from "./Drain.ts"
 import { type LockPrimitives, Locks, makeLocks } from "./Locks.ts"
 import { explainRestore } from "./PostRestoreDelay.ts"
-import { awaitReply, isProblem, propose } from "./Propose.ts"
+import { asCurrentSender, awaitReply, isProblem, propose } from "./Propose.ts"
 import { makeReads } from "./Reads.ts"
 import { makeNewSession, makeSessionOf } from "./SessionIds.ts"
 import { makePerform, makeWithdraw, type MayEnd, type Perform } from "./SessionOperations.ts"
@@ -78,8 +78,10 @@ const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
 const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>
   Effect.flatMap(CurrentCaller, (caller) => {
     const command = freeCommand(name, request, accountOf(node.access(), caller) ?? request.label)
-    const reply = awaitReply<"Free", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
-      propose(node, draining, command, 0, settle, parent, caller)
+    const reply = asCurrentSender((sender) =>
+      awaitReply<"Free", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
+        propose(node, draining, command, 0, settle, parent, sender)
+      )
     )
     return Effect.mapBoth(reply, {
       onSuccess: ({ alsoEnds, endsInMs }): Freed => ({ freed: true, endsInMs, alsoEnds }),

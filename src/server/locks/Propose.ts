@@ -3,7 +3,7 @@
  *
  * An admitted command proceeds even if the caller stops waiting. If the node shuts down first, the outcome is unknown.
  */
-import { Effect, type Tracer } from "effect"
+import { Deferred, Effect, type Tracer } from "effect"
 import type { NotAllowed, Unavailable } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { RequestId } from "../../lock/Identifiers.ts"
@@ -11,7 +11,7 @@ import type { LockReply } from "../../lock/LockReply.ts"
 import type { Sender } from "../../node/admission/Flow.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
 import type { StopWaiting } from "../../node/requests/Submitter.ts"
-import { type Caller, CurrentCaller } from "../access/Caller.ts"
+import { type Caller, CurrentCaller, Reauthorize } from "../access/Caller.ts"
 import { type Draining, stopped, stopping } from "./Drain.ts"
 import { problemOf, unavailable } from "./ErrorMapping.ts"
 
@@ -79,6 +79,23 @@ export const propose = (
     return unsubscribe(isDetached)
   }
 }
+
+/**
+ * Sends a request for the current caller, and fails if `Reauthorize` denies it as it leaves the admission queue. Such
+ * errors are omitted from the type, because every endpoint declares them.
+ */
+export const asCurrentSender = <A, E>(send: (sender: Sender) => Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.withFiber((fiber) => {
+    const [{ flow }, reauthorize] = [fiber.getRef(CurrentCaller), fiber.getRef(Reauthorize)]
+    if (reauthorize === null) return send({ flow })
+    const denied = Deferred.makeUnsafe<never, E>()
+    const mayProceed = () => {
+      const error = reauthorize()
+      if (error !== null) Deferred.doneUnsafe(denied, Effect.fail(error as E))
+      return error === null
+    }
+    return Effect.raceFirst(send({ flow, mayProceed }), Deferred.await(denied))
+  })
 
 export const isProblem = <P extends Problem | NotAllowed>(result: LockReply | P): result is P => result instanceof Error
 

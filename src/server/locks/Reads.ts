@@ -12,11 +12,11 @@ import type { LockReply } from "../../lock/LockReply.ts"
 import { first, isSorted, type Ranked, type SearchQuery, type SearchResult } from "../../lock/LockSearch.ts"
 import type { LockExplanation, LockHolds } from "../../lock/QueueAndHistoryViews.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
-import { CurrentCaller } from "../access/Caller.ts"
 import { wallTime } from "../TimestampFormat.ts"
 import type { Draining } from "./Drain.ts"
 import { nodeTooOld, orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
 import type { LockPrimitives } from "./Locks.ts"
+import { asCurrentSender } from "./Propose.ts"
 import { ReadLimiter } from "./ReadLimiter.ts"
 
 type TooOld = Extract<LockReply, { readonly _tag: "NodeTooOld" }>
@@ -31,10 +31,11 @@ export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
   const limiter = new ReadLimiter()
   const send = (query: LockQuery, consistency: Consistency): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
     draining.read(
-      Effect.flatMap(CurrentCaller, (caller) =>
+      asCurrentSender((sender): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
         consistency === "stale" && !node.isDiverged()
           ? limiter.local(node.readSize(query), node.queryStale(query))
-          : limiter.throughLeader(node.readSize(query), withDiagnosis(node, orUnreadable(node.query(query, caller)))))
+          : limiter.throughLeader(node.readSize(query), withDiagnosis(node, orUnreadable(node.query(query, sender))))
+      )
     )
   const sendNewer = (query: LockQuery, consistency: Consistency) =>
     Effect.flatMap(

@@ -6,7 +6,6 @@
  * alive. Optional fields are assigned rather than spread, because this is the hot path.
  */
 import { Effect, FiberSet, Schedule, type Tracer } from "effect"
-import type { NotAllowed, Overloaded } from "../../api/Problems.ts"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { type AcquireInput, acquireParamsOf } from "../../lock/AcquireParams.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
@@ -23,7 +22,7 @@ import {
 import type { Flow, Sender } from "../../node/admission/Flow.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
 import type { StopWaiting } from "../../node/requests/Submitter.ts"
-import { type Caller, noCredentials } from "../access/Caller.ts"
+import { type Caller, noCredentials, type Reauthorize } from "../access/Caller.ts"
 import { isHoldfastPackage } from "../clients/ClientIdentity.ts"
 import { type AcquireFacts, type Cancel, cancelActionFor, type CancelReason } from "./Cancellation.ts"
 import type { Draining } from "./Drain.ts"
@@ -104,8 +103,7 @@ export interface SessionContext extends SessionHashes {
   /** If set, the acquire is never withdrawn. For clients that can find out whether they got the lock. */
   readonly keepsGrant?: true
   readonly queueMillisMax?: Sender["queueMillisMax"]
-  /** Checks the permissions again, if the operation has waited for admission. */
-  readonly reauthorize?: () => NotAllowed | Overloaded | null
+  readonly reauthorize?: Reauthorize
   /** The parent of the spans that the node records. */
   readonly parent?: Tracer.AnySpan | undefined
 }

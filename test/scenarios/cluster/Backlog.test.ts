@@ -5,6 +5,7 @@ import { Flow } from "../../../src/node/admission/Flow.ts"
 import { defaultWindowSize, WindowSize } from "../../../src/node/admission/Window.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
+import type { Locks } from "../../../src/server/locks/Locks.ts"
 import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { accountWith, as, change, tagOf, withKey } from "../../server/access/Accounts.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
@@ -99,4 +100,46 @@ describe("A queued acquire", () => {
     yield* during(onLeader(change({ _tag: "SetRights", account: "worker", may: ["look:*"] })))
     assert.deepStrictEqual([yield* during(Fiber.join(queued)), yield* grants], ["Forbidden", 0])
   })
+})
+
+describe("A request that is queued while its account changes", () => {
+  /** Queues the request on a leader behind 300 ms of work. Returns its result, and the number of holders of `door`. */
+  const outcomeOf = Effect.fnUntraced(
+    function*(
+      may: ReadonlyArray<string> | null,
+      request: (locks: Locks["Service"]) => Effect.Effect<unknown, { readonly _tag: string }>
+    ) {
+      const { cluster, locks, node } = yield* start({ initial: 1, max: 1, reserve: 0 })
+      const onLeader = Effect.provideService(RaftNode, node)
+      yield* during(onLeader(accountWith("worker", "admin")))
+      const guarded = yield* portsOf({ locks, node })
+      yield* during(Effect.andThen(guarded.guard.catchUpFor(withKey("worker")), locks.acquire("door", lasting)))
+      const { session } = yield* during(locks.acquire("other", lasting))
+      for (const id of cluster.ids) cluster.disk(id).syncTakes(10)
+      yield* Effect.forkChild(concurrently(30, () => tagOf(SessionApi.end(locks, session))))
+      yield* pass(1)
+      const queued = yield* Effect.forkChild(as(withKey("worker"))(tagOf(request(guarded.locks))))
+      yield* pass(1)
+      if (may !== null) yield* during(onLeader(change({ _tag: "SetRights", account: "worker", may })))
+      const result = yield* during(Fiber.join(queued))
+      yield* pass(500)
+      return [result, (yield* locks.get("door", "stale")).holders.length]
+    }
+  )
+  const free = (locks: Locks["Service"]) => locks.free("door", { withinMs: 0, label: "", scope: "lock" })
+  const read = (locks: Locks["Service"]) => locks.get("door", "linearizable")
+
+  for (
+    const [title, may, request, expected] of [
+      ["control: a force-release ends the grant without a change", null, free, ["done", 0]],
+      ["a force-release ends no grant after its permission is revoked", ["look:*"], free, ["Forbidden", 1]],
+      ["a force-release must be retried after its permission is narrowed", ["free:door"], free, ["Overloaded", 1]],
+      ["control: a read succeeds while it is still permitted", ["look:door"], read, ["done", 1]],
+      ["a read fails after its permission is revoked", ["look:window"], read, ["Forbidden", 1]]
+    ] as const
+  ) {
+    clusterTest(title, function*() {
+      assert.deepStrictEqual(yield* outcomeOf(may, request), [...expected])
+    })
+  }
 })
