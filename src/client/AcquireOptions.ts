@@ -60,4 +60,11 @@ export interface BaseWorkOptions<Duration> extends AcquireOptions<Duration> {
    * release it inside the work. If the program crashes during the work, the lock expires after its `ttl`. Default: 0.
    */
   readonly atLeast?: Duration | undefined
+  /**
+   * For `withLock` only. If a running `withLock`, `withLocks` or `lead` of this client encloses the call and holds the
+   * lock exclusively, or if both are shared, the work runs immediately with the same token. Concurrent calls inside one
+   * holder do not exclude each other. Cannot be combined with `permits`, `atLeast`, `progress`, `maxHold` or
+   * `lockDelay`. Default: false.
+   */
+  readonly reentrant?: boolean | undefined
 }

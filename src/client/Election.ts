@@ -10,8 +10,7 @@ import type { Holder } from "../api/Problems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "./ClientErrors.ts"
 import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import type { Client } from "./engine/Client.ts"
-import { acquireHeld, asWorkOf, CurrentLock, lockOf, recordFailure, whileHeld } from "./Lock.ts"
-import { inWorkScope } from "./WorkScope.ts"
+import { acquireBlock, CurrentLock, lockOf, runWork } from "./Lock.ts"
 
 /**
  * The current leader of an election.
@@ -49,12 +48,16 @@ export const lead = <A, E, R>(
   request: AcquireRequest,
   effect: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | AcquireError, Exclude<Exclude<R, CurrentLock>, Scope.Scope>> => {
-  const term = Effect.scoped(Effect.flatMap(acquireHeld(client, request), (held) => {
-    const work = inWorkScope(client, Effect.provideService(effect, CurrentLock, lockOf(client, held)))
-    // The effect's failures are wrapped in an `Exit`, so that another lock's `LockLost` does not start a new campaign.
-    return asWorkOf([held], whileHeld([held], Effect.exit(recordFailure([held], work)))).pipe(
-      Effect.tapError(() => Effect.sync(() => held.logWorkFailure()))
-    )
+  const term = Effect.scoped(Effect.flatMap(acquireBlock(client, request), (block) => {
+    const { held } = block
+    const work = runWork(client, [block], Effect.provideService(effect, CurrentLock, lockOf(client, held, block)))
+    // Other failures are wrapped in an `Exit`, so that another lock's `LockLost` does not start a new campaign.
+    return Effect.flatMap(Effect.exit(work), (exit) => {
+      const loss = exit._tag === "Failure" && held.isKnownLost ? held.unexpectedLoss : null
+      if (loss === null) return Effect.succeed(exit)
+      held.logWorkFailure()
+      return Effect.fail(loss)
+    })
   }))
   type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<Exclude<R, CurrentLock>, Scope.Scope>>
   const terms: Term = Effect.catchTag(term, "LockLost", () => Effect.suspend(() => terms)) as Term

@@ -2,12 +2,15 @@
  * The lock handle of the Effect client, and combinators that run effects while locks are held.
  */
 import { Cause, Context, Deferred, Effect, type Scope } from "effect"
-import type { AcquireError, LockLost } from "./ClientErrors.ts"
+import { type AcquireError, LockLost } from "./ClientErrors.ts"
 import { addWork } from "./EnclosingLocks.ts"
 import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
+import { Block } from "./engine/Block.ts"
 import { type Client, EnclosingWork } from "./engine/Client.ts"
 import type { HeldLock, LockState } from "./engine/HeldLock.ts"
 import { gettersFor } from "./LockHandleGetters.ts"
+import { inWorkFiber } from "./WorkFiber.ts"
+import { inWorkScope } from "./WorkScope.ts"
 
 /**
  * A lock that is held until it is released or lost.
@@ -117,71 +120,69 @@ export const acquireHeld = (
     Effect.tap(client.acquire(request, restore), (held) => Effect.addFinalizer(() => client.release(held)))
   )
 
+/** Acquires or reenters a lock for a block, which ends when the scope closes. */
+export const acquireBlock = (
+  client: Client["Service"],
+  request: AcquireRequest
+): Effect.Effect<Block, AcquireError | LockLost, Scope.Scope> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(EnclosingWork, (outer): Effect.Effect<Block, AcquireError | LockLost> => {
+      const inner = request.isReentrant ? client.reenter(outer, request) : null
+      if (inner === null) return Effect.map(client.acquire(request, restore), (held) => new Block(held))
+      return inner instanceof LockLost ? Effect.fail(inner) : Effect.succeed(inner)
+    }).pipe(Effect.tap((block) => Effect.addFinalizer(() => client.finish(block))))
+  )
+
 /** Acquires locks one at a time. If an acquired lock is lost, stops waiting for the others and fails. */
 export const acquireAll = Effect.fnUntraced(function*<E, R>(
   names: ReadonlyArray<string>,
-  acquire: (name: string, acquired: ReadonlyArray<HeldLock>) => Effect.Effect<HeldLock, E, R>
-): Effect.fn.Return<ReadonlyArray<HeldLock>, E | LockLost, R> {
-  const all: Array<HeldLock> = []
+  acquire: (name: string, acquired: ReadonlyArray<Block>) => Effect.Effect<Block, E, R>
+): Effect.fn.Return<ReadonlyArray<Block>, E | LockLost, R> {
+  const all: Array<Block> = []
   const anyLost = yield* Deferred.make<never, LockLost>()
   const acquireNext = (name: string) =>
-    Effect.map(acquire(name, all), (held) => {
-      all.push(held)
-      held.onLost((loss) => Deferred.doneUnsafe(anyLost, Effect.fail(loss)))
+    Effect.map(acquire(name, all), (block) => {
+      all.push(block)
+      block.held.onLost((loss) => Deferred.doneUnsafe(anyLost, Effect.fail(loss)))
     })
   yield* Effect.raceFirst(Effect.forEach(names, acquireNext, { discard: true }), Deferred.await(anyLost))
-  yield* Effect.forEach(all, assertNotLost, { discard: true })
   return all
 })
 
 /**
- * Runs an effect while all these locks are held, and fails with the first `LockLost`. The effect does not start if a
- * lock is already lost. The call also fails if a loss is detected just as the effect ends, because part of the work may
- * have run without the lock.
- */
-export const whileHeld = <A, E, R>(
-  locks: ReadonlyArray<HeldLock>,
-  effect: Effect.Effect<A, E, R>
-): Effect.Effect<A, E | LockLost, R> => {
-  const noneLost = Effect.forEach(locks, assertNotLost, { discard: true })
-  return Effect.andThen(noneLost, Effect.raceAllFirst([Effect.tap(effect, () => noneLost), ...locks.map(lost)]))
-}
-
-/** If the work fails while it is being interrupted after a loss, its error becomes the cause of the `LockLost`. */
-export const recordFailure = <A, E, R>(
-  locks: ReadonlyArray<HeldLock>,
-  work: Effect.Effect<A, E, R>
-): Effect.Effect<A, E, R> =>
-  Effect.onError(work, (cause) =>
-    Effect.sync(() => {
-      if (Cause.hasInterruptsOnly(cause)) return
-      // A loss that is detected only now must not replace the error that the caller is about to get.
-      for (const lock of locks) if (lock.isKnownLost) lock.workFailed(Cause.squash(cause))
-    }))
-
-/** Registers an effect as running under these locks, so that a closing client waits before it releases the locks. */
-export const asWorkOf = <A, E, R>(
-  locks: ReadonlyArray<HeldLock>,
-  work: Effect.Effect<A, E, R>
-): Effect.Effect<A, E, R> =>
-  Effect.flatMap(EnclosingWork, (outer) => {
-    for (const lock of locks) lock.beginWork()
-    return Effect.provideService(work, EnclosingWork, addWork(outer, locks))
-  })
-
-/**
- * Runs an effect while these locks are held. Whatever the outcome, each lock is then released, or kept for the rest of
- * its minimum hold (`atLeast`).
+ * Runs the work of these blocks in its own fiber and scope, and fails with `LockLost` after a loss. The work does not
+ * start if a lock is already lost. The call also fails if a loss is detected just as the work ends, because part of the
+ * work may have run without the lock.
  */
 export const runWork = <A, E, R>(
   client: Client["Service"],
-  locks: ReadonlyArray<HeldLock>,
+  blocks: ReadonlyArray<Block>,
   work: Effect.Effect<A, E, R>
-): Effect.Effect<A, E | LockLost, R> =>
-  Effect.ensuring(
-    asWorkOf(locks, whileHeld(locks, recordFailure(locks, work))),
-    Effect.forEach(locks, client.finish, { concurrency: "unbounded", discard: true })
+): Effect.Effect<A, E | LockLost, Exclude<R, Scope.Scope>> => {
+  const noneLost = Effect.forEach(blocks, ({ held }) => assertNotLost(held), { discard: true })
+  const run = Effect.flatMap(EnclosingWork, (outer) => {
+    // A closing client now waits for the work before it releases the locks.
+    for (const { held } of blocks) held.beginWork()
+    const scoped = inWorkScope(client, inWorkFiber(blocks, outer, work))
+    return Effect.provideService(scoped, EnclosingWork, addWork(outer, blocks))
+  })
+  return Effect.andThen(
+    noneLost,
+    Effect.matchCauseEffect(run, {
+      onSuccess: (result) => Effect.as(noneLost, result),
+      onFailure: (cause) => failureOf(blocks, cause)
+    })
   )
+}
+
+/** After a loss, an error of the work becomes the cause of the `LockLost`. */
+const failureOf = <E>(blocks: ReadonlyArray<Block>, cause: Cause.Cause<E>): Effect.Effect<never, E | LockLost> => {
+  // A loss that would be detected only now must not replace the work's error.
+  const held = blocks.find(({ held }) => held.isKnownLost && held.unexpectedLoss !== null)?.held
+  if (held === undefined) return Effect.failCause(cause)
+  if (!Cause.hasInterruptsOnly(cause)) held.workFailed(Cause.squash(cause))
+  return Effect.fail(held.unexpectedLoss!)
+}
 
 const assertHeld = (held: HeldLock): Effect.Effect<void, LockLost> =>
   Effect.suspend(() => held.loss === null ? Effect.void : Effect.fail(held.loss))
@@ -193,7 +194,8 @@ const assertNotLost = (held: HeldLock): Effect.Effect<void, LockLost> =>
 const lost = (held: HeldLock): Effect.Effect<never, LockLost> =>
   Effect.callback((resume) => Effect.sync(held.onLost((loss) => resume(Effect.fail(loss)))))
 
-export const lockOf = (client: Client["Service"], held: HeldLock): Lock =>
+/** The handle of a block releases through that block. */
+export const lockOf = (client: Client["Service"], held: HeldLock, block?: Block): Lock =>
   withGetters(held, {
     name: held.name,
     token: Effect.as(assertNotLost(held), held.grant.token),
@@ -202,7 +204,7 @@ export const lockOf = (client: Client["Service"], held: HeldLock): Lock =>
     beat: Effect.sync(() => held.beat()),
     assertHeld: assertHeld(held),
     lost: lost(held),
-    release: client.release(held)
+    release: client.release(block ?? held)
   })
 
 const withGetters = gettersFor("signal", "notice")

@@ -11,11 +11,11 @@ import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "./ClientEr
 import { type ClientOptions, engineOf, type EngineOptions } from "./ClientOptions.ts"
 import * as Election from "./Election.ts"
 import { addAcquired, EnclosingLocks, whileHolding } from "./EnclosingLocks.ts"
+import type { Block } from "./engine/Block.ts"
 import { Client } from "./engine/Client.ts"
-import type { HeldLock } from "./engine/HeldLock.ts"
 import { forceRelease, type Freed, type FreeError, type FreeOptions } from "./ForceRelease.ts"
 import type { LeaseClock } from "./LeaseClock.ts"
-import { acquireAll, acquireHeld, CurrentLock, CurrentLocks, type Lock, lockOf, runWork } from "./Lock.ts"
+import { acquireAll, acquireBlock, acquireHeld, CurrentLock, CurrentLocks, type Lock, lockOf, runWork } from "./Lock.ts"
 import { isLockEvent, type LockEvent } from "./LockEvents.ts"
 import {
   inLockOrder,
@@ -26,7 +26,7 @@ import {
   type WorkOptions
 } from "./LockOptionsValidation.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
-import { inWorkScope, recordInScope } from "./WorkScope.ts"
+import { recordInScope } from "./WorkScope.ts"
 
 type Acquired = Effect.Effect<Lock, AcquireError, Scope.Scope>
 
@@ -160,35 +160,40 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
   const { ttlMillis } = client
   const requestFor = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
     Effect.flatMap(EnclosingLocks, (heldLocks) => requestOf(name, options, { ttlMillis, waits, heldLocks, isForWork }))
-  const hold = (name: string, options: LockOptions, waits: boolean, isForWork = false) =>
-    Effect.flatMap(requestFor(name, options, waits, isForWork), (request) => acquireHeld(client, request))
   const acquired = (name: string, options: LockOptions, waits = true) =>
-    Effect.flatMap(hold(name, options, waits), (held) => recordInScope(lockOf(client, held)))
-  const holdAll = Effect.fnUntraced(function*(names: ReadonlyArray<string>, options: LockOptions) {
+    requestFor(name, options, waits).pipe(
+      Effect.flatMap((request) => acquireHeld(client, request)),
+      Effect.flatMap((held) => recordInScope(lockOf(client, held)))
+    )
+  const enter = (name: string, options: WorkOptions) =>
+    Effect.flatMap(requestFor(name, options, true, true), (request) => acquireBlock(client, request))
+  const enterAll = Effect.fnUntraced(function*(names: ReadonlyArray<string>, options: WorkOptions) {
     const remaining = yield* remainingWait(options)
     const outer = yield* EnclosingLocks
     return yield* acquireAll(
       inLockOrder(names),
       (name, earlier) =>
-        Effect.flatMap(remaining, (wait) => hold(name, { ...options, wait }, true, true)).pipe(
+        Effect.flatMap(remaining, (wait) => enter(name, { ...options, wait })).pipe(
           Effect.provideService(EnclosingLocks, addAcquired(outer, earlier))
         )
     )
   })
-  const run = <A, E, R>(locks: ReadonlyArray<HeldLock>, work: Effect.Effect<A, E, R>) =>
-    runWork(client, locks, whileHolding(locks, inWorkScope(client, work)))
+  const run = <A, E, R>(blocks: ReadonlyArray<Block>, work: Effect.Effect<A, E, R>) =>
+    whileHolding(blocks, runWork(client, blocks, work))
   return {
     acquire: (name, options = {}) => acquired(name, options),
     tryAcquire: (name, options = {}) => acquired(name, options, false),
     withLock: (name, options = {}) => (effect) =>
-      hold(name, options, true, true).pipe(
-        Effect.flatMap((held) => run([held], Effect.provideService(effect, CurrentLock, lockOf(client, held)))),
-        Effect.scoped
+      Effect.scoped(
+        Effect.flatMap(enter(name, options), (block) =>
+          run([block], Effect.provideService(effect, CurrentLock, lockOf(client, block.held, block))))
       ),
     withLocks: (names, options = {}) => (effect) =>
-      Effect.scoped(Effect.flatMap(holdAll(names, options), (all) => {
-        const byName = new Map(all.map((held) => [held.name, lockOf(client, held)]))
-        return run(all, Effect.provideService(effect, CurrentLocks, names.map((name) => byName.get(name)!)))
+      Effect.scoped(Effect.flatMap(enterAll(names, options), (blocks) => {
+        const byName = new Map(blocks.map((block) => [block.held.name, lockOf(client, block.held, block)]))
+        const work = Effect.provideService(effect, CurrentLocks, names.map((name) => byName.get(name)!))
+        // The scope would end the blocks one at a time.
+        return Effect.ensuring(run(blocks, work), Effect.forEach(blocks, client.finish, { concurrency: "unbounded" }))
       })),
     semaphore: (name, permits, options = {}) => acquired(name, { ...options, permits }),
     readLock: (name, options = {}) => acquired(name, { ...options, mode: "shared" }),

@@ -46,6 +46,10 @@ export const modeConflictMessage = (
 
 const countOf = (permits: number): string => permits === 1 ? "1 permit" : `${permits} permits`
 
+/** Follows `deadlockMessage` if the caller waits for a lock that it holds. */
+export const reentrantHint =
+  ". The caller holds this lock itself: to enter it again in the same mode, pass `reentrant: true` to `withLock`"
+
 /** Describes a deadlock by listing the holder of each lock in the cycle: `"b" is held by web1, "a" is held by web2`. */
 export const deadlockMessage = (lock: string, circle: Deadlock["circle"]): string => {
   const steps = circle.map(({ label, name, token }) =>

@@ -122,7 +122,7 @@ export const readRequest = (
   if (hasMinimumHold && defaults.isForWork !== true) return atLeastWithoutWork
   if (hasMinimumHold && maxHoldMs !== null && maxHoldMs < atLeastMillis) return atLeastAboveMaxHold
   const { holding, mode = "exclusive", owner = null, permits = 1, resize = false, take = 1, value } = options
-  return {
+  const request: AcquireRequest = {
     name,
     ttlMillis: ttlMillis ?? defaults.ttlMillis,
     waitMillis: defaults.waits && waitMillis !== 0 ? waitMillis ?? Infinity : null,
@@ -130,6 +130,8 @@ export const readRequest = (
     progressMillis: progressMillis ?? undefined,
     atLeastMillis: hasMinimumHold ? atLeastMillis : undefined,
     heldLocks: holding === undefined ? defaults.heldLocks : () => holding,
+    enclosingLocks: defaults.heldLocks,
+    isReentrant: options.reentrant,
     warning: takeBackMs === 0 ? zeroTakeBack : !defaults.waits && waitMillis ? ignoredWait : undefined,
     // Values that equal the node's defaults are omitted.
     params: {
@@ -143,7 +145,25 @@ export const readRequest = (
       ...(takeBackMs === null || takeBackMs === 0 ? undefined : { takeBackMs })
     }
   }
+  return request.isReentrant ? checkReentrant(request, defaults) ?? request : request
 }
+
+/** An inner block uses the outer block's grant, so it could not honor an option that changes how a grant ends. */
+const checkReentrant = (
+  { atLeastMillis, isReentrant, params, progressMillis }: AcquireRequest,
+  { isForWork }: Defaults
+): InvalidRequest | null => {
+  if (isReentrant !== true) return invalidReentrant("must be true or false")
+  if (isForWork !== true) return reentrantWithoutBlock
+  const { lockDelayMs: lockDelay, maxHoldMs: maxHold, permits } = params
+  const options = { permits, atLeast: atLeastMillis, progress: progressMillis, maxHold, lockDelay }
+  const [conflict] = Object.entries(options).find(([, value]) => value !== undefined) ?? []
+  return conflict === undefined ? null : invalidReentrant(`cannot be combined with \`${conflict}\``)
+}
+
+const invalidReentrant = (rule: string) => new InvalidRequest({ field: "reentrant", detail: `\`reentrant\` ${rule}.` })
+
+const reentrantWithoutBlock = invalidReentrant("applies only to `withLock`")
 
 const ignoredWait = "`tryAcquire` ignores `wait`, and tries the lock once. To wait, call `acquire`."
 
@@ -227,13 +247,14 @@ export const inLockOrder = (names: ReadonlyArray<string>): ReadonlyArray<string>
 
 /**
  * Starts the shared timeout for acquiring several locks. The returned effect yields the remaining time, or undefined if
- * there is no timeout. Fails if `progress` is set, because a `beat` could not be attributed to a single lock.
+ * there is no timeout. Fails if an option for a single lock is set: `progress` or `reentrant`.
  */
 export const remainingWait = (
-  { progress, wait }: LockOptions
+  { progress, reentrant, wait }: WorkOptions
 ): Effect.Effect<Effect.Effect<DurationInput | undefined>, InvalidRequest> =>
   Effect.gen(function*() {
     if (progress !== undefined) return yield* progressWithSeveralLocks
+    if (reentrant) return yield* reentrantWithoutBlock
     const millis = yield* millisOf("wait", wait, 0)
     if (millis === null) return Effect.undefined
     if (millis === 0) return Effect.succeed(0)

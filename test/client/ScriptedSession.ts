@@ -100,7 +100,8 @@ export class ScriptedSession {
 
   grant(fields: Partial<Grant> = {}): HeldLock {
     const [session, token] = [this.session, ++this.#lastToken]
-    return new HeldLock({ name: "a", owner: "me", token, session, holdLostAt: Infinity, claim: null, ...fields })
+    const grant = { name: "a", owner: "me", token, session, params: {}, holdLostAt: Infinity, claim: null }
+    return new HeldLock({ ...grant, ...fields })
   }
 
   /** Advances the clock and the timers. */

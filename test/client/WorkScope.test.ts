@@ -3,6 +3,7 @@
  */
 import { assert, describe, expectTypeOf } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch, Logger, Scope } from "effect"
+import { TestClock } from "effect/testing"
 import { type CurrentLock, LockClient } from "../../src/index.ts"
 import { TestClient, TestCluster } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
@@ -47,6 +48,64 @@ describe.each(Object.entries(guards))("The scope of %s", (_, guardOf) => {
     yield* (yield* TestClient).lose("a")
     yield* stopped.await
     yield* Fiber.interrupt(working)
+  })
+
+  const slowly = Effect.sleep("1 minute")
+  const slowFinalizer = Effect.addFinalizer(() => slowly)
+  const slowWork = Effect.andThen(slowFinalizer, Effect.never)
+  type Work = (locks: LockClient["Service"], fork: Effect.Effect<unknown>) => Effect.Effect<unknown, Error, Scope.Scope>
+  const works: Readonly<Record<string, Work>> = {
+    "a slow finalizer": (_locks, fork) => Effect.andThen(fork, slowWork),
+    "a slow `ensuring`": (_locks, fork) => Effect.ensuring(Effect.andThen(fork, Effect.never), slowly),
+    "a nested acquire": (locks, fork) => Effect.all([locks.acquire("c", { ttl: "1 hour" }), fork, Effect.never]),
+    "a nested withLock": (locks, fork) => Effect.andThen(fork, locks.withLock("c", { ttl: "1 hour" })(Effect.never)),
+    "a reentered lock": (locks, fork) => Effect.andThen(fork, locks.withLock("a", { reentrant: true })(slowWork)),
+    "a child inside two nested locks": (locks, fork) =>
+      locks.withLock("c", { ttl: "1 hour" })(Effect.andThen(fork, locks.withLock("d", { ttl: "1 hour" })(slowWork))),
+    "a child and a nested lock under a timeout": (locks, fork) =>
+      Effect.timeout(Effect.andThen(fork, locks.withLock("c", { ttl: "1 hour" })(slowWork)), "1 day"),
+    "a grandchild": (_locks, fork) =>
+      Effect.andThen(Effect.forkChild(Effect.scoped(Effect.andThen(fork, slowWork))), Effect.never)
+  }
+  for (const [description, workOf] of Object.entries(works)) {
+    inCluster(`a loss interrupts a child fiber before the lease ends if the work has ${description}`, function*() {
+      const { disconnect, locks } = yield* TestClient
+      const [started, stopped] = [yield* Latch.make(), yield* Latch.make()]
+      const fork = Effect.forkChild(started.open.pipe(Effect.andThen(Effect.never), Effect.ensuring(stopped.open)))
+      const working = yield* Effect.forkChild(guardOf(locks)(workOf(locks, fork)))
+      yield* started.await
+      yield* TestClock.adjust(1)
+      yield* disconnect
+      yield* TestClock.adjust(8_900)
+      const isEarly = stopped.isOpen()
+      yield* TestClock.adjust(1_000)
+      const isInTime = stopped.isOpen()
+      yield* (yield* TestClient).reconnect
+      yield* Effect.all([Fiber.interrupt(working), TestClock.adjust("2 minutes")], { concurrency: 2 })
+      assert.deepStrictEqual({ isEarly, isInTime }, { isEarly: false, isInTime: true })
+    })
+  }
+
+  inCluster("the child fibers end before the finalizers run, and both end before the release", function*() {
+    const { look } = yield* TestCluster
+    const steps: Array<string> = []
+    const record = (step: string) =>
+      Effect.map(Effect.orDie(look("a")), ({ holders }) => steps.push(`${step}: ${holders.length} holder`))
+    yield* guardOf(yield* LockClient)(Effect.andThen(
+      Effect.forkChild(Effect.ensuring(Effect.never, record("child")), { startImmediately: true }),
+      Effect.addFinalizer(() => record("finalizer"))
+    ))
+    assert.deepStrictEqual(steps, ["child: 1 holder", "finalizer: 1 holder"])
+  })
+
+  inCluster("after an interruption without a loss, the work can let a child fiber finish", function*() {
+    const [started, finished] = [yield* Latch.make(), yield* Latch.make()]
+    const job = started.open.pipe(Effect.andThen(Effect.sleep("1 second")), Effect.andThen(finished.open))
+    const work = Effect.acquireUseRelease(Effect.forkChild(job), () => Effect.never, Fiber.await)
+    const working = yield* Effect.forkChild(guardOf(yield* LockClient)(work))
+    yield* started.await
+    yield* Effect.all([Fiber.interrupt(working), TestClock.adjust("1 second")], { concurrency: 2 })
+    assert.isTrue(finished.isOpen())
   })
 
   inCluster("a lock that the work returns, alone or as a member, causes one warning per client", function*() {

@@ -271,6 +271,7 @@ export class AcquireAttempt implements Waiter {
     return {
       session: this.#session,
       name: this.#request.name,
+      params: this.#request.params,
       owner: this.#owner,
       claim: this.#claim,
       token,

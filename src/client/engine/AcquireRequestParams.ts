@@ -29,6 +29,10 @@ export interface AcquireRequest {
   readonly atLeastMillis?: number | undefined
   /** The locks that the caller holds while it waits, for deadlock detection. */
   readonly heldLocks?: GetHeldLocks | undefined
+  /** The locks of the enclosing blocks, which differ from `heldLocks` if the caller has specified `holding`. */
+  readonly enclosingLocks?: GetHeldLocks | undefined
+  /** Whether the work may run under the lock of an enclosing block. */
+  readonly isReentrant?: boolean | undefined
   /** A warning to log, about an option that probably does not do what the caller expects. */
   readonly warning?: string | undefined
   /** The W3C Trace Context header that makes the nodes' spans children of the caller's span. */

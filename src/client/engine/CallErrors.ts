@@ -15,27 +15,29 @@ import {
 } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { type AcquireError, Unavailable } from "../ClientErrors.ts"
-import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockErrorMessages.ts"
+import { deadlockMessage, heldMessage, modeConflictMessage, reentrantHint } from "../LockErrorMessages.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 
 /** Converts a node's rejection of an acquire into a client error whose message uses the client's option names. */
 export const errorOf = (
-  { atLeastMillis = 0, name: lock, params, ttlMillis = 0 }:
+  { atLeastMillis = 0, enclosingLocks, name: lock, params, ttlMillis = 0 }:
     & Partial<AcquireRequest>
     & Pick<AcquireRequest, "name" | "params">,
   problem: Problem | Unavailable
 ): AcquireError => {
+  const deadlockOf = (circle: Deadlock["circle"]) => {
+    const isOwnLock = params.permits === undefined && enclosingLocks?.().some(({ name }) => name === lock) === true
+    return { circle, detail: deadlockMessage(lock, circle) + (isOwnLock ? reentrantHint : "") }
+  }
   switch (problem._tag) {
     case "LockHeld":
       return new LockHeld({ ...problem, detail: heldMessage(lock, problem) })
     case "ModeConflict":
       return new ModeConflict({ ...problem, detail: modeConflictMessage(lock, problem, params) })
     case "Deadlock":
-      return new Deadlock({ circle: problem.circle, detail: deadlockMessage(lock, problem.circle) })
+      return new Deadlock(deadlockOf(problem.circle))
     case "WaitTimeout":
-      if (problem.circle !== undefined) {
-        return new WaitTimeout({ circle: problem.circle, detail: deadlockMessage(lock, problem.circle) })
-      }
+      if (problem.circle !== undefined) return new WaitTimeout(deadlockOf(problem.circle))
       return new WaitTimeout({
         detail: `${JSON.stringify(lock)} was not granted within \`wait\`, and this acquire has left the queue`
       })

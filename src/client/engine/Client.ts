@@ -11,7 +11,7 @@ import type { LockView } from "../../api/LockEndpoints.ts"
 import type { InvalidRequest, NotAllowed } from "../../api/Problems.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { type ConnectionOptions, connectionOptions } from "../BooleanOption.ts"
-import type { AcquireError, AskError, NoNodeAnswers } from "../ClientErrors.ts"
+import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "../ClientErrors.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
 import { LeaseClock } from "../LeaseClock.ts"
 import {
@@ -27,6 +27,7 @@ import {
 import { ClientTransport } from "../transport/ClientTransport.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { type AcquireListener, Acquisition } from "./Acquisition.ts"
+import type { Block } from "./Block.ts"
 import { closedError, overloadedError, rejectedMessage, unavailableError } from "./CallErrors.ts"
 import { type CleanupRequest, releaseMillisMax } from "./Cleanup.ts"
 import type { Fork } from "./ClientSession.ts"
@@ -73,9 +74,14 @@ export class Client extends Context.Service<Client, {
    * Releases a lock and waits for the response. If the cluster is slow or rejects the request, the effect succeeds
    * anyway and the release continues in the background.
    */
-  readonly release: (lock: HeldLock) => Effect.Effect<void>
+  readonly release: (lock: HeldLock | Block) => Effect.Effect<void>
   /** Called when the work under a lock has ended. Releases the lock, or keeps it for the rest of its minimum hold. */
-  readonly finish: (lock: HeldLock) => Effect.Effect<void>
+  readonly finish: (lock: HeldLock | Block) => Effect.Effect<void>
+  /**
+   * Starts a block inside the innermost of these blocks that belongs to this client and covers the request. Returns
+   * null if there is none, and `LockLost` if that block no longer has its lock.
+   */
+  readonly reenter: (enclosing: ReadonlyArray<Block>, request: AcquireRequest) => Block | LockLost | null
   /** Returns the transient error that is causing a request to be retried, or null. */
   readonly problem: () => Problem | null
   /** Reads the current state of a lock. */
@@ -88,8 +94,8 @@ export class Client extends Context.Service<Client, {
   readonly stop: () => void
   /** Whether the client has begun to close. */
   readonly isClosed: () => boolean
-  /** Whether any of these locks belongs to this client and still has work running under it. */
-  readonly isWorking: (locks: ReadonlyArray<HeldLock>) => boolean
+  /** Whether any of these blocks belongs to this client, and is running under a lock that has not been released. */
+  readonly isWorking: (blocks: ReadonlyArray<Block>) => boolean
   /**
    * Calls `stop`, then waits until all `withLock` work has ended or the leases have expired. If called from inside that
    * work, it returns immediately, because waiting would deadlock.
@@ -102,8 +108,8 @@ export class Client extends Context.Service<Client, {
   ): Layer.Layer<Client, InvalidRequest, ClientTransport | LeaseClock> => Layer.effect(Client, make(options))
 }
 
-/** The locks of the `withLock`, `withLocks` and `lead` calls around the current effect. */
-export const EnclosingWork = Context.Reference<ReadonlyArray<HeldLock>>("client/EnclosingWork", {
+/** The blocks of the `withLock`, `withLocks` and `lead` calls around the current effect. */
+export const EnclosingWork = Context.Reference<ReadonlyArray<Block>>("client/EnclosingWork", {
   defaultValue: () => []
 })
 
@@ -143,6 +149,8 @@ const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Option
     begin: (request, listener) => new Acquisition(dispatcher, sessions, warn(request), listener),
     release: (lock) => Effect.callback((resume) => lock.release(() => resume(Effect.void))),
     finish: (lock) => Effect.callback((resume) => lock.finish(() => resume(Effect.void))),
+    reenter: (enclosing, request) =>
+      enclosing.findLast((block) => isOwn(dispatcher, block) && block.covers(request))?.reenter() ?? null,
     problem: () => dispatcher.problem,
     get: (lock) =>
       Effect.map(
@@ -307,14 +315,16 @@ const warnOnce = (fork: Fork): (request: AcquireRequest) => AcquireRequest => {
   }
 }
 
+const isOwn = (dispatcher: Dispatcher, { grant }: Block): boolean => grant.session.dispatcher === dispatcher
+
 type Shutdown = Pick<Client["Service"], "stop" | "isClosed" | "isWorking" | "drain">
 
 const makeShutdown = (dispatcher: Dispatcher, sessions: SessionPool, clock: Clock.Clock): Shutdown => {
-  const isWorking = (locks: ReadonlyArray<HeldLock>) =>
-    locks.some((lock) => lock.grant.session.dispatcher === dispatcher && lock.isWorking)
-  const drain = Effect.flatMap(EnclosingWork, (locks) => {
+  const isWorking = (blocks: ReadonlyArray<Block>) =>
+    blocks.some((block) => isOwn(dispatcher, block) && block.isWorking)
+  const drain = Effect.flatMap(EnclosingWork, (blocks) => {
     sessions.close()
-    return isWorking(locks) ? Effect.void : Effect.provideService(sessions.drained, Clock.Clock, clock)
+    return isWorking(blocks) ? Effect.void : Effect.provideService(sessions.drained, Clock.Clock, clock)
   })
   return { stop: () => sessions.close(), isClosed: () => sessions.isClosed, isWorking, drain }
 }

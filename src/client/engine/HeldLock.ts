@@ -5,7 +5,7 @@
  * Every access checks the clock instead of relying on a timer, so a process that was paused sees the loss at once.
  */
 import { Effect, Predicate } from "effect"
-import type { Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
+import type { AcquireFields, Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
 import { diagnose, type Diagnosis, type LossFacts, lostMessage } from "../LossDiagnosis.ts"
 import type { Notice } from "../RevocationNotice.ts"
@@ -32,6 +32,7 @@ export type LockState = "held" | "jeopardy" | "lost"
 
 export interface Grant extends GrantId {
   readonly session: ClientSession
+  readonly params: Pick<AcquireFields, "mode" | "permits">
   /** The time on the lease clock at which `maxHold` or an earlier force-release ends the lock, or `Infinity`. */
   readonly holdLostAt: number
   readonly maxHoldMillis?: number | undefined

@@ -25,7 +25,7 @@ export const clientOptionNames: Known<ClientOptions> = {
   label: true
 }
 
-/** The known lock options. `atLeast` is included here, and rejected later by the calls that do not support it. */
+/** The known lock options. A call that does not support `atLeast` or `reentrant` rejects it later. */
 export const lockOptionNames: Known<WorkOptions> = {
   ttl: true,
   wait: true,
@@ -41,6 +41,7 @@ export const lockOptionNames: Known<WorkOptions> = {
   holding: true,
   progress: true,
   atLeast: true,
+  reentrant: true,
   signal: true
 }
 

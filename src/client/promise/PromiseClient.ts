@@ -2,10 +2,11 @@
  * The promise client. It uses the same engine as `LockClient`, with `AbortSignal`s for cancellation and loss.
  */
 import { Context, Deferred, Effect, Layer, ManagedRuntime, Stream } from "effect"
-import type { InvalidRequest } from "../../api/Problems.ts"
+import { InvalidRequest } from "../../api/Problems.ts"
 import { engineOf } from "../ClientOptions.ts"
 import * as Election from "../Election.ts"
 import { addAcquired, enclosingLocks, enclosingWork } from "../EnclosingLocks.ts"
+import { Block } from "../engine/Block.ts"
 import { closedError } from "../engine/CallErrors.ts"
 import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
@@ -117,7 +118,11 @@ class PromiseClient implements Types.Client {
     const work = (isWorkAlone ? given : last) as Types.Work<A>
     return ifValid(
       checkOptions(options, lockOptionNames) ?? checkWork(work),
-      () => this.#hold(name, options, true, true).then((held) => this.#runWork(held, options.signal, work))
+      () => {
+        const runWork = (block: Block) => this.#runWork(block, options.signal, work)
+        return this.#reenter(name, options)?.then(runWork) ??
+          this.#hold(name, options, true, true).then((held) => runWork(new Block(held)))
+      }
     )
   }
 
@@ -130,9 +135,10 @@ class PromiseClient implements Types.Client {
       checkNames(names) ?? checkOptions(options, lockOptionNames) ?? checkWork(work),
       () =>
         this.#holdAll(names, { ...options }).then((all) => {
-          const byName = new Map(all.map((held) => [held.name, held]))
-          const locks = names.map((name) => lockOf(byName.get(name)!))
-          return doWhileHeld(all, options?.signal, (signal) => work({ locks, signal }))
+          const blocks = all.map((held) => new Block(held))
+          const byName = new Map(blocks.map((block) => [block.held.name, lockOf(block.held, block)]))
+          const locks = names.map((name) => byName.get(name)!)
+          return doWhileHeld(blocks, options?.signal, (signal) => work({ locks, signal }))
         })
     )
   }
@@ -201,7 +207,17 @@ class PromiseClient implements Types.Client {
     return acquire(this.#engine, () => readRequest(name, options, defaults), options.signal)
   }
 
-  #holdAll(names: ReadonlyArray<string>, options: Types.LockOptions): Promise<ReadonlyArray<HeldLock>> {
+  /** Starts a block under the lock of an enclosing one. Returns null if the call is an ordinary acquire. */
+  #reenter(name: string, options: Types.WorkOptions): Promise<Block> | null {
+    if (!options.reentrant || options.signal?.aborted === true) return null
+    const defaults = { ttlMillis: this.#engine.ttlMillis, waits: true, heldLocks: enclosingLocks(), isForWork: true }
+    const request = readRequest(name, options, defaults)
+    const result = request instanceof InvalidRequest ? request : this.#engine.reenter(enclosingWork(), request)
+    if (result === null) return null
+    return result instanceof Block ? Promise.resolve(result) : Promise.reject(result)
+  }
+
+  #holdAll(names: ReadonlyArray<string>, options: Types.WorkOptions): Promise<ReadonlyArray<HeldLock>> {
     const all: Array<HeldLock> = []
     const heldLocks = addAcquired(enclosingLocks(), all)
     // If a lock that is already held is lost, stop waiting for the remaining locks.
@@ -228,14 +244,14 @@ class PromiseClient implements Types.Client {
     })
   }
 
-  #runWork<A>(held: HeldLock, signal: AbortSignal | undefined, work: Types.Work<A>): Promise<A> {
-    const lock = lockOf(held)
-    return doWhileHeld([held], signal, (signal) => work({ token: held.token, signal, lock, beat: lock.beat }))
+  #runWork<A>(block: Block, signal: AbortSignal | undefined, work: Types.Work<A>): Promise<A> {
+    const lock = lockOf(block.held, block)
+    return doWhileHeld([block], signal, (signal) => work({ token: block.held.token, signal, lock, beat: lock.beat }))
   }
 
   #lead<A>(name: string, options: Types.ModeOptions, work: Types.Work<A>): Promise<A> {
     return this.#hold(name, options, true).then((held) =>
-      this.#runWork(held, options.signal, work).catch((error: unknown) => {
+      this.#runWork(new Block(held), options.signal, work).catch((error: unknown) => {
         // The work may fail with the `LockLost` of another lock.
         if (error !== held.unexpectedLoss) throw error
         held.logWorkFailure()

@@ -5,22 +5,23 @@
  * callback has settled.
  */
 import { runWhileHolding } from "../EnclosingLocks.ts"
+import type { Block } from "../engine/Block.ts"
 import { checkOnRead, type HeldLock } from "../engine/HeldLock.ts"
 import { gettersFor } from "../LockHandleGetters.ts"
 import { lazyResultError } from "./LazyResults.ts"
 import type { Lock } from "./Types.ts"
 
-const release = (held: HeldLock): Promise<void> => new Promise((resolve) => held.release(resolve))
+const release = (lock: HeldLock | Block): Promise<void> => new Promise((resolve) => lock.release(resolve))
 
 export const releaseAll = (all: Iterable<HeldLock>): Promise<unknown> => Promise.all(Array.from(all, release))
 
-/** Releases a lock after its work has ended, or keeps the lock for the rest of its minimum hold. */
-const finish = (held: HeldLock): Promise<void> => new Promise((resolve) => held.finish(resolve))
+const finish = (block: Block): Promise<void> => new Promise((resolve) => block.finish(resolve))
 
 const withGetters = gettersFor("token", "state", "signal", "notice")
 
-export const lockOf = (held: HeldLock): Lock => {
-  const dispose = () => release(held)
+/** The handle of a block releases through that block. */
+export const lockOf = (held: HeldLock, block?: Block): Lock => {
+  const dispose = () => release(block ?? held)
   return withGetters(held, {
     name: held.name,
     beat: () => held.beat(),
@@ -53,16 +54,17 @@ const workSignalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | undefi
   return [checkOnRead(copy.signal, () => void source.aborted), () => source.removeEventListener("abort", abort)]
 }
 
-/** Runs the callback unless a lock is already lost, then releases the locks. Rejects with `LockLost` after a loss. */
+/** Runs the callback unless a lock is already lost, then ends the blocks. Rejects with `LockLost` after a loss. */
 export const doWhileHeld = <A>(
-  all: ReadonlyArray<HeldLock>,
+  blocks: ReadonlyArray<Block>,
   signal: AbortSignal | undefined,
   work: (signal: AbortSignal) => PromiseLike<A> | A
 ): Promise<A> => {
+  const all = blocks.map(({ held }) => held)
   let detach: (() => void) | undefined
   const finishAll = (): Promise<unknown> => {
     detach?.()
-    return Promise.all(all.map(finish))
+    return Promise.all(blocks.map(finish))
   }
   const lossOf = () => all.map((held) => held.unexpectedLoss).find((loss) => loss !== null)
   const begin = (): PromiseLike<A> | A => {
@@ -71,7 +73,7 @@ export const doWhileHeld = <A>(
     for (const held of all) held.beginWork()
     const [workSignal, detachSignal] = workSignalOf(all, signal)
     detach = detachSignal
-    return runWhileHolding(all, () => work(workSignal))
+    return runWhileHolding(blocks, () => work(workSignal))
   }
   return new Promise<A>((resolve) => resolve(begin())).then(
     (value) => {

@@ -18,6 +18,7 @@ import * as Load from "./LoadScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
 import * as Options from "./OptionScenarios.ts"
 import * as Ownership from "./OwnershipScenarios.ts"
+import * as Reentrancy from "./ReentrancyScenarios.ts"
 import { type Context, cycle, type Scenario, type Step } from "./Scenario.ts"
 import * as Stream from "./StreamScenarios.ts"
 import * as Transports from "./TransportScenarios.ts"
@@ -49,6 +50,7 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
     Features.watch,
     Features.check
   ],
+  [Reentrancy.sameGrant, Reentrancy.ordinaryAcquire, Reentrancy.rejectedOptions, Reentrancy.release, Reentrancy.loss],
   [Stream.pushedNotice, Stream.abandonedWaits, Stream.sessionLimit],
   [Transports.noUpgrade],
   [Stream.resumedWait, Stream.lateResume, Stream.reusedSession, Transports.movedWait],

@@ -40,6 +40,12 @@ export interface RunOptions {
   readonly owner?: string
   /** Campaigns again after each loss. The work of such a run ends as soon as the lock is lost. */
   readonly lead?: boolean
+  readonly reentrant?: boolean
+  /**
+   * The ID of a run whose work makes this call. That run gets no `finish` until this one is done, and may delay its own
+   * events until then. An inner run cannot be canceled.
+   */
+  readonly inside?: number
 }
 
 /** `id` identifies a client or a run. Each event carries the `id` of the command that caused it. */
@@ -64,6 +70,8 @@ export type Command =
   | { readonly op: "run"; readonly id: number; readonly client: number } & RunOptions
   /** Acquires and releases another lock inside the work of a run, without a wait limit, and reports `nested`. */
   | { readonly op: "nest"; readonly id: number; readonly name: string }
+  /** Releases the lock through the handle of a run, and reports `released`. The work continues. */
+  | { readonly op: "release"; readonly id: number }
   /** `check` reports `checked`; `beat` reports progress; `finish` ends the work; `cancel` ends the wait. */
   | { readonly op: "check" | "beat" | "finish" | "cancel"; readonly id: number }
 
@@ -91,6 +99,7 @@ export type Event =
   /** Optional, before `granted`: the session of the run, for clients whose lock owner is derived from it. */
   | { readonly event: "session"; readonly session: string }
   | { readonly event: "granted"; readonly token: number }
+  | { readonly event: "released" }
   | { readonly event: "checked"; readonly held: boolean }
   | { readonly event: "notice"; readonly by: string }
   /** `cause` is that of the diagnosis, if any, and `message` is that of the error. */
@@ -148,6 +157,7 @@ class Inbox {
 const eventTimeoutMillis = 60_000
 
 export interface Run {
+  readonly id: number
   readonly events: Inbox
   /** Whether the client considers the lock held. */
   readonly isHeld: Effect.Effect<boolean>
@@ -158,6 +168,8 @@ export interface Run {
   /** Ends the wait or the work, whichever is in progress, and returns the error of the run. */
   readonly abort: Effect.Effect<string | null>
   readonly beat: Effect.Effect<void>
+  /** Releases the lock from inside the work, and waits until that call returns. */
+  readonly release: Effect.Effect<void>
   /** Starts a nested acquire. `events` receives `nested` when that has ended. */
   readonly nest: (name: string) => Effect.Effect<void>
 }
@@ -269,12 +281,14 @@ const run = Effect.fnUntraced(function*(channel: Channel, client: number, option
   const outcome = Effect.map(events.next("done"), ({ error }) => error)
   const finish = Effect.andThen(channel.send({ op: "finish", id }), outcome)
   return {
+    id,
     events,
     isHeld: Effect.andThen(channel.send({ op: "check", id }), Effect.map(events.next("checked"), ({ held }) => held)),
     finish,
     cancel: Effect.andThen(channel.send({ op: "cancel", id }), outcome),
     abort: Effect.andThen(channel.send({ op: "cancel", id }), finish),
     beat: channel.send({ op: "beat", id }),
+    release: Effect.andThen(channel.send({ op: "release", id }), Effect.asVoid(events.next("released"))),
     nest: (name) => channel.send({ op: "nest", id, name })
   }
 })

@@ -15,6 +15,8 @@ interface Run {
   readonly finish: PromiseWithResolvers<void>
   lock?: Lock
   beat?: (() => void) | undefined
+  /** Calls a function in the asynchronous context of the work. */
+  inWork?: (call: () => Promise<void>) => Promise<void>
   nest?: (name: string) => Promise<void>
 }
 
@@ -51,8 +53,8 @@ const hold = async (command: CommandOf<"run">, run: Run): Promise<void> => {
     new Promise<void>((resolve) => {
       run.lock = lock
       run.beat = beat
-      // The binding runs the nested acquire in the work's asynchronous context.
-      run.nest = AsyncResource.bind((inner: string) => client.withLock(inner, { ttl: ttlMs }, () => {}))
+      run.inWork = AsyncResource.bind((call: () => Promise<void>) => call())
+      run.nest = (inner) => run.inWork!(() => client.withLock(inner, { ttl: ttlMs }, () => {}))
       emit(id, { event: "granted", token: lock.token })
       onAbort(lock.notice, () => emit(id, { event: "notice", by: lock.notice.reason.by }))
       onAbort(signal, () => {
@@ -70,7 +72,8 @@ const hold = async (command: CommandOf<"run">, run: Run): Promise<void> => {
     permits,
     take: command.take,
     atLeast: atLeastMs,
-    owner: command.owner
+    owner: command.owner,
+    reentrant: command.reentrant
   } as const
   if (lead) return client.elect(name, base).lead(work)
   if (also === undefined) return client.withLock(name, options, work)
@@ -127,7 +130,11 @@ const handle = async (command: Command): Promise<void> => {
     case "leases":
       return emit(id, { event: "leases", leases: [...runs.values()].flatMap(({ lock }) => lock ? leaseOf(lock) : []) })
     case "run":
-      return start(id, (started) => hold(command, started))
+      if (command.inside === undefined) return start(id, (started) => hold(command, started))
+      return runs.get(command.inside)!.inWork!(() => start(id, (started) => hold(command, started)))
+    case "release":
+      await run?.lock!.release()
+      return emit(id, { event: "released" })
     case "observe":
       return start(id, (started) => observe(command, started))
     case "watch":
