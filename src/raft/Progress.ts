@@ -3,7 +3,7 @@
  *
  * Until the leader knows where the logs agree, it probes with one message at a time. Then it replicates without
  * waiting for responses, within a limit on messages and bytes. A follower that needs compacted entries receives a
- * snapshot, and no entries until the snapshot is installed.
+ * snapshot, and no entries until the snapshot is installed. The size of a message follows the link's throughput.
  */
 import { type LogIndex, logIndex } from "./Entry.ts"
 import type { StoreId } from "./Membership.ts"
@@ -25,6 +25,8 @@ export interface Progress {
   /** In Replicate mode, the unacknowledged messages, oldest first. */
   readonly inflight: ReadonlyArray<Inflight>
   readonly inflightBytes: number
+  /** The recently acknowledged bytes: a sum that every quorum check halves. */
+  readonly deliveredBytes: number
   /**
    * In Snapshot mode, the snapshot being sent. `nextIndex` then points past the snapshot, so the follower accepts a
    * heartbeat only after it has installed the snapshot.
@@ -46,6 +48,7 @@ export const initial = (lastIndex: LogIndex, storeId: StoreId | null): Progress 
   probing: false,
   inflight: [],
   inflightBytes: 0,
+  deliveredBytes: 0,
   snapshot: null,
   round: 0,
   active: false,
@@ -60,12 +63,20 @@ export const probeFrom = (self: Progress, nextIndex: LogIndex): Progress => ({
   probing: false,
   inflight: [],
   inflightBytes: 0,
+  deliveredBytes: 0,
   snapshot: null
 })
 
 /** Resets the progress after a disconnect. Messages in flight may be lost, but acknowledged entries are kept. */
 export const disconnected = (self: Progress): Progress =>
   probeFrom(self, self.matchIndex > 0 ? logIndex(self.matchIndex + 1) : self.nextIndex)
+
+/**
+ * The size limit for the entries of the next message. Only a complete message restarts the follower's election timer
+ * and causes a response, so a message must take a small part of an election timeout: 1 MiB takes 8 s at 1 Mbit/s. The
+ * margin is wide, because the link may slow down while the message is queued.
+ */
+export const messageBytes = (self: Progress): number => 4096 + self.deliveredBytes / 64
 
 /** Records that a message with entries up to `index` was sent. */
 export const sent = (self: Progress, index: LogIndex, bytes: number): Progress =>
@@ -97,6 +108,7 @@ export const acknowledged = (self: Progress, index: LogIndex): Progress => {
   const matchIndex = logIndex(Math.max(self.matchIndex, index))
   if (self.snapshot !== null && matchIndex < self.snapshot.index) return { ...self, matchIndex }
   const inflight = self.inflight.filter((message) => message.index > matchIndex)
+  const inflightBytes = inflight.reduce((bytes, message) => bytes + message.bytes, 0)
   return {
     ...self,
     mode: "Replicate",
@@ -105,7 +117,8 @@ export const acknowledged = (self: Progress, index: LogIndex): Progress => {
     nextIndex: logIndex(self.mode === "Probe" ? matchIndex + 1 : Math.max(self.nextIndex, matchIndex + 1)),
     probing: false,
     inflight,
-    inflightBytes: inflight.reduce((bytes, message) => bytes + message.bytes, 0),
+    inflightBytes,
+    deliveredBytes: self.deliveredBytes + self.inflightBytes - inflightBytes,
     snapshot: null
   }
 }
@@ -135,5 +148,6 @@ export const campaigning = (self: Progress): Progress => ({ ...self, campaignChe
 export const checked = (self: Progress): Progress => ({
   ...self,
   active: false,
+  deliveredBytes: Math.floor(self.deliveredBytes / 2),
   campaignChecks: Math.max(0, self.campaignChecks - 1)
 })

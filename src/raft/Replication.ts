@@ -37,7 +37,8 @@ export const replicateTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
       follower = waiting
     }
     while (hasCapacity(state, follower)) {
-      const entries = RaftLog.sliceBytes(state.log, follower.nextIndex, state.settings.entriesBytesMax)
+      const bytesMax = Math.min(Progress.messageBytes(follower), state.settings.entriesBytesMax)
+      const entries = RaftLog.sliceBytes(state.log, follower.nextIndex, bytesMax)
       actions.push(send(state, to, appendEntries(state, follower, entries)))
       follower = Progress.sent(follower, entries.at(-1)!.index, bytesOf(entries))
     }

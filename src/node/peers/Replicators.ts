@@ -2,7 +2,8 @@
  * Sends a leader's AppendEntries to its followers. The Raft core decides what to send; this module decides when.
  *
  * If a connection has room, messages are written immediately from the main loop. Identical messages are encoded once.
- * If a connection is congested, the follower's own fiber waits for it to drain and then sends the backlog in one write.
+ * If a connection is congested, the follower's own fiber sends the backlog as the connection drains, one frame at a
+ * time. Votes and responses therefore never wait behind the backlog, which is discarded when the leader steps down.
  */
 import { Effect, Queue, Scope } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -67,10 +68,29 @@ const replicate = (
     else if (replicator !== undefined) addToGroup(groups, to, batch)
   }
   for (const group of groups) {
-    for (const congested of links.write(group.to, group.messages.map(wrap))) enqueue(congested, group.messages)
+    let { messages: unsent, to: ready } = group
+    while (unsent.length > 0 && ready.length > 0) {
+      const frame = firstFrame(unsent)
+      const congested = links.write(ready, frame.map(wrap))
+      for (const to of congested) enqueue(to, unsent)
+      if (congested.length > 0) ready = ready.filter((to) => !congested.includes(to))
+      unsent = unsent.slice(frame.length)
+    }
   }
   return isQueued
 }
+
+/**
+ * Returns the first messages, of which at most one has entries. A follower decodes only complete frames, so a frame
+ * with several such messages would defeat the limit on their size.
+ */
+const firstFrame = (messages: ReadonlyArray<RaftMessage>): ReadonlyArray<RaftMessage> => {
+  const first = messages.findIndex(hasEntries)
+  const second = messages.findIndex((message, at) => at > first && hasEntries(message))
+  return second === -1 ? messages : messages.slice(0, second)
+}
+
+const hasEntries = (message: RaftMessage): boolean => message._tag === "AppendEntries" && message.entries.length > 0
 
 const wrap = (message: RaftMessage): PeerMessage => ({ _tag: "Raft", message })
 
@@ -116,17 +136,13 @@ const forkReplicator = Effect.fnUntraced(function*(
   to: NodeId
 ): Effect.fn.Return<Replicator, never, Scope.Scope> {
   const wakeups = yield* Queue.sliding<void>(1)
-  let backlog: Array<RaftMessage> = []
+  const backlog: Array<RaftMessage> = []
   let isBusy = false
-  const sendBacklog = Effect.suspend(() => {
-    const messages = backlog
-    backlog = []
-    return messages.length > 0 ? links.send(to, messages.map(wrap)) : Effect.void
+  const sendBacklog = Effect.gen(function*() {
+    while (backlog.length > 0) yield* links.send(to, backlog.splice(0, firstFrame(backlog).length).map(wrap))
+    isBusy = false
   })
-  const markIdle = Effect.sync(() => void (isBusy = backlog.length > 0))
-  yield* fibers.forkScoped(
-    Queue.take(wakeups).pipe(Effect.andThen(sendBacklog), Effect.andThen(markIdle), Effect.forever)
-  )
+  yield* fibers.forkScoped(Queue.take(wakeups).pipe(Effect.andThen(sendBacklog), Effect.forever))
   return {
     isBusy: () => isBusy,
     enqueue: (messages) => {

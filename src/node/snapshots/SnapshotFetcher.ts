@@ -5,8 +5,7 @@
  *
  * A diverged node fetches its repair in the same way, from any node of the majority.
  */
-import { Effect, Option, Queue, Schedule, Stream } from "effect"
-import { crc32 } from "node:zlib"
+import { Effect, Queue, Schedule, Stream } from "effect"
 import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { RaftMessage } from "../../raft/RaftMessage.ts"
@@ -22,14 +21,13 @@ import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
 import type { Environment } from "../Environment.ts"
 import type { LockStore, SnapshotLoader } from "../LockStore.ts"
 import type { Outbox } from "../peers/Outbox.ts"
+import { type Chunk, download, makeChunkQueue } from "./SnapshotDownload.ts"
 
 /** An offered snapshot is complete and ready to install. */
 export interface SnapshotFetched {
   readonly _tag: "SnapshotFetched"
   readonly fetched: Fetched
 }
-
-type Chunk = PeerMessageOf<"SnapshotChunk">
 
 interface Transfer {
   readonly from: NodeId
@@ -48,7 +46,7 @@ interface Fetched {
 }
 
 interface Dependencies {
-  readonly env: Pick<Environment, "fibers">
+  readonly env: Pick<Environment, "fibers" | "now">
   readonly inbox: Queue.Enqueue<SnapshotFetched>
   readonly lockStore: Pick<LockStore["Service"], "restoring">
   readonly outbox: Pick<Outbox, "links">
@@ -157,7 +155,7 @@ export class SnapshotFetcher {
   }
 
   #start(offered: Omit<Transfer, "chunks">): Effect.Effect<void> {
-    return Effect.flatMap(Queue.dropping<Chunk>(chunksInFlight), (chunks) => {
+    return Effect.flatMap(makeChunkQueue, (chunks) => {
       this.#transfer = { ...offered, chunks }
       return this.#deps.env.fibers.run(fiberName, this.#fetch(this.#transfer))
     })
@@ -168,15 +166,15 @@ export class SnapshotFetcher {
   }
 
   #fetch(transfer: Transfer): Effect.Effect<void> {
-    const { inbox, lockStore, snapshotStore } = this.#deps
-    const { from, stored } = transfer
+    const { env: { now }, inbox, lockStore, outbox, snapshotStore } = this.#deps
+    const { chunks, from, stored } = transfer
     return Effect.gen({ self: this }, function*() {
       yield* Effect.annotateLogs(Effect.logInfo(`fetching a snapshot from ${from}`), {
         index: stored.snapshot.index,
         bytes: stored.bytes
       })
       const file = yield* snapshotStore.receive(stored)
-      yield* this.#download(transfer, file)
+      yield* download(stored, file, { chunks, now, send: (requests) => outbox.links.send(from, requests) })
       const loaded = lockStore.restoring()
       yield* load(file, loaded)
       yield* Queue.offer(inbox, { _tag: "SnapshotFetched", fetched: { transfer, file, loaded } })
@@ -186,41 +184,17 @@ export class SnapshotFetcher {
     )
   }
 
-  /** Downloads the snapshot, keeping a few chunk requests in flight while received chunks are written. */
-  #download(
-    { chunks, from, stored: { bytes, checksum } }: Transfer,
-    file: IncomingSnapshot
-  ): Effect.Effect<void, SnapshotStoreError> {
-    const { links } = this.#deps.outbox
-    return Effect.gen(function*() {
-      let requested = file.offset()
-      while (file.offset() < bytes) {
-        for (; requested < Math.min(bytes, file.offset() + chunksInFlight * chunkBytes); requested += chunkBytes) {
-          yield* links.send(from, [{ _tag: "SnapshotWanted", checksum, offset: requested, length: chunkBytes }])
-        }
-        const chunk = yield* Effect.timeoutOption(Queue.take(chunks), retryMillis)
-        // A chunk was lost. Request everything after the end of the file again.
-        if (Option.isNone(chunk)) requested = file.offset()
-        else if (isValidAt(chunk.value, file.offset())) yield* file.append(chunk.value.offset, chunk.value.bytes)
-      }
-    })
-  }
-
   /** Aborts the transfer. Notifies the leader after a delay, so that a persistent failure cannot cause a busy loop. */
   #abort(transfer: Transfer, reason: string): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { from, stored: { checksum } } = transfer
       yield* Effect.annotateLogs(Effect.logError(`snapshot transfer from ${from} failed`), { reason })
-      yield* Effect.sleep(retryMillis)
+      yield* Effect.sleep(abortDelayMillis)
       this.#drop(transfer)
       yield* this.#deps.outbox.links.send(from, [{ _tag: "SnapshotEnded", checksum }])
     })
   }
 }
-
-/** A duplicate, out-of-order or corrupt chunk is dropped. The timeout for the next chunk detects the gap. */
-const isValidAt = ({ bytes, crc, offset }: Chunk, expectedOffset: number): boolean =>
-  offset === expectedOffset && bytes.length > 0 && crc32(bytes) === crc
 
 /** Loads a snapshot file. Yields after each block, so that the node's main loop keeps running. */
 const load = (file: IncomingSnapshot, into: SnapshotLoader): Effect.Effect<void, SnapshotStoreError> =>
@@ -231,7 +205,4 @@ const load = (file: IncomingSnapshot, into: SnapshotLoader): Effect.Effect<void,
     }).pipe(Effect.andThen(Effect.yieldNow)))
 
 const fiberName = "fetch"
-const chunksInFlight = 4
-const retryMillis = 1_000
-/** The chunk size: large enough to keep the disk and the network busy, and small enough not to delay heartbeats. */
-const chunkBytes = 256 * 1024
+const abortDelayMillis = 1_000

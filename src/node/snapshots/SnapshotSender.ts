@@ -11,7 +11,8 @@ import type { LogIndex } from "../../raft/Entry.ts"
 import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
-import { memberOf, type RaftState } from "../../raft/RaftState.ts"
+import { isLeading, memberOf, type RaftState } from "../../raft/RaftState.ts"
+import { heartbeatTo } from "../../raft/Replication.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../../storage/SnapshotStore.ts"
 import type { PeerMessage, PeerMessageOf } from "../../transport/PeerMessage.ts"
@@ -154,11 +155,14 @@ export class SnapshotSender {
     stored: StoredSnapshot,
     { length, offset }: ChunkRequest
   ): Effect.Effect<void, SnapshotStoreError> {
-    const { outbox, snapshotStore } = this.#deps
+    const { outbox, snapshotStore, state } = this.#deps
     return Effect.flatMap(
       snapshotStore.read(stored, offset, Math.min(length, chunkBytesMax)),
       (bytes) =>
-        outbox.links.send(to, [{ _tag: "SnapshotChunk", checksum: stored.checksum, offset, crc: crc32(bytes), bytes }])
+        outbox.links.send(to, [
+          { _tag: "SnapshotChunk", checksum: stored.checksum, offset, crc: crc32(bytes), bytes },
+          ...heartbeatFor(state(), to)
+        ])
     )
   }
 
@@ -174,6 +178,13 @@ export class SnapshotSender {
     const { env, inbox } = this.#deps
     return env.fibers.run(`failure at ${peer}`, Queue.offer(inbox, Event.SnapshotFailed({ peer, index })))
   }
+}
+
+/** A leader adds a heartbeat to each chunk, because its periodic heartbeats may wait behind a series of chunks. */
+const heartbeatFor = (state: RaftState, to: NodeId): ReadonlyArray<PeerMessage> => {
+  if (!isLeading(state) || state.role.progress.get(to)?.mode !== "Snapshot") return []
+  const [, actions] = heartbeatTo(state, [to])
+  return actions.flatMap((action) => action._tag === "Send" ? { _tag: "Raft", message: action.message } : [])
 }
 
 const fiberName = (to: NodeId): string => `offer to ${to}`

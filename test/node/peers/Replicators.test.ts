@@ -2,7 +2,7 @@
  * Tests the backlog of a follower with a congested connection. Under heavy reads, every turn adds a heartbeat to it.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Deferred, Effect } from "effect"
+import { Deferred, Effect, Semaphore } from "effect"
 import { makeFibers } from "../../../src/node/Environment.ts"
 import * as Replicators from "../../../src/node/peers/Replicators.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
@@ -40,6 +40,34 @@ const congested = Effect.gen(function*() {
 })
 
 const heartbeat = (prev: number, round: number) => appendEntries({ term: 1, prev: [prev, 1], round })
+
+const entryAfter = (prev: number) => appendEntries({ term: 1, prev: [prev, 1], entries: entriesOf([1], {}, prev + 1) })
+
+describe("The frames to a follower", () => {
+  it.effect("each frame has one message with entries, and waits until the connection has room for it", () =>
+    Effect.gen(function*() {
+      const frames: Array<ReadonlyArray<unknown>> = []
+      const record = (messages: ReadonlyArray<PeerMessage>) =>
+        frames.push(messages.map((one) => one._tag === "Raft" && one.message))
+      const capacity = yield* Semaphore.make(0)
+      const replicators = yield* Replicators.make(yield* makeFibers(Effect.die), {
+        write: (to, messages) => {
+          if (frames.length === 2) return to
+          record(messages)
+          return []
+        },
+        send: (_, messages) => Effect.map(capacity.take(1), () => void record(messages))
+      })
+      yield* replicators.update(leader())
+      const expected = [[entryAfter(1), heartbeat(2, 1)], [entryAfter(2)], [entryAfter(3)], [entryAfter(4)]]
+      replicators.replicate(new Map([[follower, expected.flat()]]))
+      for (const count of [2, 3, 4]) {
+        yield* Effect.replicateEffect(Effect.yieldNow, 20)
+        assert.deepStrictEqual(frames, expected.slice(0, count))
+        yield* capacity.release(1)
+      }
+    }).pipe(Effect.scoped))
+})
 
 describe("A congested follower's backlog", () => {
   it.effect("a congested follower's backlog keeps all entries but only the last of many heartbeats", () =>

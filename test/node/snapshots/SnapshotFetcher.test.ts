@@ -115,7 +115,7 @@ describe("A follower that has fetched a snapshot", () => {
       }).pipe(Effect.scoped)
   )
 
-  it.effect("a follower requests four chunks at a time, and installs a larger snapshot whole", () =>
+  it.effect("a follower requests eight chunks at a time, and installs a larger snapshot whole", () =>
     Effect.gen(function*() {
       const table = makeLockTable()
       const locks = Array.from({ length: 21 }, (_, at) => `${at}`)
@@ -126,7 +126,7 @@ describe("A follower that has fetched a snapshot", () => {
       const { fetch, install, replica, requested, take } = yield* makeFollower
       yield* take([offerOf(large.stored)])
       yield* TestClock.adjust(0)
-      assert.lengthOf(requested, 4)
+      assert.lengthOf(requested, 8)
       yield* fetch(large)
       yield* take(yield* Queue.takeAll(replica.inbox))
       yield* install(large.stored)
@@ -180,7 +180,7 @@ describe("A follower that fetches a snapshot", () => {
   ] as const
 
   it.effect.each(lost)(
-    "a follower requests a snapshot chunk again after one second if the chunk %s",
+    "a follower probes for a snapshot chunk after one second if the chunk %s",
     ([, arrived]) =>
       Effect.gen(function*() {
         const { requested, only, take } = yield* makeFetching

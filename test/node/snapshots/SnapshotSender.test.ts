@@ -8,7 +8,7 @@ import { LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import * as Progress from "../../../src/raft/Progress.ts"
 import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
-import { leader, node, snapshotOf } from "../../raft/support/build.ts"
+import { appendEntries, leader, node, snapshotOf } from "../../raft/support/build.ts"
 import { inboxCapacity, makeReplica } from "../support/replica.ts"
 
 const follower = NodeId.make("n2")
@@ -16,8 +16,8 @@ const snapshot = snapshotOf(10, 1)
 const checksum = "c".repeat(64)
 
 /** A leader whose latest snapshot is `latest`. */
-const makeLeader = Effect.fnUntraced(function*(latest: typeof snapshot) {
-  const { replica: { inbox, snapshotSender: sender }, sent, takePosted } = yield* makeReplica(leader(), {
+const makeLeader = Effect.fnUntraced(function*(latest: typeof snapshot, state = leader()) {
+  const { replica: { inbox, snapshotSender: sender }, sent, takePosted } = yield* makeReplica(state, {
     snapshotStore: {
       latest: () => ({ snapshot: latest, bytes: 1000, checksum }),
       read: (_, offset, length) => Effect.succeed(new Uint8Array(length).fill(offset))
@@ -66,6 +66,15 @@ describe("A leader that offers a snapshot", () => {
       }
       yield* TestClock.adjust("1 second")
       assert.deepStrictEqual(sent.map(({ _tag }) => _tag), Array.from({ length: 6 }, () => "SnapshotChunk" as const))
+    }).pipe(Effect.scoped))
+
+  it.effect("a leader adds a heartbeat to each chunk for a follower that needs the snapshot", () =>
+    Effect.gen(function*() {
+      const { offer, sender, sent } = yield* makeLeader(snapshot, withSnapshotFor(follower))
+      yield* offer
+      yield* sender.receiveChunkRequest(follower, { _tag: "SnapshotWanted", checksum, offset: 0, length: 1 })
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(sent.slice(1), [{ _tag: "Raft", message: appendEntries({ term: 2, prev: [10, 1] }) }])
     }).pipe(Effect.scoped))
 
   it.effect("a leader sends at most 1 MiB per chunk, and serves only the latest 16 requests of a burst", () =>
