@@ -30,8 +30,9 @@ const clients = [
 /** Slow tests, most of which need the real clock. */
 const withRealTime = ["test/**/*.slow.test.ts"]
 
-/** Tests that measure V8's heap, which must not contain the objects of other tests. */
+/** Tests that measure V8's heap or count its steps, and therefore need their own process. */
 const withOwnHeap = [
+  "test/lock/Complexity.test.ts",
   "test/lock/RecordList.test.ts",
   "test/cli/daemon/LockStateMemoryLimit.test.ts",
   "test/client/RescheduledJobs.test.ts"

@@ -7,11 +7,14 @@
  * - A holder is stuck if it keeps its lock while it waits for another lock, and that wait is stuck.
  * - A waiter is stuck if stuck holders leave too few permits for this waiter, or for a waiter ahead of it.
  *
- * The search starts by assuming that all waiters are stuck. It then repeatedly removes the waiters that could proceed.
- * The remaining waiters are deadlocked (Coffman, Elphick and Shoshani, 1971). A holder is never stuck if it has not
- * declared a wait, or if it is being force-released.
+ * The search starts by assuming that all waiters are stuck. It then removes the waiters that could proceed, which may
+ * free further holders. The remaining waiters are deadlocked (Coffman, Elphick and Shoshani, 1971). A holder is never
+ * stuck if it has not declared a wait, or if it is being force-released.
+ *
+ * Each holder, waiter and declared wait is visited once, so the cost is linear in the size of the reachable locks.
  */
 import type { Claim } from "./Claim.ts"
+import type { Lock } from "./Lock.ts"
 import type { CycleStep } from "./LockReply.ts"
 
 /** Given a lock holder, returns the acquires in which the same caller is waiting for other locks. */
@@ -19,75 +22,106 @@ type WaitsOf = (holder: Claim) => ReadonlyArray<Claim>
 
 /** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
 export const findDeadlock = (waiter: Claim, waitsOf: WaitsOf): ReadonlyArray<CycleStep> | undefined => {
-  const stuck = reachable(waiter, waitsOf)
-  if (stuck === undefined) return undefined
-  for (let before = -1; before !== stuck.size;) {
-    before = stuck.size
-    for (const claim of stuck) if (findBlocker(claim, waitsOf, stuck) === undefined) stuck.delete(claim)
-  }
-  return stuck.has(waiter) ? traceCycle(waiter, waitsOf, stuck) : undefined
-}
-
-const reachable = (waiter: Claim, waitsOf: WaitsOf): Set<Claim> | undefined => {
-  const found = new Set([waiter])
-  for (const { lock } of found) {
-    for (const holder of unrevokedGrants(lock.first, lock.firstWaiting)) {
-      for (const next of waitsOf(holder)) found.add(next)
-    }
-    if (found.size > scanMax) return undefined
-  }
-  return found
+  const graph = reachableFrom(waiter, waitsOf)
+  if (graph === undefined) return undefined
+  removeUnblockedWaiters(graph)
+  return graph.stuck.has(waiter) ? traceCycle(waiter, graph) : undefined
 }
 
 /** The maximum number of waiters that one deadlock check examines. If more are reachable, no deadlock is reported. */
 const scanMax = 1_000
 
+interface Graph {
+  /** The waiters that count as stuck, each with the holders that have declared that wait. */
+  readonly stuck: Map<Claim, Array<Holder>>
+  readonly queues: Map<Lock, Queue>
+}
+
+/** A holder that waits for other locks. */
+interface Holder {
+  readonly claim: Claim
+  readonly waits: ReadonlyArray<Claim>
+  /** How many of the waits count as stuck. The holder is stuck while any does. */
+  stuckWaits: number
+}
+
+interface Queue {
+  readonly lock: Lock
+  readonly holders: Array<Holder>
+  /** The permits that stuck holders keep. */
+  kept: number
+  /** How many of the lock's waiters count as stuck. */
+  stuckWaiters: number
+  /** The first waiter that may not fit beside the stuck holders. Every waiter ahead of it can proceed. */
+  blocked: Claim | undefined
+}
+
+const reachableFrom = (start: Claim, waitsOf: WaitsOf): Graph | undefined => {
+  const { queues, stuck }: Graph = { stuck: new Map([[start, []]]), queues: new Map() }
+  for (const { lock } of stuck.keys()) {
+    const known = queues.get(lock)
+    if (known !== undefined) {
+      known.stuckWaiters++
+      continue
+    }
+    const queue: Queue = { lock, holders: [], kept: 0, stuckWaiters: 1, blocked: lock.firstWaiting }
+    queues.set(lock, queue)
+    for (const claim of unrevokedGrants(lock)) {
+      const waits = waitsOf(claim)
+      if (waits.length === 0) continue
+      const holder = { claim, waits, stuckWaits: waits.length }
+      queue.holders.push(holder)
+      queue.kept += claim.take
+      for (const wait of waits) if (stuck.get(wait)?.push(holder) === undefined) stuck.set(wait, [holder])
+      if (stuck.size > scanMax) return undefined
+    }
+  }
+  return { queues, stuck }
+}
+
 /** Yields the grants that last until their holders release them, skipping those that are being force-released. */
-function* unrevokedGrants(first: Claim | undefined, end: Claim | undefined): Generator<Claim> {
-  for (let claim = first; claim !== end && claim !== undefined; claim = claim.next) {
+function* unrevokedGrants({ first, firstWaiting }: Lock): Generator<Claim> {
+  for (let claim = first; claim !== firstWaiting && claim !== undefined; claim = claim.next) {
     if (claim.phase === "held" && claim.notice === undefined && claim.session.revocation === undefined) yield claim
   }
 }
 
-interface Blocker {
-  /** The waiter that cannot get the lock: either the waiter being checked, or a waiter ahead of it in the queue. */
-  readonly blocked: Claim
-  readonly holder: Claim
-}
-
-/**
- * Finds the holder that permanently blocks a waiter. Assumes that the waiters in `stuck` never get their locks, and
- * that all other waiters eventually do.
- */
-const findBlocker = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): Blocker | undefined => {
-  const { lock } = waiter
-  const holders = [...unrevokedGrants(lock.first, lock.firstWaiting)].filter((holder) =>
-    isStuck(holder, waitsOf, stuck)
-  )
-  const [holder] = holders
-  if (holder === undefined) return undefined
-  const kept = holders.reduce((sum, { take }) => sum + take, 0)
-  const fits = ({ mode, take }: Claim) => mode === holder.mode && (mode === "shared" || kept + take <= lock.permits)
-  for (let blocked = lock.firstWaiting; blocked !== undefined; blocked = blocked.next) {
-    if (!fits(blocked)) return { blocked, holder }
-    if (blocked === waiter) return undefined
+/** Advances each queue past the waiters that can proceed. A queue is visited again whenever it regains permits. */
+const removeUnblockedWaiters = ({ queues, stuck }: Graph): void => {
+  const pending = [...queues.values()]
+  for (let queue = pending.pop(); queue !== undefined; queue = pending.pop()) {
+    while (queue.stuckWaiters > 0 && queue.blocked !== undefined && fits(queue.blocked, queue)) {
+      const waiter = queue.blocked
+      queue.blocked = waiter.next
+      const holders = stuck.get(waiter)
+      if (holders === undefined) continue
+      stuck.delete(waiter)
+      queue.stuckWaiters--
+      for (const holder of holders) {
+        if (--holder.stuckWaits > 0) continue
+        const freed = queues.get(holder.claim.lock)!
+        freed.kept -= holder.claim.take
+        pending.push(freed)
+      }
+    }
   }
-  return undefined
 }
 
-const isStuck = (holder: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): boolean =>
-  waitsOf(holder).some((claim) => stuck.has(claim))
+/** Whether a waiter can be granted the lock while the stuck holders keep it. */
+const fits = ({ mode, take }: Claim, { kept, lock }: Queue): boolean =>
+  kept === 0 || (mode === lock.mode && (mode === "shared" || kept + take <= lock.permits))
 
-const traceCycle = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): ReadonlyArray<CycleStep> => {
+const traceCycle = (waiter: Claim, { queues, stuck }: Graph): ReadonlyArray<CycleStep> => {
   const steps: Array<CycleStep> = []
   const stepIndexes = new Map<Claim, number>()
   for (let at = waiter;;) {
     const cycleStart = stepIndexes.get(at)
     if (cycleStart !== undefined) return steps.slice(cycleStart)
     stepIndexes.set(at, steps.length)
-    const { blocked, holder } = findBlocker(at, waitsOf, stuck)!
-    if (blocked !== at) steps.push({ name: at.lock.name, label: blocked.session.label, token: null })
-    steps.push({ name: at.lock.name, label: holder.session.label, token: holder.token! })
-    at = waitsOf(holder).find((claim) => stuck.has(claim))!
+    const { blocked, holders, lock: { name } } = queues.get(at.lock)!
+    const { claim, waits } = holders.find(({ stuckWaits }) => stuckWaits > 0)!
+    if (blocked !== at) steps.push({ name, label: blocked!.session.label, token: null })
+    steps.push({ name, label: claim.session.label, token: claim.token! })
+    at = waits.find((wait) => stuck.has(wait))!
   }
 }

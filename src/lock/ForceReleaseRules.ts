@@ -30,8 +30,9 @@ export const free = (state: LockState, command: Free): void => {
   }
   const options = adjustForHolder(holder, command)
   if (command.dryRun !== true && !mayForceRelease(holder, options)) return state.reply(request, { _tag: "EndsOthers" })
-  const outcome = command.dryRun === true ? preview(state, holder, options) : forceRelease(state, holder, options)
-  state.reply(request, { _tag: "Freed", ...outcome })
+  const alsoEnds = endsAlone(holder, options) ? [] : otherLocksOf(holder.session, command.lock)
+  const endsInMs = command.dryRun === true ? preview(state, holder, options) : forceRelease(state, holder, options)
+  state.reply(request, { _tag: "Freed", endsInMs, alsoEnds })
 }
 
 /**
@@ -41,18 +42,16 @@ export const free = (state: LockState, command: Free): void => {
 const adjustForHolder = (holder: Claim, options: ForceRelease): ForceRelease =>
   holder.session.hasClientLeft ? { ...options, withinMs: 0, repeatsNotice: false } : options
 
-/** Performs a dry run of a force-release: returns when the grant would end, and which other locks would end with it. */
-const preview = (state: LockState, holder: Claim, options: ForceRelease) => {
+/** Performs a dry run of a force-release: returns the time until the grant would end. */
+const preview = (state: LockState, holder: Claim, options: ForceRelease): number => {
   const { withinMs } = options
-  const { deadline, lock, session } = holder
-  const isAlone = endsAlone(holder, options)
-  const alsoEnds = isAlone ? [] : otherLocksOf(session, lock.name)
-  if (withinMs === 0) return { endsInMs: 0, alsoEnds }
+  const { deadline, session } = holder
+  if (withinMs === 0) return 0
   const until = state.time + withinMs
-  if (isAlone) return { endsInMs: Math.min(deadline, Math.max(until, leaseEndOf(session))) - state.time, alsoEnds }
-  if (session.isEndless) return { endsInMs: withinMs, alsoEnds }
+  if (endsAlone(holder, options)) return Math.min(deadline, Math.max(until, leaseEndOf(session))) - state.time
+  if (session.isEndless) return withinMs
   const last = Math.min(until, session.revocation?.until ?? Infinity) + session.ttlMs
-  return { endsInMs: Math.max(session.deadline, last) - state.time, alsoEnds }
+  return Math.max(session.deadline, last) - state.time
 }
 
 const endsAlone = (holder: Claim, options: ForceRelease): boolean =>
@@ -63,16 +62,21 @@ const endsWithoutNotice = ({ repeatsNotice, withinMs }: ForceRelease): boolean =
   withinMs === 0 && repeatsNotice !== true
 
 /** Whether the caller has permission to force-release every other lock that would end together with this grant. */
-export const mayForceRelease = (holder: Claim, options: ForceRelease): boolean => {
-  const { mayEnd, wholeSession, withinMs } = options
+export const mayForceRelease = (holder: Claim, options: ForceRelease): boolean =>
+  !needsPermission(holder, options) || mayEndSession(holder.session, holder.lock, options)
+
+const needsPermission = (holder: Claim, options: ForceRelease): boolean => {
   // The leader has already checked an immediate force-release: see `prepareForLog`.
-  const isDecided = withinMs === 0 && wholeSession !== true
-  if (mayEnd === undefined || isDecided || endsAlone(holder, options)) return true
-  return grantsIn(holder.session, Infinity).every(({ lock }) =>
-    lock === holder.lock ||
+  const isDecided = options.withinMs === 0 && options.wholeSession !== true
+  return !isDecided && !endsAlone(holder, options)
+}
+
+const mayEndSession = (session: Session, target: Lock, { mayEnd }: Pick<ForceRelease, "mayEnd">): boolean =>
+  mayEnd === undefined ||
+  grantsIn(session, Infinity).every(({ lock }) =>
+    lock === target ||
     mayEnd.some((one) => one.endsWith("*") ? lock.name.startsWith(one.slice(0, -1)) : lock.name === one)
   )
-}
 
 const supportsNotices = ({ session, token }: Claim, { notifiableTokens }: ForceRelease): boolean =>
   notifiableTokens?.includes(token!) ?? session.supportsNotices
@@ -98,18 +102,17 @@ export const forceReleaseBlockers = (
 ): boolean => {
   const { takeBackMs: withinMs } = params
   if (withinMs === undefined || (waitMs === 0 && withinMs > 0)) return true
-  const options = {
-    withinMs,
-    by: claim.session.account ?? claim.session.label,
-    notifiableTokens,
-    mayEnd,
-    repeatsNotice
+  const by = claim.session.account ?? claim.session.label
+  // A lock can have many holders, so each gets only its own token, and each session is checked only once.
+  const notifiable = notifiableTokens && new Set(notifiableTokens)
+  const optionsFor = (holder: Claim) => {
+    const ownToken = notifiable && (notifiable.has(holder.token!) ? [holder.token!] : [])
+    return adjustForHolder(holder, { withinMs, by, notifiableTokens: ownToken, repeatsNotice })
   }
   const blocking = blockersOf(claim)
-  if (!blocking.every((holder) => mayForceRelease(holder, adjustForHolder(holder, options)))) return false
-  for (const holder of blocking) {
-    if (holder.phase === "held") forceRelease(state, holder, adjustForHolder(holder, options))
-  }
+  const ending = blocking.filter((holder) => needsPermission(holder, optionsFor(holder))).map(({ session }) => session)
+  if (![...new Set(ending)].every((session) => mayEndSession(session, claim.lock, { mayEnd }))) return false
+  for (const holder of blocking) if (holder.phase === "held") forceRelease(state, holder, optionsFor(holder))
   state.wake()
   return true
 }
@@ -138,7 +141,8 @@ interface ForceRelease extends Notice {
   readonly mayEnd?: ReadonlyArray<string> | undefined
 }
 
-const forceRelease = (state: LockState, holder: Claim, options: ForceRelease) => {
+/** Returns the time until the grant ends. */
+const forceRelease = (state: LockState, holder: Claim, options: ForceRelease): number => {
   const { wholeSession = false, withinMs } = options
   if (withinMs === 0 && !wholeSession) return revokeImmediately(state, holder, options)
   return !wholeSession && supportsNotices(holder, options)
@@ -146,13 +150,11 @@ const forceRelease = (state: LockState, holder: Claim, options: ForceRelease) =>
     : revokeSession(state, holder, options)
 }
 
-const revokeImmediately = (state: LockState, holder: Claim, options: ForceRelease) => {
-  const { lock, session } = holder
-  const alsoEnds = endsAlone(holder, options) ? [] : otherLocksOf(session, lock.name)
+const revokeImmediately = (state: LockState, holder: Claim, options: ForceRelease): number => {
   state.changing(holder).notice = noticeFor(options)
   state.expire(holder, "freed")
-  if (options.repeatsNotice === true) state.sessionsToNotify.add(session.hash)
-  return { endsInMs: 0, alsoEnds }
+  if (options.repeatsNotice === true) state.sessionsToNotify.add(holder.session.hash)
+  return 0
 }
 
 const noticeFor = (options: ForceRelease): Notice =>
@@ -162,7 +164,7 @@ const noticeFor = (options: ForceRelease): Notice =>
  * Sends a revocation notice for one grant and schedules its end. A later notice can shorten the remaining time, but
  * never extend it.
  */
-const revokeGrant = (state: LockState, holder: Claim, options: ForceRelease) => {
+const revokeGrant = (state: LockState, holder: Claim, options: ForceRelease): number => {
   const ends = Math.max(state.time + options.withinMs, leaseEndOf(holder.session))
   if (ends < holder.deadline) {
     state.changing(holder).notice = noticeFor(options)
@@ -171,16 +173,15 @@ const revokeGrant = (state: LockState, holder: Claim, options: ForceRelease) => 
     state.recorder.noticed(holder, noticeOf(options), ends - state.time)
   }
   state.sessionsToNotify.add(holder.session.hash)
-  return { endsInMs: holder.deadline - state.time, alsoEnds: [] }
+  return holder.deadline - state.time
 }
 
-const revokeSession = (state: LockState, { lock, session }: Claim, options: ForceRelease) => {
-  const alsoEnds = otherLocksOf(session, lock.name)
+const revokeSession = (state: LockState, { session }: Claim, options: ForceRelease): number => {
   if (options.withinMs === 0) {
     state.changing(session).revocation = { ...noticeOf(options), until: -Infinity }
     state.endSession(session, "expired")
     state.sessionsToNotify.add(session.hash)
-    return { endsInMs: 0, alsoEnds }
+    return 0
   }
   const until = state.time + (session.isEndless ? 0 : options.withinMs)
   if (session.isEndless) setFinalTtl(state, session, options.withinMs)
@@ -191,7 +192,7 @@ const revokeSession = (state: LockState, { lock, session }: Claim, options: Forc
     }
   }
   state.sessionsToNotify.add(session.hash)
-  return { endsInMs: lastEndOf(session) - state.time, alsoEnds }
+  return lastEndOf(session) - state.time
 }
 
 /** Sets a TTL on a session that had no expiry. The TTL starts now, as if the session had just been renewed. */

@@ -92,7 +92,7 @@ class QueueSimulation {
   #time: number
   #mode: LockMode | undefined
   /** The estimated times at which the simulated holders release the lock, earliest first. */
-  #ends: Array<number>
+  readonly #ends: Array<number>
 
   constructor({ mode, permits }: Lock, ends: Array<number>, earliest: number) {
     this.#ends = ends
@@ -110,16 +110,20 @@ class QueueSimulation {
 
   grant({ mode }: Claim, start: number, millis: number): void {
     this.#time = start
-    this.#ends = this.#ends.filter((end) => end > start)
     this.#mode = mode
-    insert(this.#ends, start + millis)
+    this.#ends.splice(0, countAtMost(this.#ends, start))
+    this.#ends.splice(countAtMost(this.#ends, start + millis), 0, start + millis)
   }
 }
 
-const insert = (sorted: Array<number>, value: number): void => {
-  const at = sorted.findIndex((other) => other > value)
-  if (at === -1) sorted.push(value)
-  else sorted.splice(at, 0, value)
+const countAtMost = (sorted: ReadonlyArray<number>, value: number): number => {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (sorted[middle]! > value) high = middle
+    else low = middle + 1
+  }
+  return low
 }
 
 // Avoids subtraction, because the difference of two infinities is `NaN`.

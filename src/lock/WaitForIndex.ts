@@ -5,22 +5,24 @@
 import type { Claim } from "./Claim.ts"
 
 export class WaitForIndex {
-  readonly #byToken = new Map<number, ReadonlyArray<Claim>>()
+  /** Most holders wait in a single acquire, for which a set would waste memory. */
+  readonly #byToken = new Map<number, Claim | Set<Claim>>()
 
   /** Indexes a waiter. Call it when the acquire starts waiting, or after its `holding` list has changed. */
   add(claim: Claim): void {
     for (const { token } of claim.params.holding ?? noLocks) {
-      const others = this.#byToken.get(token) ?? noWaiters
-      if (!others.includes(claim)) this.#byToken.set(token, [...others, claim])
+      const known = this.#byToken.get(token)
+      if (known instanceof Set) known.add(claim)
+      else this.#byToken.set(token, known === undefined ? claim : new Set([known, claim]))
     }
   }
 
   /** Removes a waiter from the index. Call it when the acquire stops waiting. */
   remove(claim: Claim): void {
     for (const { token } of claim.params.holding ?? noLocks) {
-      const others = this.#byToken.get(token)?.filter((other) => other !== claim) ?? noWaiters
-      if (others.length === 0) this.#byToken.delete(token)
-      else this.#byToken.set(token, others)
+      const known = this.#byToken.get(token)
+      const wasLast = known instanceof Set ? known.delete(claim) && known.size === 0 : known === claim
+      if (wasLast) this.#byToken.delete(token)
     }
   }
 
@@ -30,7 +32,8 @@ export class WaitForIndex {
     if (waiting === undefined) return noWaiters
     const keeps = (claim: Claim) =>
       claim.params.holding!.some((kept) => kept.token === token && kept.name === lock.name)
-    return waiting.filter(keeps).toSorted((left, right) => left.order - right.order)
+    if (!(waiting instanceof Set)) return keeps(waiting) ? [waiting] : noWaiters
+    return [...waiting].filter(keeps).toSorted((left, right) => left.order - right.order)
   }
 }
 
