@@ -39,6 +39,7 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
   const { causes = [], ...list } = source.data ?? { losses: [], missingNodes: [] }
   if (causes.length === 0) return null
   const total = causes.reduce((sum, group) => sum + group.count, 0)
+  const headline = list.truncated ? `at least ${count(total)}` : count(total)
   const gaps = [
     ...nodeGapsOf(list),
     ...list.truncated ? ["the last hour has more losses than the nodes keep"] : [],
@@ -46,7 +47,7 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
     ...ifShort("expiries", list.coverage?.expiriesMs)
   ]
   return html`<section class=${`card losses ${causes.some(({ reported }) => reported) ? "reported" : ""}`}>
-    <div class="title"><h2>Lost locks <small>${count(total)} in the last hour</small></h2>
+    <div class="title"><h2>Lost locks <small>${headline} in the last hour</small></h2>
       <button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>Details</button></div>
     ${gaps.length > 0 && note(`The list may be incomplete: ${gaps.join("; ")}.`)}
     ${

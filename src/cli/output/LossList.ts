@@ -23,7 +23,8 @@ export const lossList = (
 ): string => {
   const { causes = [] } = list
   const total = causes.reduce((sum, { count }) => sum + count, 0)
-  const found = total === 1 ? "1 lost lock" : `${total || "No"} lost locks`
+  const counted = total === 1 ? "1 lost lock" : `${total || "No"} lost locks`
+  const found = list.truncated && total > 0 ? `At least ${counted}` : counted
   const selection = prefix === "" ? "" : ` with the prefix ${escapeForTerminal(prefix)}`
   // The list includes losses from before the covered period, but their absence proves nothing.
   const period = total === 0 ? Math.min(periodMs, coveredMillisOf(list)) : periodMs

@@ -25,6 +25,15 @@ it.each([
   assert.match(lossList(list, { prefix: "", periodMs: hour, limit: 10 }, plain), expected)
 })
 
+it("the count of a truncated list is stated as a lower bound", () => {
+  const group = { cause: "paused", reported: true, count: 1_024, agoMs: 0, detail: "" }
+  const list = { ...covering(hour, null), causes: [{ ...group, names: [], nameCount: 0, labels: [], labelCount: 0 }] }
+  const headline = (truncated: boolean) =>
+    lossList({ ...list, truncated }, { prefix: "", periodMs: hour, limit: 10 }, plain).split("\n")[0]
+  assert.strictEqual(headline(false), "1024 lost locks in the last 1h.")
+  assert.strictEqual(headline(true), "At least 1024 lost locks in the last 1h.")
+})
+
 const losses = [{ name: "a b", token: 1, cause: "paused", detail: "", agoMs: hour, label: "web" }]
 
 it.each([
