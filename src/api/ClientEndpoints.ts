@@ -4,7 +4,7 @@
  * Each node keeps this data in memory, for its own clients. The node that receives a request for the whole cluster
  * queries the others under `/cluster/view`, so no request needs a leader.
  */
-import { Schema } from "effect"
+import { Schema, Struct } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
 import { type Fields, optionalAccount } from "./FieldSchemas.ts"
 import { LossReport } from "./LossReport.ts"
@@ -17,6 +17,17 @@ export type Transport = typeof transports[number]
 
 const kind = { library: Schema.String, version: Schema.String, transport: openEnum(transports) }
 
+/** A client's share of an overload. Each count is omitted if it is 0, as for almost every client. */
+const ClientLoad = Schema.Struct({
+  queuedRequests: Schema.optionalKey(Schema.Natural),
+  rejectedRequests: Schema.optionalKey(Schema.Natural),
+  heldBackAcquires: Schema.optionalKey(Schema.Natural),
+  failedAcquires: Schema.optionalKey(Schema.Natural),
+  requestsPerSecond: Schema.optionalKey(Schema.Natural)
+})
+export type ClientLoad = typeof ClientLoad.Type
+export const loadFields = Struct.keys(ClientLoad.fields)
+
 /** A connection, or a recent plain HTTP client of one node. An unknown text is empty. */
 const ClientConnection = Schema.Struct({
   clientId: Schema.String,
@@ -27,8 +38,7 @@ const ClientConnection = Schema.Struct({
   nodeId: Schema.String,
   ageMs: Schema.Natural,
   idleMs: Schema.NullOr(Schema.Natural),
-  queuedRequests: Schema.optionalKey(Schema.Natural),
-  rejectedRequests: Schema.optionalKey(Schema.Natural)
+  ...ClientLoad.fields
 }).annotate({ identifier: "ClientConnection" })
 export type ClientConnection = typeof ClientConnection.Type
 

@@ -294,7 +294,12 @@ const descriptions: Readonly<Record<string, string>> = {
   queuedRequests: "How many of the client's requests wait for admission. Absent if there are none.",
   rejectedRequests: "How many requests admission control has rejected on the client's current connections. Absent if " +
     "there are none.",
-  backlog: "The ten matching clients with the most requests that wait for admission. Absent if there are none.",
+  heldBackAcquires: "How many acquires wait inside the client, according to the client. Absent if there are none.",
+  failedAcquires: "How many acquires have failed as overloaded inside the client during its current connections, " +
+    "according to the client. Absent if there are none.",
+  requestsPerSecond: "The request rate of a plain HTTP client at the overloaded nodes. Absent otherwise.",
+  backlog: "The ten matching clients with the most queued requests, held-back acquires and requests per second. " +
+    "Absent if there are none.",
   spareNodeIds: "The nodes to which the client has further connections.",
   total: "The number of matching clients on all pages.",
   summary: "The 50 largest groups of matching clients, by library, version and transport.",

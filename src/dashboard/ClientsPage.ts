@@ -83,13 +83,22 @@ const identityColumns = (items: ReadonlyArray<Client>, query: Query): ReadonlyAr
   ]
 }
 
+const loadColumns = [
+  ["queuedRequests", "Queued"],
+  ["rejectedRequests", "Rejected"],
+  ["heldBackAcquires", "Held back"],
+  ["failedAcquires", "Failed"],
+  ["requestsPerSecond", "Requests/s"]
+] as const
+
 const backlog = (items: ReadonlyArray<Client>, query: Query) => {
   const columns: ReadonlyArray<Column<Client>> = [
     ...identityColumns(items, query),
-    { name: "Queued", isNumeric: true, cell: ({ queuedRequests = 0 }) => count(queuedRequests) },
-    { name: "Rejected", isNumeric: true, cell: ({ rejectedRequests = 0 }) => count(rejectedRequests) }
+    ...loadColumns
+      .filter(([field]) => items.some((client) => client[field] !== undefined))
+      .map(([field, name]) => ({ name, isNumeric: true, cell: (client: Client) => count(client[field] ?? 0) }))
   ]
-  return html`<section class="card"><h2>Most queued requests</h2>
+  return html`<section class="card"><h2>Largest backlogs</h2>
     ${h(Table<Client>, { id: "client-backlog", columns, items })}
   </section>`
 }

@@ -61,6 +61,7 @@ const outcomes: ReadonlyArray<Outcome> = [
   { _tag: "Failed", id: 9, problem: new LockHeld({ holders: [holder], queueLength: 1, lockDelayLeftMs: 0 }) },
   { _tag: "Failed", id: 10, problem: new NoLeader({}) },
   { _tag: "Leader", address: null },
+  { _tag: "Leader", address: null, backlogReports: true },
   { _tag: "Leader", address: "127.0.0.1:7081" }
 ]
 

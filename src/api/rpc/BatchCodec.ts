@@ -110,7 +110,9 @@ const writeOperation = (to: ByteWriter, operation: Operation): void => {
       to.byte(kinds.renew)
       return to.number(operation.id)
     case "Ping":
-      if ((operation.client ?? operation.losses) !== undefined) return operationBySchema.write(to, operation)
+      if ((operation.client ?? operation.losses ?? operation.heldBack ?? operation.failed) !== undefined) {
+        return operationBySchema.write(to, operation)
+      }
       to.byte(kinds.ping)
       return to.number(operation.id)
     default:

@@ -33,12 +33,24 @@ export { newerParamNames } from "../../lock/AcquireParams.ts"
 /** The ID of an operation, chosen by the client and unique within the stream. */
 const id = Schema.Natural
 
+/** The acquires that wait inside the client, and those that have failed there since its previous report. */
+export const BacklogReport = Schema.Struct({
+  heldBack: Schema.optionalKey(Schema.Natural),
+  failed: Schema.optionalKey(Schema.Natural)
+})
+export type BacklogReport = typeof BacklogReport.Type
+
 export const Operation = Schema.TaggedUnion({
   /**
    * A liveness check. The node responds immediately. A ping can also identify the client, in the format of the
-   * `Holdfast-Client` header, and report losses: an older node skips unknown fields, but rejects unknown operations.
+   * `Holdfast-Client` header, and carry reports: an older node skips unknown fields, but rejects unknown operations.
    */
-  Ping: { id, client: Schema.optionalKey(Schema.String), losses: Schema.optionalKey(Schema.Array(LossReport)) },
+  Ping: {
+    id,
+    client: Schema.optionalKey(Schema.String),
+    losses: Schema.optionalKey(Schema.Array(LossReport)),
+    ...BacklogReport.fields
+  },
   /** Opens a session. The `notices` flag declares that the client handles revocation notices. */
   OpenSession: { id, ttlMs: Schema.Int, label: Schema.String, notices: Schema.optionalKey(Schema.Literal(true)) },
   /**
@@ -163,7 +175,9 @@ export const Outcome = Schema.TaggedUnion({
   Leader: {
     address: Schema.NullOr(Schema.String),
     isDraining: Schema.optionalKey(Schema.Literal(true)),
-    clusterId: Schema.optionalKey(Schema.String)
+    clusterId: Schema.optionalKey(Schema.String),
+    /** The node accepts a `BacklogReport` in a ping. */
+    backlogReports: Schema.optionalKey(Schema.Literal(true))
   },
   /** Unsolicited: the next renewal will return a revocation notice, so the client should renew now. */
   RenewNow: {}

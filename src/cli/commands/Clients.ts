@@ -1,10 +1,17 @@
 /**
  * `holdfast clients`: lists the clients of all nodes, after a summary by library, version and transport. The clients
- * with the most queued requests come last, where a long list does not hide them.
+ * that cause an overload come last, where a long list does not hide them.
  */
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { type Client, type ClientGroup, type ClientQuery, transports } from "../../api/ClientEndpoints.ts"
+import {
+  type Client,
+  type ClientGroup,
+  type ClientLoad,
+  type ClientQuery,
+  loadFields,
+  transports
+} from "../../api/ClientEndpoints.ts"
 import type { AdminClient } from "../../client/AdminClient.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed } from "../ExitCodes.ts"
@@ -88,7 +95,7 @@ const textOf = ({ backlog, clients, missingNodes, more, summary, total }: Listin
   if (total === 0) return heading
   const hint = more ? `\n${style("dim", "… and more; raise --limit to see them")}` : ""
   const sections = [heading, summaryTable(summary, style), clientTable(clients, style) + hint]
-  if (backlog) sections.push("Clients with the most queued requests:", backlogTable(backlog, style))
+  if (backlog) sections.push("Clients with the largest backlog:", backlogTable(backlog, style))
   return sections.join("\n\n")
 }
 
@@ -113,13 +120,26 @@ const identityCells = ({ address, label, library, nodeId, version }: Client) => 
   nodeId
 ]
 
+const loadHeaders: Readonly<Record<keyof ClientLoad, string>> = {
+  queuedRequests: "queued",
+  rejectedRequests: "rejected",
+  heldBackAcquires: "held back",
+  failedAcquires: "failed",
+  requestsPerSecond: "requests/s"
+}
+
+/** Omits the counts that are 0 for every client. */
+const loadFieldsOf = (clients: ReadonlyArray<Client>) =>
+  loadFields.filter((field) => clients.some((client) => client[field] !== undefined))
+
 const backlogTable = (clients: ReadonlyArray<Client>, style: Style): string => {
   const account = accountColumn(clients)
+  const fields = loadFieldsOf(clients)
   return table(
-    [...identityHeader, "queued", "rejected", ...account.header],
-    clients.map(({ queuedRequests = 0, rejectedRequests = 0, ...client }) => ({
-      color: rejectedRequests > 0 ? "red" : "yellow",
-      cells: [...identityCells(client), String(queuedRequests), String(rejectedRequests), ...account.cell(client)]
+    [...identityHeader, ...fields.map((field) => loadHeaders[field]), ...account.header],
+    clients.map((client) => ({
+      color: client.rejectedRequests || client.failedAcquires ? "red" : "yellow",
+      cells: [...identityCells(client), ...fields.map((field) => String(client[field] ?? 0)), ...account.cell(client)]
     })),
     style
   )

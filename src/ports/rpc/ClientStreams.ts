@@ -8,6 +8,7 @@ import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { StreamVersion } from "../../api/rpc/Wire.ts"
 import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../../server/access/Caller.ts"
+import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { ClientDrain } from "../../server/streams/ClientDrain.ts"
 import * as StatePublisher from "../../server/streams/StatePublisher.ts"
@@ -50,13 +51,15 @@ const make = Effect.gen(function*() {
   const { add, end, flush } = yield* StreamSet.make<Outcome>("rpc", limits.waitMillisMax)
   const { status } = yield* ClusterStatus
   const drain = yield* ClientDrain
+  const features = (yield* CurrentClientRegistry) === null ? {} : { backlogReports: true } as const
   const ownStatus = Effect.provideService(status, CurrentCaller, internalCaller)
   const onState = yield* StatePublisher.make(
     Effect.map(ownStatus, ({ clusterId, leaderId, members }): Outcome => ({
       _tag: "Leader",
       address: members.find(({ nodeId }) => nodeId === leaderId)?.rpc ?? null,
       ...drain.isActive() && { isDraining: true },
-      ...clusterId !== undefined && { clusterId }
+      ...clusterId !== undefined && { clusterId },
+      ...features
     }))
   )
 
@@ -75,7 +78,7 @@ const make = Effect.gen(function*() {
     // A caller that may not read the cluster status does not get the leader's address either.
     const mayReadStatus = yield* Effect.isSuccess(Effect.provideService(status, CurrentCaller, caller))
     if (mayReadStatus) yield* onState((state) => stream.send(state))
-    else stream.send({ _tag: "Leader", address: null })
+    else stream.send({ _tag: "Leader", address: null, ...features })
     flush()
     const start: StartBatch = (batch) => {
       for (const { operations, seqDone, session } of batch instanceof Uint8Array ? decodeSync(batch) : batch) {

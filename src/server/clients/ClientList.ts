@@ -1,8 +1,15 @@
 /**
  * Merges the connections of all nodes into clients, and serves filtered pages of them in the order of their labels.
  */
-import { Effect } from "effect"
-import type { Client, ClientConnection, ClientGroup, ClientQuery } from "../../api/ClientEndpoints.ts"
+import { Effect, type Types } from "effect"
+import {
+  type Client,
+  type ClientConnection,
+  type ClientGroup,
+  type ClientLoad,
+  type ClientQuery,
+  loadFields
+} from "../../api/ClientEndpoints.ts"
 import { OrderedIndex } from "../../data/OrderedIndex.ts"
 import { forEachInBatches } from "../../time/InBatches.ts"
 
@@ -11,8 +18,8 @@ interface Entry {
   /** The connection that was used last. */
   active: ClientConnection
   ageMs: number
-  queued: number
-  rejected: number
+  /** The totals of all connections. */
+  load: ClientLoad
   readonly spareNodeIds: Array<string>
 }
 
@@ -21,11 +28,18 @@ const groupsMax = 50
 const clientsPerBatch = 1_000
 const backlogClientsMax = 10
 
-/** Omits zeros, which almost every client has. */
-export const admissionCounts = (queued: number, rejected: number) => ({
-  ...queued > 0 && { queuedRequests: queued },
-  ...rejected > 0 && { rejectedRequests: rejected }
-})
+/** Adds up each count, and omits zeros. */
+export const totalLoad = (...loads: ReadonlyArray<ClientLoad>): ClientLoad => {
+  const total: Types.Mutable<ClientLoad> = {}
+  for (const load of loads) {
+    for (const field of loadFields) if (load[field]) total[field] = (total[field] ?? 0) + load[field]
+  }
+  return total
+}
+
+/** The client's current share of an overload. Rejections and failures are totals, which outlast the overload. */
+const weightOf = ({ load: { heldBackAcquires = 0, queuedRequests = 0, requestsPerSecond = 0 } }: Entry): number =>
+  queuedRequests + heldBackAcquires + requestsPerSecond
 
 export class ClientList {
   readonly #entries = new Map<string, Entry>()
@@ -36,19 +50,12 @@ export class ClientList {
   }
 
   add(connection: ClientConnection): void {
-    const { account = "", ageMs, clientId, label, queuedRequests = 0, rejectedRequests = 0 } = connection
+    const { account = "", ageMs, clientId, label } = connection
     // With the account in the key, a client cannot hide another account's client. Clients without a label come last.
     const key = `${label || "\uffff"}\0${account}\0${clientId}`
     const known = this.#entries.get(key)
     if (known !== undefined) return merge(known, connection)
-    const entry = {
-      key,
-      active: connection,
-      ageMs,
-      queued: queuedRequests,
-      rejected: rejectedRequests,
-      spareNodeIds: []
-    }
+    const entry = { key, active: connection, ageMs, load: totalLoad(connection), spareNodeIds: [] }
     this.#entries.set(key, entry)
     this.#order.add(entry)
   }
@@ -59,7 +66,7 @@ export class ClientList {
     const matches = matcherFor(query)
     const groups = new Map<string, ClientGroup>()
     const found: Array<Entry> = []
-    const queueing: Array<Entry> = []
+    const loaded: Array<Entry> = []
     let total = 0
     yield* forEachInBatches(this.#order.from(""), { batchSize: clientsPerBatch }, (entry) => {
       if (!matches(entry.active)) return
@@ -67,10 +74,10 @@ export class ClientList {
       const group = `${library}\0${version}\0${transport}`
       groups.set(group, { library, version, transport, count: (groups.get(group)?.count ?? 0) + 1 })
       total += 1
-      if (entry.queued > 0) queueing.push(entry)
+      if (weightOf(entry) > 0) loaded.push(entry)
       if (found.length <= limit && entry.key > cursor) found.push(entry)
     })
-    const backlog = queueing.toSorted((left, right) => right.queued - left.queued).slice(0, backlogClientsMax)
+    const backlog = loaded.toSorted((left, right) => weightOf(right) - weightOf(left)).slice(0, backlogClientsMax)
     return {
       total,
       summary: [...groups.values()].toSorted((left, right) => right.count - left.count).slice(0, groupsMax),
@@ -81,12 +88,7 @@ export class ClientList {
   })
 }
 
-const clientOf = ({ active, ageMs, queued, rejected, spareNodeIds }: Entry): Client => ({
-  ...active,
-  ageMs,
-  spareNodeIds,
-  ...admissionCounts(queued, rejected)
-})
+const clientOf = ({ active, ageMs, load, spareNodeIds }: Entry): Client => ({ ...active, ageMs, spareNodeIds, ...load })
 
 const merge = (entry: Entry, connection: ClientConnection): void => {
   const { active, spareNodeIds } = entry
@@ -96,8 +98,7 @@ const merge = (entry: Entry, connection: ClientConnection): void => {
   const other = isActive ? active : connection
   if (isActive) entry.active = connection
   entry.ageMs = Math.max(entry.ageMs, connection.ageMs)
-  entry.queued += connection.queuedRequests ?? 0
-  entry.rejected += connection.rejectedRequests ?? 0
+  entry.load = totalLoad(entry.load, connection)
   if (other.transport !== "http" && !spareNodeIds.includes(other.nodeId)) spareNodeIds.push(other.nodeId)
 }
 

@@ -1,5 +1,5 @@
 /**
- * This node's client connections, its recent plain HTTP clients, and the losses that they have reported.
+ * This node's client connections, its recent plain HTTP clients, and the losses and backlogs that they have reported.
  *
  * A connection costs one small record, whose text is parsed only when it is listed. The ports limit the number of
  * connections, and this registry limits the number of plain HTTP clients.
@@ -8,12 +8,16 @@ import { Clock, Context, Effect, Layer } from "effect"
 import type { ClientConnection, ConnectionPage, Transport } from "../../api/ClientEndpoints.ts"
 import type { LossReport } from "../../api/LossReport.ts"
 import type { NotAllowed } from "../../api/Problems.ts"
+import type { BacklogReport } from "../../api/rpc/StreamProtocol.ts"
 import { Flow } from "../../node/admission/Flow.ts"
+import { diagnosis } from "../../node/health/Diagnosis.ts"
+import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { Guard } from "../access/AuthorizationGuard.ts"
 import { accountOf, type Caller, noCredentials } from "../access/Caller.ts"
 import { boundedAgent, type ClientSource, parseIdentity } from "./ClientIdentity.ts"
-import { admissionCounts } from "./ClientList.ts"
+import { totalLoad } from "./ClientList.ts"
+import { describeOverload, ReportedBacklog, RequestRate } from "./ClientLoad.ts"
 import { LossLog } from "./LossLog.ts"
 
 export const httpClientsMax = 10_000
@@ -31,6 +35,11 @@ interface Dependencies {
 
 type Source = ClientSource & { readonly account?: string | null }
 
+type OwnStatus = Pick<NodeStatus, "nodeId" | "leaderId" | "diagnoses">
+
+const isOverloaded = ({ diagnoses, nodeId }: OwnStatus): boolean =>
+  diagnoses.some((found) => found.nodeId === nodeId && found.cause === "overload")
+
 /** The record of one connection, or of one plain HTTP client. */
 export class Registration {
   readonly #registry: ClientRegistry
@@ -38,7 +47,10 @@ export class Registration {
   readonly transport: Transport
   readonly source: Source
   readonly connectedAt: number
+  /** Only for a plain HTTP client. */
+  readonly rate: RequestRate | null
   usedAt: number | null = null
+  backlog: ReportedBacklog | null = null
   #agent: string | undefined = undefined
   #sessionLabel = ""
 
@@ -48,6 +60,7 @@ export class Registration {
     this.transport = transport
     this.source = source
     this.connectedAt = registry.now()
+    this.rate = transport === "http" ? new RequestRate(this.connectedAt) : null
   }
 
   get agent(): string | undefined {
@@ -74,6 +87,10 @@ export class Registration {
     return this.#registry.report(this.source.caller, this.identity.label, losses)
   }
 
+  reportBacklog(report: BacklogReport): void {
+    this.#registry.reportBacklog(this, report)
+  }
+
   close(): void {
     this.#registry.remove(this)
   }
@@ -87,6 +104,8 @@ export class ClientRegistry {
   readonly #registrations = new Set<Registration>()
   /** The least recently used client is first. */
   readonly #httpClients = new Map<string, Registration>()
+  /** The current reports, oldest first. They outlive the connection of a program that exits after its failures. */
+  readonly #backlogs = new Set<ReportedBacklog>()
   #lastSerial = 0
 
   constructor(dependencies: Dependencies) {
@@ -111,8 +130,10 @@ export class ClientRegistry {
     const account = accountOf(caller)
     const key = `${from} ${account} ${agent}`
     const known = this.#httpClients.get(key)
-    // This runs for every request, so a known client is updated only once per second.
-    if (known !== undefined && this.now() - known.usedAt! < 1_000) return known.source.caller.flow
+    const now = this.now()
+    known?.rate?.record(now)
+    // This runs for every request, so a known client is moved only once per second.
+    if (known !== undefined && now - known.usedAt! < 1_000) return known.source.caller.flow
     if (guard.permissionsOf(caller)?.allowsSome("look") === false) return undefined
     // The record outlives the request, so it must not retain the credentials.
     const client = known ?? this.add("http", { caller: { ...noCredentials, agent, from, flow: new Flow() }, account })
@@ -136,19 +157,41 @@ export class ClientRegistry {
     return null
   }
 
+  /** Ignores the report of a caller that may not acquire any lock. */
+  reportBacklog(client: Registration, report: BacklogReport): void {
+    if (this.#dependencies.guard.permissionsOf(client.source.caller)?.allowsSome("acquire") === false) return
+    client.backlog ??= new ReportedBacklog()
+    client.backlog.record(report, this.now())
+    this.#backlogs.delete(client.backlog)
+    this.#backlogs.add(client.backlog)
+    this.#evictBacklogs()
+  }
+
+  /** Adds the overload that clients report to the diagnoses, unless the node has diagnosed an overload itself. */
+  withReportedOverload<Status extends OwnStatus>(status: Status): Status {
+    const { diagnoses, leaderId, nodeId } = status
+    this.#evictBacklogs()
+    // Without a leader, acquires are held back under any load.
+    if (leaderId === null || isOverloaded(status)) return status
+    const text = describeOverload([...this.#backlogs], this.now())
+    if (text === null) return status
+    return { ...status, diagnoses: [...diagnoses, diagnosis(nodeId, "overload", `overloaded, ${text}`)] }
+  }
+
   /** Returns the connections that follow a serial number. */
-  page(nodeId: string, after = 0): ConnectionPage {
+  page(status: OwnStatus, after = 0): ConnectionPage {
     this.#evictHttpClients()
     const connections: Array<ClientConnection> = []
     for (const registration of this.#registrations) {
       if (registration.serial <= after) continue
-      connections.push(this.#describe(registration, nodeId))
+      connections.push(this.#describe(registration, status))
       if (connections.length === pageLength) return { connections, cursor: registration.serial }
     }
     return { connections, cursor: null }
   }
 
-  #describe(registration: Registration, nodeId: string): ClientConnection {
+  #describe(registration: Registration, status: OwnStatus): ClientConnection {
+    const { nodeId } = status
     const { connectedAt, identity: { id, label, library, version }, serial, source, transport, usedAt } = registration
     const account = source.account ?? this.#dependencies.accountOf(source.caller)
     const { flow, from: address } = source.caller
@@ -164,8 +207,23 @@ export class ClientRegistry {
       nodeId,
       ageMs: now - connectedAt,
       idleMs: usedAt === null ? null : now - usedAt,
-      ...admissionCounts(flow?.queued ?? 0, flow?.rejected ?? 0),
+      ...totalLoad({
+        queuedRequests: flow?.queued ?? 0,
+        rejectedRequests: flow?.rejected ?? 0,
+        heldBackAcquires: registration.backlog?.heldBack(now) ?? 0,
+        failedAcquires: registration.backlog?.failed ?? 0,
+        // On a node with spare capacity, a high rate is no backlog.
+        requestsPerSecond: isOverloaded(status) ? registration.rate?.perSecond(now) ?? 0 : 0
+      }),
       ...account && { account }
+    }
+  }
+
+  #evictBacklogs(): void {
+    const now = this.now()
+    for (const backlog of this.#backlogs) {
+      if (backlog.isCurrent(now)) return
+      this.#backlogs.delete(backlog)
     }
   }
 

@@ -58,7 +58,7 @@ const make = Effect.gen(function*() {
   const { events, freshness, status } = yield* RaftNode
   const forEachMember = yield* makeForEachMember
   const fork = yield* FiberSet.makeRuntime()
-  const viewConnections = (cursor?: number) => Effect.map(status, ({ nodeId }) => registry.page(nodeId, cursor))
+  const viewConnections = (cursor?: number) => Effect.map(status, (own) => registry.page(own, cursor))
   const viewLosses = Effect.fnUntraced(function*(filter: LossFilter) {
     const [{ isCaughtUp, upMillis }, wallNow, now] = [yield* status, yield* Clock.currentTimeMillis, registry.now()]
     const expiries = events.expiries.latest.map((event) => expiryOf(event, wallNow))

@@ -7,6 +7,7 @@ import { oldestReleaseFor, type Status } from "../../api/ClusterEndpoints.ts"
 import { version } from "../../config/ReleaseVersion.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
+import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
 import { ClientDrain } from "../streams/ClientDrain.ts"
 
 export class ClusterStatus extends Context.Service<ClusterStatus, {
@@ -22,9 +23,9 @@ export class ClusterStatus extends Context.Service<ClusterStatus, {
 }
 
 const make = Effect.gen(function*() {
-  const [node, drain] = [yield* RaftNode, yield* ClientDrain]
+  const [node, drain, clients] = [yield* RaftNode, yield* ClientDrain, yield* CurrentClientRegistry]
   return ClusterStatus.of({
-    status: Effect.map(node.status, statusOf),
+    status: Effect.map(node.status, (status) => statusOf(clients?.withReportedOverload(status) ?? status)),
     unready: Effect.map(node.status, ({ isCaughtUp, leaderId, stalled, tooSlow, waitsFor }) => {
       if (drain.isActive()) return draining
       return leaderId !== null && isCaughtUp && stalled === null ? tooSlow : waitsFor ?? tooSlow ?? notReady

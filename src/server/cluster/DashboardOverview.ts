@@ -9,6 +9,7 @@ import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { MemberStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { SimulatedPartitions } from "../../transport/SimulatedPartitions.ts"
+import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
 import { DevControl } from "../DevControlEndpoint.ts"
 import { diagnosesOf, stateOf } from "./ClusterStatus.ts"
 import { PeerHttp } from "./PeerHttp.ts"
@@ -32,7 +33,11 @@ const make = Effect.gen(function*() {
   const peers = yield* PeerHttp
   const cuts = yield* SimulatedPartitions
   const isDev = (yield* DevControl) !== null
-  const view = Effect.map(readings, (read) => ({ ...viewOf(read, cuts.now()), dev: isDev }))
+  const clients = yield* CurrentClientRegistry
+  const view = Effect.map(readings, (read) => {
+    const status = clients?.withReportedOverload(read.status) ?? read.status
+    return { ...viewOf({ ...read, status }, cuts.now()), dev: isDev }
+  })
   const samples = yield* sample(Effect.map(view, (own) => ({ ...own, linked: linkedTo(own) })))
   const viewPast = Effect.zipWith(view, samples, ({ nodeId }, samples) => ({ nodeId, samples }))
   const get = <S extends typeof NodeView | typeof NodePast>(http: string, path: string, schema: S) =>

@@ -42,10 +42,11 @@ const make = Effect.gen(function*() {
       const groups = yield* groupLocks(lockSummaries, config.metricsPrefixes)
       const read = yield* readings
       const exposition = new Exposition()
-      const { nodeId } = read.status
+      const status = clients?.withReportedOverload(read.status) ?? read.status
+      const { nodeId } = status
       exposition.gauge("build_info", "Always 1, labeled with the node and its version.", 1, { node: nodeId, version })
       exposition.gauge("dashboard_info", "Always 1, labeled with the dashboard's URL, for links in alerts.", 1, { url })
-      for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, read)
+      for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, { ...read, status })
       for (const [cause, count] of clients?.losses.counts ?? []) {
         exposition.counter("lock_losses_total", "Lost locks that clients have reported to this node.", count, { cause })
       }

@@ -173,8 +173,10 @@ export class ClientStream<Item> {
     return _tag === "Ping" && queued > 0 ? { _tag: "Pong", queued } : { _tag: "Pong" }
   }
 
-  #recordDiagnostics({ client, losses }: Pick<Tagged<"Ping">, "client" | "losses">): Problem | null | undefined {
+  #recordDiagnostics(ping: Omit<Tagged<"Ping">, "_tag">): Problem | null | undefined {
     const { registration } = this.#options
+    const { client, failed, heldBack, losses } = ping
+    if ((heldBack ?? failed) !== undefined) registration?.reportBacklog(ping)
     if (client !== undefined) registration?.identify(client)
     return losses && registration?.report(losses)
   }

@@ -113,4 +113,37 @@ describe.skipIf(!has(Browser.program))("A real cluster", () => {
       assert.match(listed, /^102 clients\nnode3 did not respond.*lib +1 +http +102\n.*\\u001b\[2J +lib 1 .*and more/s)
       yield* checkDashboard(first)
     }))
+
+  it.live("a backlog that clients report is shown by status, clients, the metric and the dashboard", () =>
+    Effect.gen(function*() {
+      const { nodes: [node] } = yield* Cluster.start({ releases: ["current"], flags: longTimeouts })
+      const send = yield* openStream(node, "importer")
+      const rpc = yield* RawRpc.open(node.rpcPort)
+      rpc.socket.write(streamPreamble(2))
+      assert.notInclude(yield* holdfast(node, "status"), "overloaded")
+      const ping = { _tag: "Ping", id: 1, client: identity("native"), heldBack: 40 } as const
+      const report = Effect.andThen(
+        Effect.sync(() => rpc.socket.write(framed(BatchCodec.batch.encode([{ operations: [ping] }])))),
+        send({ op: "ping", heldBack: 900, failed: 1 })
+      )
+      yield* Effect.forkScoped(Effect.forever(Effect.andThen(report, Effect.sleep(500))))
+
+      const isAlerting = Effect.map(
+        node.request("GET", "/metrics"),
+        ({ body }) => String(body["text"]).includes(`diagnosis{cause="overload"} 1`)
+      )
+      yield* until("the metric shows the overload", Effect.map(isAlerting, (isSet) => isSet || null))
+      assert.match(
+        yield* holdfast(node, "status"),
+        /node1: overloaded, .* held-back acquires, and acquires that failed/
+      )
+      assert.match(yield* holdfast(node, "clients"), /HELD BACK +FAILED\nimporter .* 900 +\d+\nnative .* 40 +0/i)
+      assert.strictEqual((yield* node.request("GET", "/readyz")).status, 200)
+
+      const { errors, page } = yield* Browser.open(`http://127.0.0.1:${node.httpPort}/`)
+      yield* Browser.waitForText(page, "body", /node1: overloaded, /)
+      yield* Effect.promise(() => page.getByRole("link", { name: "Find the clients that send the load" }).click())
+      yield* Browser.waitForText(page, "#client-backlog tbody tr:first-child", /importer.*900/s)
+      assert.deepStrictEqual(errors, [])
+    }))
 })

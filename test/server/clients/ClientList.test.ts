@@ -39,6 +39,16 @@ it("the backlog has the ten matching clients with the most queued requests on al
   expect(pageOf(connections, { search: "idle" })).not.toHaveProperty("backlog")
 })
 
+it("the backlog also ranks held-back acquires and the rate of plain HTTP requests", () => {
+  const { backlog = [] } = pageOf([
+    { label: "queued", queuedRequests: 16 },
+    { label: "held back", heldBackAcquires: 900 },
+    ...["n1", "n2"].map((nodeId) => ({ label: "http", nodeId, requestsPerSecond: 500 })),
+    { label: "recovered", failedAcquires: 5_000 }
+  ])
+  expect(backlog.map(({ label }) => label)).toEqual(["http", "held back", "queued"])
+})
+
 const clients = [{ label: "" }, { label: "c", nodeId: "n2" }, { label: "b", transport: "rpc" }, {
   version: "2"
 }] as const

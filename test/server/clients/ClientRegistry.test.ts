@@ -1,10 +1,17 @@
 /** The limits and permission checks of a node's record of clients and losses. */
 import { expect, it } from "@effect/vitest"
 import { Permissions } from "../../../src/access/Permissions.ts"
+import { diagnosis } from "../../../src/node/health/Diagnosis.ts"
+import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { ClientRegistry, httpClientsMax, httpIdleMillisMax } from "../../../src/server/clients/ClientRegistry.ts"
 import { lossesKeptMax } from "../../../src/server/clients/LossLog.ts"
 import { denial } from "../access/ScriptedGuard.ts"
+
+type Status = Pick<NodeStatus, "nodeId" | "leaderId" | "diagnoses">
+const healthy: Status = { nodeId: NodeId.make("n1"), leaderId: NodeId.make("n2"), diagnoses: [] }
+const overloaded: Status = { ...healthy, diagnoses: [diagnosis(healthy.nodeId, "overload", "overloaded")] }
 
 /** A caller's key is its account's name. Every account may acquire `jobs/*`. */
 const setUp = () => {
@@ -18,10 +25,11 @@ const setUp = () => {
     }
   })
   const idsAfter = (after: number): Array<string> => {
-    const { connections, cursor } = registry.page("n1", after)
+    const { connections, cursor } = registry.page(healthy, after)
     return [...connections.map(({ clientId }) => clientId), ...cursor === null ? [] : idsAfter(cursor)]
   }
-  return { clock, registry, ids: () => idsAfter(0) }
+  const diagnoses = (status = healthy) => registry.withReportedOverload(status).diagnoses.map(({ message }) => message)
+  return { clock, registry, diagnoses, ids: () => idsAfter(0) }
 }
 
 const callerWith = (agent?: string, key: string | null = "app"): Caller => ({ ...noCredentials, key, agent })
@@ -37,13 +45,59 @@ it.each([
   const registration = registry.add("rpc", { caller: callerWith() })
   registration.identify(agent)
   registration.touch("session")
-  expect(registry.page("n1").connections).toMatchObject([{ ...expected, account: "app" }])
+  expect(registry.page(healthy).connections).toMatchObject([{ ...expected, account: "app" }])
 })
 
 it("a client is listed with the queued and rejected requests of its flow", () => {
   const { registry } = setUp()
   Object.assign(registry.recordHttpRequest(callerWith("id=a"))!, { queued: 3, rejected: 2 })
-  expect(registry.page("n1").connections).toMatchObject([{ queuedRequests: 3, rejectedRequests: 2 }])
+  expect(registry.page(healthy).connections).toMatchObject([{ queuedRequests: 3, rejectedRequests: 2 }])
+})
+
+it("a plain HTTP client's request rate is listed only while it is current and the node is overloaded", () => {
+  const { clock, registry } = setUp()
+  for (; clock.now <= 2_000; clock.now += 2) registry.recordHttpRequest(callerWith("id=a"))
+  const rate = (status = overloaded) => registry.page(status).connections[0]!.requestsPerSecond
+  expect([rate(), rate(healthy)]).toEqual([500, undefined])
+  clock.now = 7_000
+  expect(rate()).toBeUndefined()
+})
+
+it("held-back acquires are listed at once, are an overload after three seconds, and expire without a report", () => {
+  const { clock, diagnoses, registry } = setUp()
+  const client = registry.add("stream", { caller: callerWith() })
+  const heldBack = () => registry.page(healthy).connections[0]!.heldBackAcquires
+  for (clock.now of [0, 2_999]) client.reportBacklog({ heldBack: 900 })
+  expect([heldBack(), diagnoses()]).toEqual([900, []])
+  clock.now = 3_000
+  client.reportBacklog({ heldBack: 800 })
+  clock.now = 7_999
+  expect(diagnoses()).toEqual(["n1: overloaded, 1 client reports 800 held-back acquires"])
+  clock.now = 8_000
+  expect([heldBack(), diagnoses()]).toEqual([undefined, []])
+  client.reportBacklog({ heldBack: 700 })
+  expect(diagnoses()).toEqual([])
+})
+
+it("failed acquires are added up, and are an overload for five seconds, even after the client has exited", () => {
+  const { clock, diagnoses, registry } = setUp()
+  const client = registry.add("rpc", { caller: callerWith() })
+  for (const failed of [3, 4]) client.reportBacklog({ failed })
+  expect(registry.page(healthy).connections).toMatchObject([{ failedAcquires: 7 }])
+  client.close()
+  clock.now = 4_999
+  expect(diagnoses()).toEqual(["n1: overloaded, 1 client reports acquires that failed as overloaded"])
+  clock.now = 5_000
+  expect(diagnoses()).toEqual([])
+})
+
+it("a backlog report is no diagnosis without permission, without a leader, or on an overloaded node", () => {
+  const { diagnoses, registry } = setUp()
+  registry.add("rpc", { caller: callerWith("", null) }).reportBacklog({ failed: 1 })
+  expect(diagnoses()).toEqual([])
+  registry.add("rpc", { caller: callerWith() }).reportBacklog({ failed: 1 })
+  expect(diagnoses()).toHaveLength(1)
+  expect([diagnoses({ ...healthy, leaderId: null }), diagnoses(overloaded)]).toEqual([[], ["n1: overloaded"]])
 })
 
 it("a plain HTTP client is listed until five minutes after its last request, unless it has no permissions", () => {

@@ -30,7 +30,7 @@ const send = (http: string, request: HttpClientRequest.HttpClientRequest) => {
 const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
   const registry = new ClientRegistry(stub({ now: () => 0, accountOf: () => null }))
   const members = peers.map((nodeId) => ({ nodeId, http: nodeId }))
-  const status = { nodeId: "self", members, upMillis: 60_000, isCaughtUp: true }
+  const status = { nodeId: "self", members, diagnoses: [], upMillis: 60_000, isCaughtUp: true }
   const freshness = { staleness: null as "behind" | null }
   const peerHttp = { send: vi.fn(send) }
   const context = yield* Layer.build(Layer.provide(Clients.layer, [

@@ -28,7 +28,8 @@ export const make = Effect.fnUntraced(function*(limits: Readonly<Record<string, 
       const version = `${clusterId} ${leaderId} ${ready} ${sessions}`
       if (version === sent) return
       sent = version
-      send(JSON.stringify({ event: "node", nodeId, clusterId, leaderId, ready, limits: { ...limits, sessions } }))
+      const state = { nodeId, clusterId, leaderId, ready }
+      send(JSON.stringify({ event: "node", ...state, backlogReports: true, limits: { ...limits, sessions } }))
     })
   }
   return subscribe

@@ -9,7 +9,7 @@ import { describeConstraints, makeFields } from "../../../api/FieldSchemas.ts"
 import type { Limits } from "../../../api/Limits.ts"
 import { defaultWithinMillis, hasValidPermits } from "../../../api/LockEndpoints.ts"
 import { InvalidRequest } from "../../../api/Problems.ts"
-import { newerParamNames } from "../../../api/rpc/StreamProtocol.ts"
+import { BacklogReport, newerParamNames } from "../../../api/rpc/StreamProtocol.ts"
 import { compiled } from "../../../net/SchemaValidatedCodec.ts"
 import type { StreamOperation } from "../../../server/streams/ClientStream.ts"
 import { describeSyntaxError } from "../RequestBody.ts"
@@ -142,7 +142,7 @@ const requestDecoders = (limits: Limits) => {
       ({ id, key }) => ({ _tag: "Authenticate", id, key })
     ),
     report: decoder(request({ losses: fields.losses }), ({ id, losses }) => ({ _tag: "Report", id, losses })),
-    ping: decoder(request({}), ({ id }) => ({ _tag: "Ping", id }))
+    ping: decoder(request(BacklogReport.fields), ({ op: _, ...ping }) => ({ _tag: "Ping", ...ping }))
   }
 }
 
@@ -159,6 +159,8 @@ const makeDecoder = (limits: Limits) => {
   const sentences = {
     ...describeConstraints(limits),
     waitMs: "a non-negative integer (milliseconds)",
+    heldBack: "a non-negative integer",
+    failed: "a non-negative integer",
     key: "an access key or an identity token",
     traceparent: "a W3C Trace Context header, as a string"
   }
