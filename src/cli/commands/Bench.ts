@@ -73,7 +73,8 @@ export const bench = Command.make(
 /** Opens independent clients. The scope closes them concurrently, because each one waits for the cluster. */
 const openClients = Effect.fnUntraced(function*(nodes: ReadonlyArray<string>, count: number) {
   const scope = yield* Scope.fork(yield* Scope.Scope, "parallel")
-  const open = Layer.buildWithScope(Layer.fresh(engineOf({ nodes, label: "holdfast bench" })), scope)
+  // With HTTP URLs, a client would otherwise use a WebSocket.
+  const open = Layer.buildWithScope(Layer.fresh(engineOf({ nodes, label: "holdfast bench", streaming: false })), scope)
   return yield* Effect.replicateEffect(Effect.map(open, Context.get(Client)), count)
 })
 

@@ -36,6 +36,16 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.match(metrics, /^holdfast_sessions_opened_total(\{.*\})? 3$/m)
     }))
 
+  it.effect("bench --http sends its acquires as plain HTTP requests, and none over a WebSocket", () =>
+    Effect.gen(function*() {
+      const { http, rpc } = yield* RealNode.start(yield* tempDir)
+      const { code } = yield* holdfast("bench", "--http", "--seconds=1", "--workers=1", `--nodes=${rpc}`)
+      assert.strictEqual(code, 0)
+      const metrics = yield* Effect.promise(() => fetch(`http://${http}/metrics`).then((response) => response.text()))
+      assert.match(metrics, /^holdfast_http_requests_total\{.*acquire.*status="200".*\} [1-9]/m)
+      assert.match(metrics, /^holdfast_stream_requests_total 0$/m)
+    }))
+
   it.effect("bench --http works against a cluster that requires authentication", () =>
     Effect.gen(function*() {
       const { rpc } = yield* KeyedNode.start
