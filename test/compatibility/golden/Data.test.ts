@@ -2,7 +2,7 @@
  * A data directory and a backup written by 3bde2ce open with their holders, waiters and history. To produce `data/`,
  * a node of that release served HTTP requests, took a snapshot, served more requests, and was stopped.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, expect, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { readdirSync, readFileSync } from "node:fs"
@@ -96,21 +96,19 @@ describe("The data directory of 3bde2ce", () => {
       const { replayed, table } = yield* start
       const query = (fields: object): LockQueryResult => table.answer(fields as LockQuery, replayed.at(-1)!.time)
       const page = { limit: 100, cursor: null }
-      assert.deepEqual(minutes(query({ _tag: "Locks", prefix: "", ...page })), { _tag: "Locks", locks, cursor: null })
-      assert.deepEqual(minutes(query({ _tag: "Sessions", ...page })), { _tag: "Sessions", sessions, cursor: null })
+      // A response may gain fields, so objects are matched by the expected fields. Arrays must match in full.
+      expect(minutes(query({ _tag: "Locks", prefix: "", ...page }))).toMatchObject({ locks, cursor: null })
+      expect(minutes(query({ _tag: "Sessions", ...page }))).toMatchObject({ sessions, cursor: null })
       const explained = query({ _tag: "Explain", lock: "plain" })
       if (explained._tag !== "Explain") return assert.fail("no explanation")
       const waiter = { label: "", owner: "w", mode: "exclusive", waitedMs: none, waitEndsInMs: 60 }
-      assert.deepEqual(minutes(explained.explained.queue), [{ ...waiter, estimatedWaitMs: none }])
+      expect(minutes(explained.explained.queue)).toMatchObject([{ ...waiter, estimatedWaitMs: none }])
       const response = query({ _tag: "History", lock: "past" })
       if (response._tag !== "History") return assert.fail("no history")
-      assert.deepEqual(
-        response.history.past.map(({ endedWall, grantedWall, heldMs, ...hold }) => {
-          assert.approximately(endedWall - grantedWall, heldMs, 5)
-          return hold
-        }),
-        past
-      )
+      expect(response.history.past).toMatchObject(past)
+      for (const { endedWall, grantedWall, heldMs } of response.history.past) {
+        assert.approximately(endedWall - grantedWall, heldMs, 5)
+      }
     }))
 
   it.effect("a released data directory opens with its compacted log, hard state and high-water marks", () =>
