@@ -142,7 +142,7 @@ const requestDecoders = (limits: Limits) => {
       ({ id, key }) => ({ _tag: "Authenticate", id, key })
     ),
     report: decoder(request({ losses: fields.losses }), ({ id, losses }) => ({ _tag: "Report", id, losses })),
-    ping: decoder(request(BacklogReport.fields), ({ op: _, ...ping }) => ({ _tag: "Ping", ...ping }))
+    ping: decoder(request(BacklogReport.fields), (ping) => ({ _tag: "Ping", ...Struct.omit(ping, ["op"]) }))
   }
 }
 
