@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import { execFileSync, spawnSync } from "node:child_process"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { earlierReleases } from "../../src/data/Releases.ts"
 import { optionsOf, usageError } from "../CommandLine.ts"
 import { missingJava, outdatedJavaFiles } from "../packages/maven.ts"
 import { missingPython, root } from "../packages/tools.ts"
@@ -14,6 +15,7 @@ import { buildArtifacts } from "./artifacts.ts"
 import { channelOf } from "./channel.ts"
 import { coordinatesOf } from "./Coordinates.ts"
 import { chartPath } from "./edits.ts"
+import { outdatedFiguresWarning } from "./figures.ts"
 import { notesOf } from "./notes.ts"
 
 const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE]"
@@ -70,6 +72,13 @@ if (why !== null) {
   console.error(why)
   process.exit(1)
 }
+const previous = earlierReleases.at(-1)!
+const warning = outdatedFiguresWarning(
+  JSON.parse(read("bench/all/figures.json")),
+  previous.name,
+  (commit) => spawnSync("git", ["merge-base", "--is-ancestor", previous.commit, commit], { cwd: root }).status === 0
+)
+if (warning !== null) console.error(warning)
 if (!checked) {
   run(".ci/run")
   run("bash", ".ci/nightly", "compatibility", "release")
