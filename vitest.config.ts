@@ -1,7 +1,8 @@
 /**
- * `npm test` runs the projects `unit`, `heap` and `smoke`. `npm run test:integration` runs `real-time`, the slow tests
- * with sockets, disks or third-party servers, and then `e2e`, which starts `holdfast` processes. The projects
- * `system` and `simulation` have the long suites, which `npm run check -- NAME` runs one at a time.
+ * `npm test` runs the projects `unit` and `smoke`. `npm run test:integration` runs `schedules`, the long tests in
+ * virtual time; `heap`; `real-time`, the tests with sockets, disks or third-party servers; and then `e2e`, which starts
+ * `holdfast` processes. The projects `system` and `simulation` have the long suites, which `npm run check -- NAME` runs
+ * one at a time.
  */
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
@@ -29,6 +30,15 @@ const clients = [
 
 /** Slow tests, most of which need the real clock. */
 const withRealTime = ["test/**/*.slow.test.ts"]
+
+/** Long fault schedules in virtual time, and the tests of the static checks. They would double `npm test`. */
+const schedules = [
+  "test/sim/{liveness,nodes,show,shrinking}.test.ts",
+  "test/client/{Faults,ManyAcquires,SlowNodes}.test.ts",
+  "test/client/manager/{Delays,Fleet}.test.ts",
+  "test/scenarios/cluster/{Leases,Members,RandomFaults}.test.ts",
+  "test/{layers,tidy}.test.ts"
+]
 
 /** Tests that measure V8's heap or count its steps, and therefore need their own process. */
 const withOwnHeap = [
@@ -60,6 +70,7 @@ const longest = [
   "scenarios/cluster/Leases",
   "cli/run/Supervisor.slow",
   // With `holdfast` processes.
+  "scenarios/e2e/OtherLanguages",
   "cli/run/Run.e2e",
   "scenarios/e2e/Dev",
   "scenarios/e2e/Encrypted",
@@ -89,7 +100,7 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-// No test needs more than a few seconds, but a busy machine may take a minute for them.
+// The longest tests need over ten seconds of CPU time, and a busy machine may take a minute for them.
 const timeouts = { testTimeout: 120_000, hookTimeout: 120_000 }
 
 const setupFiles = ["test/support/PropertySeed.ts"]
@@ -149,7 +160,8 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     reporters: resultsFile ? ["default", resultsReporter(resultsFile)] : ["default"],
     projects: [
-      inProcess("unit", ["test/**/*.test.ts", "examples/*.test.ts"], withRealTime),
+      inProcess("unit", ["test/**/*.test.ts", "examples/*.test.ts"], [...withRealTime, ...schedules]),
+      inProcess("schedules", schedules, []),
       inProcess("real-time", withRealTime, []),
       // A background compiler would add code to the heap, and keep garbage alive, at unpredictable times.
       {

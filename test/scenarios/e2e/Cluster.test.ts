@@ -6,7 +6,6 @@ import { assert, layer } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { connect } from "node:net"
 import { acquire, release, renew, show, tokensOf } from "../../support/Locks.ts"
-import { inEachLanguage, makePartitionProxy, startClient } from "../../support/OtherLanguages.ts"
 import { TestCluster } from "../../support/TestCluster.ts"
 import type { TestNode } from "../../support/TestNode.ts"
 import { until } from "../../support/Until.ts"
@@ -103,31 +102,6 @@ layer(TestCluster.layerWithLongTimeouts(3), { excludeTestServices: true, timeout
         assert.isAbove(Number(granted.body["token"]), token)
         assert.strictEqual((yield* renew(leader, session)).status, 404)
       }))
-
-    it.effect(
-      "clients in other languages acquire locks, and stop when no node responds",
-      () =>
-        Effect.gen(function*() {
-          const { leader } = yield* (yield* TestCluster).healed
-          yield* inEachLanguage(Effect.fnUntraced(function*(program, language) {
-            const brief = yield* startClient(program, leader.httpPort, language, 1)
-            yield* brief.untilPrints("is done")
-            assert.strictEqual(yield* brief.code, 0)
-            assert.deepStrictEqual(tokensOf(yield* show(leader, language)), [])
-
-            const node = yield* makePartitionProxy(leader.httpPort)
-            const long = yield* startClient(program, node.port, language, 10_000)
-            yield* long.untilPrints("has the lock, with token")
-            yield* node.renewed
-            yield* node.cut
-            yield* long.untilPrints("has lost the lock, and stops")
-            assert.strictEqual(yield* long.code, 1)
-            // The cluster still grants the lock to the next client.
-            assert.strictEqual((yield* acquire(leader, language, { ttlMs: 1_000, waitMs: 20_000 })).status, 200)
-          }))
-        }),
-      180_000
-    )
 
     it.effect("garbage sent to the Raft ports causes no election or outage", () =>
       Effect.gen(function*() {

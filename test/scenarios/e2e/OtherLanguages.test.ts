@@ -1,0 +1,36 @@
+/** The sample HTTP clients in `examples/other-languages`, against three real processes. */
+import { assert, layer } from "@effect/vitest"
+import { Effect } from "effect"
+import { acquire, show, tokensOf } from "../../support/Locks.ts"
+import { inEachLanguage, makePartitionProxy, startClient } from "../../support/OtherLanguages.ts"
+import { TestCluster } from "../../support/TestCluster.ts"
+
+layer(TestCluster.layerWithLongTimeouts(3), { excludeTestServices: true, timeout: 90_000 })(
+  "A cluster of three processes",
+  (it) => {
+    it.effect(
+      "clients in other languages acquire locks, and stop when no node responds",
+      () =>
+        Effect.gen(function*() {
+          const { leader } = yield* (yield* TestCluster).healed
+          yield* inEachLanguage(Effect.fnUntraced(function*(program, language) {
+            const brief = yield* startClient(program, leader.httpPort, language, 1)
+            yield* brief.untilPrints("is done")
+            assert.strictEqual(yield* brief.code, 0)
+            assert.deepStrictEqual(tokensOf(yield* show(leader, language)), [])
+
+            const node = yield* makePartitionProxy(leader.httpPort)
+            const long = yield* startClient(program, node.port, language, 10_000)
+            yield* long.untilPrints("has the lock, with token")
+            yield* node.renewed
+            yield* node.cut
+            yield* long.untilPrints("has lost the lock, and stops")
+            assert.strictEqual(yield* long.code, 1)
+            // The cluster still grants the lock to the next client.
+            assert.strictEqual((yield* acquire(leader, language, { ttlMs: 1_000, waitMs: 20_000 })).status, 200)
+          }))
+        }),
+      180_000
+    )
+  }
+)
