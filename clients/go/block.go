@@ -33,6 +33,9 @@ func (l *Lock) blockState() blockState {
 	return l.block
 }
 
+// isInUse reports whether the owner of this Lock still holds it. Another block may keep the grant for longer.
+func (l *Lock) isInUse() bool { return l.Err() == nil && l.blockState() != blockEnded }
+
 func (l *Lock) setBlockState(state blockState) {
 	l.session.blocks.mu.Lock()
 	defer l.session.blocks.mu.Unlock()

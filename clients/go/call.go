@@ -30,10 +30,14 @@ type call struct {
 	deadline    time.Duration
 	abort       <-chan struct{} // Cancels the call like its context, without the cost of deriving one. May be nil.
 	session     *session        // Set if the call is needed only until this session stops.
+	ticket      *ticket         // Set for an open or an acquire.
 	expiresAt   time.Duration   // For a renewal: when the lease ends.
 	isScheduled bool            // Whether the call is a renewal that no caller awaits.
 
 	isWait, needsHTTP, mayBatch bool
+
+	mayReuse bool         // For an open: whether an idle session may replace it after a rejection.
+	reused   *idleSession // The session that has done so.
 
 	id        int64
 	attempts  []*attempt // In flight, oldest first.
@@ -231,6 +235,9 @@ func (c *call) receive(a *attempt, resp *response, err error) {
 		}
 		c.recordResponse(a)
 		c.finish(resp, resp.rejection())
+		if resp.status == http.StatusUnauthorized && a.conn.stream == nil {
+			a.conn.http.rejectBacklog(resp)
+		}
 	case err == errTooLarge:
 		c.needsHTTP = true
 		c.send(false)
@@ -301,6 +308,7 @@ func (c *call) finish(resp *response, err error) {
 	}
 	delete(c.driver.requests, c)
 	delete(c.driver.waits, c)
+	delete(c.driver.window.refusedOpens, c)
 	stopTimer(c.timer)
 	for len(c.attempts) > 0 {
 		c.abandon(c.attempts[0])

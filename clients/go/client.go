@@ -128,7 +128,8 @@ func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 	received := c.cluster.driver.received.Load()
 	window := &c.cluster.driver.window
 	defer window.leave(&claim.ticket)
-	if err := window.enter(ctx, &claim.ticket, heldBackMax); err != nil {
+	isNested := claim.holding.isAnyInUse() || enclosing(ctx).isAnyInUse()
+	if err := window.enter(ctx, &claim.ticket, heldBackMax, isNested); err != nil {
 		return nil, err
 	}
 	// If an idle session has ended, the others may have ended too, so a retry opens a new one.
@@ -231,6 +232,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 // safely, cancel the context of the work, wait until the work has returned, and call Close last.
 func (c *Client) Close(ctx context.Context) error {
 	c.closeOnce.Do(func() { close(c.closed) })
+	c.cluster.driver.window.close()
 	c.renewer.close()
 	defer c.cluster.driver.close(ctx)
 	c.cluster.idle.sweep()
@@ -288,16 +290,9 @@ func (c *Client) startSession(
 ) (*session, error) {
 	c.cluster.lifetime.begin()
 	defer c.cluster.lifetime.done()
-	idle, isReused, now := idleSession{}, false, c.cluster.now()
-	if mayReuse {
-		idle, isReused = c.cluster.idle.take(claim.ttl, now)
-	}
-	if !isReused {
-		resp, err := c.openSession(ctx, claim.ttl, deadline)
-		if err != nil {
-			return nil, err
-		}
-		idle = idleSession{id: resp.Session, renewedAt: resp.sentAt}
+	idle, err := c.findSession(ctx, claim, mayReuse, deadline)
+	if err != nil {
+		return nil, err
 	}
 	s := &session{
 		cluster: c.cluster, renewer: c.renewer, id: idle.id, claim: claim, seq: idle.seq, lastToken: idle.lastToken,
@@ -309,15 +304,30 @@ func (c *Client) startSession(
 		c.cluster.idle.discard(idle)
 		return nil, ErrClosed
 	}
-	if isReused && now-idle.renewedAt > claim.ttl/50 {
-		s.renewsOn = idle.stream
+	if c.cluster.now()-idle.renewedAt > claim.ttl/50 {
+		s.renewsOn = idle.stream // Nil for a new session.
 	}
 	return s, nil
 }
 
-func (c *Client) openSession(ctx context.Context, ttl, deadline time.Duration) (*response, error) {
-	body := fields{"ttlMs": millis(ttl), "label": c.config.Label, "notices": true}
-	open := c.cluster.driver.newCall(ctx, opOpen, body, ttl, deadline)
-	open.abort = c.closed
-	return open.do()
+// findSession takes an idle session, or opens a new one.
+func (c *Client) findSession(
+	ctx context.Context, claim *claim, mayReuse bool, deadline time.Duration,
+) (idleSession, error) {
+	if mayReuse {
+		if idle, ok := c.cluster.idle.take(claim.ttl, c.cluster.now()); ok {
+			return idle, nil
+		}
+	}
+	body := fields{"ttlMs": millis(claim.ttl), "label": c.config.Label, "notices": true}
+	open := c.cluster.driver.newCall(ctx, opOpen, body, claim.ttl, deadline)
+	open.abort, open.ticket, open.mayReuse = c.closed, &claim.ticket, mayReuse
+	switch resp, err := open.do(); {
+	case err != nil:
+		return idleSession{}, err
+	case open.reused != nil:
+		return *open.reused, nil
+	default:
+		return idleSession{id: resp.Session, renewedAt: resp.sentAt}, nil
+	}
 }

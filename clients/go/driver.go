@@ -10,6 +10,9 @@ import (
 	"holdfast/internal/manager"
 )
 
+// From this number of waits, their cost during a switch matters.
+const manyWaits = 64
+
 // A driver sends a client's calls on the connection that the manager selects. It reports events to the manager, and
 // performs its actions, as docs/internals/connection-manager.md specifies. No action reports an event synchronously.
 //
@@ -29,7 +32,7 @@ type driver struct {
 
 	mu          sync.Mutex
 	manager     *manager.Manager
-	window      acquireWindow
+	window      windowDriver
 	connections map[int]*connection
 	active      *connection
 	switched    chan struct{} // Closed at the next failover.
@@ -54,7 +57,7 @@ func newDriver(c *cluster, r *renewer, config Config) *driver {
 		connections: map[int]*connection{}, requests: map[*call]struct{}{}, waits: map[*call]struct{}{},
 		wantsSpare: !config.disablesSpare(), isOrdered: config.ordersNodes(),
 	}
-	d.window.driver, d.window.size = d, windowInitial
+	d.window = newWindowDriver(d)
 	c.nodes.onChange = func() { d.locked(d.reportAddresses) }
 	d.mustLogCustom.Store(wantsStream && c.transport.custom != nil)
 	d.reset(wantsStream && c.transport.custom == nil, randomSeed())
@@ -74,7 +77,7 @@ func (d *driver) reset(canStream bool, seed int64) {
 		CanStream: canStream, CanFallBack: true, KeepsSpare: canStream && d.wantsSpare, IsOrdered: d.isOrdered, Seed: seed,
 	})
 	d.reportAddresses()
-	d.window.setEnabled(canStream)
+	d.window.connected(canStream)
 }
 
 // close makes the driver close its connections whenever no call is pending.
@@ -160,7 +163,6 @@ func (d *driver) tick() {
 	d.hasProgress, d.hasNewWait = false, false
 	d.step(manager.Event{Type: manager.Tick, Load: load})
 	d.warnOfOutage()
-	d.window.ping()
 	for _, conn := range d.connections {
 		if conn.stream != nil {
 			conn.stream.refreshCredentials()
@@ -172,7 +174,10 @@ func (d *driver) tick() {
 func (d *driver) load() manager.Load {
 	const never = time.Duration(manager.Never) * time.Millisecond
 	load := manager.Load{HasProgress: d.hasProgress, HasNewWait: d.hasNewWait}
-	load.Waits = int64(len(d.waits) + d.window.backlog())
+	load.Waits = int64(len(d.waits) + d.window.machine.ExtraWaits())
+	if len(d.waits) >= manyWaits {
+		load.Waits += 4 * int64(len(d.waits)) // Moving a wait also costs a renewal, and an error for its old attempt.
+	}
 	sessions, ttl := d.renewer.summary()
 	firstSentAt, expiresAt := forever, forever
 	for c := range d.requests {
@@ -275,7 +280,7 @@ func (d *driver) activate(conn *connection, moves func(*call) bool) {
 		d.renewer.start(d.renewer.beginAll())
 	}
 	resend(d.waits, moves)
-	d.window.setEnabled(conn.stream != nil)
+	d.window.connected(conn.stream != nil)
 }
 
 // leave is called when a watch has found that its node is not ready. A stream with sessions finds that out by itself.

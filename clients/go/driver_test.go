@@ -224,7 +224,7 @@ func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()
 		lock := s.acquire()
-		s.cluster.driver.locked(func() { s.cluster.driver.window.size = windowMax })
+		s.cluster.driver.locked(func() { s.cluster.driver.window.connected(false) }) // The window would hold them back.
 		s.intercept("ping", delaying(10*time.Millisecond))
 		s.startWaiters(unreadWaitsMax)
 		wantError(s.T, lock.Renew(background), nil)

@@ -55,8 +55,8 @@ func (c *call) recordFailure(a *attempt, resp *response, err error) {
 	}
 	if c.overloaded = nil; resp != nil {
 		if err = (statusError{resp}); resp.status == http.StatusTooManyRequests && resp.isProblem() {
-			if c.overloaded = resp; c.is(opOpen) || c.is(opAcquire) {
-				c.driver.window.recordOverload(resp)
+			if c.overloaded = resp; c.ticket != nil {
+				c.driver.window.recordOverload(c, resp)
 			}
 		}
 	}

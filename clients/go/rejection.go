@@ -54,6 +54,19 @@ func (d *driver) hasHangingDial(n *node) bool {
 	return false
 }
 
+// rejectBacklog is called after a conclusive 401. It fails the queued opens and waits, which would send the same
+// credentials one by one. This includes the backlog of a stream, which continues over HTTP after such a rejection.
+func (h *httpSender) rejectBacklog(resp *response) {
+	for _, q := range []*queue{&h.opens, &h.waits, &h.resentWaits} {
+		for _, a := range append(q.retries, q.fresh...) {
+			if a == a.call.queued {
+				a.call.finish(resp, resp.rejection())
+			}
+		}
+		q.retries, q.fresh = nil, nil
+	}
+}
+
 // leaveAfterRejection is called when a request gets a 401. Unless that is conclusive, it ends the connection and
 // reports true.
 func (c *connection) leaveAfterRejection(resp *response) bool {

@@ -54,7 +54,7 @@ type response struct {
 	Released     *bool  `json:"released"`
 	HoldEndsInMs *int64
 	Valid        *bool
-	Queued       int
+	Queued       uint
 	Results      []response
 	Circle       []struct{ Name, Label *string }
 	Holders      []Holder
@@ -64,6 +64,7 @@ type response struct {
 	}
 	ForceRelease *forceRelease
 	Type, Detail string
+	Limit        string // Of an "overloaded" problem.
 	KeyKnown     bool
 
 	status     int
@@ -80,6 +81,14 @@ func hasEvents(r *response) bool    { return r.events != nil }
 func hasNoContent(r *response) bool { return r.status == http.StatusNoContent }
 
 func (r *response) isProblem() bool { return strings.HasPrefix(r.Type, "/problems/") }
+
+// isLoadRejection reports whether an "overloaded" problem is due to the node's load, and not to another limit.
+func (r *response) isLoadRejection() bool {
+	if r.Limit == "" { // Nodes of release 0.7.0 name no limit. Remove this case when they are no longer supported.
+		return strings.HasPrefix(r.Detail, "There is more to do")
+	}
+	return r.Limit == "load"
+}
 
 func (r *response) rejection() *RejectedError {
 	detail := r.Detail

@@ -367,7 +367,7 @@ func (s *session) sendAcquire(ctx context.Context, startedAt, waitUntil, deadlin
 		return nil, err
 	}
 	acquire := s.newCall(ctx, opAcquire, nil, deadline)
-	acquire.isWait = s.claim.wait > 0
+	acquire.isWait, acquire.ticket = s.claim.wait > 0, &s.claim.ticket
 	acquire.build = func(isStreamed bool) request {
 		s.driver.window.recordSend(&s.claim.ticket)
 		body := &lockRequest{Name: s.claim.name, Session: s.id, Seq: s.seq, SeqDone: s.seq - 1, Holding: s.holding()}
@@ -384,8 +384,7 @@ func (s *session) sendAcquire(ctx context.Context, startedAt, waitUntil, deadlin
 // callersLocks returns the grants that the caller still holds on this client's cluster, each only once.
 func (s *session) callersLocks() (held lockSet) {
 	for _, lock := range s.claim.holding {
-		isHeld := lock.session.cluster == s.cluster && lock.Err() == nil && lock.blockState() != blockEnded
-		if isHeld && len(held) < maxHolding && !held.hasGrantOf(lock) {
+		if lock.session.cluster == s.cluster && lock.isInUse() && len(held) < maxHolding && !held.hasGrantOf(lock) {
 			held = append(held, lock)
 		}
 	}
@@ -455,7 +454,7 @@ func (s *session) releaseForReuse(deadline time.Duration) bool {
 	if s.isSingleUse.Load() { // A notice has arrived just before the session entered the pool.
 		s.idle.sweepWith(map[string]bool{s.id: true})
 	}
-	s.driver.locked(s.driver.window.recordIdleSession)
+	s.driver.locked(func() { s.driver.window.offerIdleSession(s.claim.ttl) })
 	return true
 }
 

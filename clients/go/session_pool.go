@@ -63,12 +63,6 @@ func (p *sessionPool) take(ttl, now time.Duration) (s idleSession, ok bool) {
 	return idleSession{}, false
 }
 
-func (p *sessionPool) isEmpty() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.size == 0
-}
-
 func (p *sessionPool) put(ttl time.Duration, s idleSession) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -35,7 +35,7 @@ type simulation struct {
 	server    memory.Server
 	lockCount atomic.Int64
 
-	acceptsReports bool
+	acceptsReports bool // Of losses and of backlogs.
 	leader         string
 	clusterIDs     map[string]string // By node.
 
@@ -56,6 +56,8 @@ type operation struct {
 	Leaves   bool
 	Losses   []queuedLoss
 	Sessions []*operation
+
+	HeldBack, Failed *int
 
 	op, node string
 	sentAt   time.Duration
@@ -257,7 +259,7 @@ func (s *simulation) openStreams() {
 		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, ClusterID: s.clusterIDs[pipe.node], Ready: true}
 		state.Limits.MessageBytes, state.Limits.MessageRequests, state.Limits.IdleMs = 1<<20, 1024, 30000
 		if s.acceptsReports {
-			state.Limits.Losses = new(int)
+			state.Limits.Losses, state.BacklogReports = new(int), true
 		}
 		return &socket{messageConn: pipe, state: state, close: func() {}}, nil
 	}

@@ -30,6 +30,8 @@ type stream struct {
 	state  atomic.Pointer[nodeState]
 	wake   chan struct{}
 
+	receivedAt time.Duration // The driver.uptime of the latest message.
+
 	renewals, requests, opens, acquires queue
 	unreadAcquires, acquiresSincePing   int
 
@@ -146,7 +148,6 @@ func (s *stream) dequeue(batch []*attempt) []*attempt {
 	batch = s.renewals.take(batch, math.MaxInt)
 	batch = s.requests.take(batch, math.MaxInt)
 	batch = append(batch, s.opens.takeSlots(streamOpensMax)...)
-	s.driver.window.recordOpens(s.opens.running)
 	others := len(batch)
 	batch = s.acquires.take(batch, unreadWaitsMax-s.unreadAcquires)
 	s.unreadAcquires += len(batch) - others
@@ -179,6 +180,7 @@ func (s *stream) deliver(items []*item) (noticed map[string]bool) {
 	s.driver.mu.Lock()
 	defer s.driver.mu.Unlock()
 	s.recordMessage()
+	s.receivedAt = s.driver.uptime()
 	for _, item := range items {
 		switch {
 		case item == nil:

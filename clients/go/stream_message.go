@@ -26,6 +26,7 @@ type nodeState struct {
 	NodeID, LeaderID string
 	ClusterID        string // Empty if the node has not confirmed it, or runs a release before 0.6.0.
 	Ready            bool
+	BacklogReports   bool // Whether a ping may report the held-back and failed acquires.
 	Limits           struct {
 		MessageBytes, MessageRequests int
 		IdleMs                        int64

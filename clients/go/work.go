@@ -209,6 +209,15 @@ func (set lockSet) setBlockState(state blockState) {
 	}
 }
 
+func (set lockSet) isAnyInUse() bool {
+	for _, lock := range set {
+		if lock.isInUse() {
+			return true
+		}
+	}
+	return false
+}
+
 func (set lockSet) hasGrantOf(other *Lock) bool {
 	for _, lock := range set {
 		if lock.session == other.session {
