@@ -11,6 +11,6 @@ export const outdatedFiguresWarning = (
 ): string | null => {
   const lines = Object.entries(figures)
     .filter(([, { commit }]) => !containsPreviousRelease(commit))
-    .map(([part, { commit }]) => `  ${part}, measured at ${commit}: npm run bench -- all --only ${part}`)
+    .map(([part, { commit }]) => `  ${part}, measured at ${commit}: npm run bench -- all --part ${part}`)
   return lines.length === 0 ? null : [`Warning: these figures predate release ${previousRelease}:`, ...lines].join("\n")
 }
