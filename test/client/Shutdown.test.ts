@@ -23,8 +23,13 @@ const promiseCalls: Readonly<Record<string, (client: Client, work: Work) => Prom
 describe("close() of a promise client, under fake timers", () => {
   let cluster: PromiseCluster
   let client: Client
+  /** The locks whose lease has ended under running work, according to the warnings. */
+  let warned: Array<string>
+  const onWarning = ({ message }: Error) => warned.push(.../"(.*)" has ended under running/.exec(message)?.slice(1) ?? [])
 
   beforeEach(async () => {
+    warned = []
+    process.on("warning", onWarning)
     vi.useFakeTimers()
     cluster = createTestCluster()
     client = await cluster.createClient({ label: "old", ttl: "10 seconds" })
@@ -32,6 +37,7 @@ describe("close() of a promise client, under fake timers", () => {
   afterEach(async () => {
     await cluster.close()
     vi.useRealTimers()
+    process.off("warning", onWarning)
   })
 
   const holdersOf = async (name: string) => (await cluster.look(name)).holders.map(({ label }) => label)
@@ -95,6 +101,28 @@ describe("close() of a promise client, under fake timers", () => {
     await vi.advanceTimersByTimeAsync(200)
     await closing
     assert.deepStrictEqual(await holdersOf("a"), [])
+  })
+
+  it("close() warns once for each lease that ends under running work, at the end of that lease", async () => {
+    await start((work) => client.withLock("stuck", work))
+    await start((work) => client.withLock("long", { ttl: "20 seconds" }, work))
+    const prompt = await start((work) => client.withLock("prompt", { ttl: "12 seconds" }, work))
+    const closing = client.close()
+    await vi.advanceTimersByTimeAsync(9_900)
+    assert.isEmpty(warned)
+    await vi.advanceTimersByTimeAsync(200)
+    assert.deepStrictEqual(warned, ["stuck"])
+    prompt.end()
+    await vi.advanceTimersByTimeAsync(10_000)
+    await closing
+    assert.deepStrictEqual(warned, ["stuck", "long"])
+  })
+
+  it("the test cluster closes without a warning while work is running", async () => {
+    await start((work) => client.withLock("a", work))
+    await cluster.close()
+    await vi.advanceTimersByTimeAsync(0)
+    assert.isEmpty(warned)
   })
 
   it("close() does not end an expiring session while its work is still running", async () => {

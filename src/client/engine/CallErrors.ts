@@ -90,6 +90,10 @@ export const notKeptMessage = (lock: string): string =>
   `the work under ${JSON.stringify(lock)} has finished, but the cluster did not confirm the minimum hold, so the ` +
   "lock may be released early"
 
+export const outlivedLeaseMessage = (lock: string): string =>
+  `the lease of ${JSON.stringify(lock)} has ended under running work, because the client was closed, so another ` +
+  "client may now hold the lock; stop the work first, and close the client last"
+
 export const rejectedMessage = ({ message }: Problem): string =>
   `a renewal, release or withdrawal keeps being rejected, and the client keeps retrying: ${message}`
 

@@ -15,6 +15,7 @@ import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { unsupportedField } from "../../older/client/LegacyRequestTranslation.ts"
 import { isProxyRejection, type LossReason } from "../ClientErrors.ts"
 import type { SessionFacts } from "../LossDiagnosis.ts"
+import { outlivedLeaseMessage } from "./CallErrors.ts"
 import {
   type CleanupRequest,
   endSession,
@@ -113,6 +114,8 @@ export class ClientSession implements CallSession {
   #beatAt = Infinity
   /** Tracks the cleanup requests that a closing client waits for. Null until `close` is called. */
   #cleanup: WaitGroup | null = null
+  /** The handles that lost their lock to `close` while their work was running. */
+  #closedUnderWork: ReadonlyArray<Handle> = []
   /** Called when the session has ended in the cluster. Set only if `close` was called while the session was opening. */
   #onEnded: (() => void) | null = null
   /** Called when the pending request for a minimum hold has ended. Null if there is no such request. */
@@ -359,6 +362,7 @@ export class ClientSession implements CallSession {
     if (this.#onKept !== null) return void this.#onKept.push(() => this.close(cleanup), cleanup.add())
     const inUse = new Set([...this.#working].map(({ grant }) => grant.token))
     const idle = [...this.#held.keys()].filter(({ grant }) => !inUse.has(grant.token))
+    this.#closedUnderWork = [...this.#working].filter((handle) => this.#held.has(handle))
     this.#cleanup = cleanup
     // A request in flight may still open the session, which then has to be ended.
     if (this.#id === null && this.#openCall !== null && this.#openCall.sentAt >= 0) this.#onEnded = cleanup.add()
@@ -366,6 +370,14 @@ export class ClientSession implements CallSession {
     this.#endIfUnused()
     if (!this.#isAbandoned) return
     for (const handle of idle) handle.release(cleanup.add())
+  }
+
+  /** Warns once if work is still running under a lease that has ended because `close` stopped its renewals. */
+  warnOfRunningWork(): void {
+    const handle = this.#closedUnderWork.find((each) => this.#working.has(each))
+    if (handle === undefined || this.dispatcher.now < this.lostAt) return
+    this.#closedUnderWork = []
+    this.options.fork(Effect.logWarning(outlivedLeaseMessage(handle.grant.name)))
   }
 
   /** Whether the progress timeout has passed. A stalled session is not renewed, so it expires as after a crash. */

@@ -28,9 +28,8 @@ export class SessionPool {
   readonly window: AcquireWindow
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Set<ClientSession>>()
-  /** Sessions that the client has abandoned but that may still exist in the cluster. */
-  readonly #lingering = new Set<ClientSession>()
-  readonly #drained = Latch.makeUnsafe(false)
+  /** Sessions that the client has abandoned but that may still exist in the cluster. Each latch opens at the end. */
+  readonly #lingering = new Map<ClientSession, Latch.Latch>()
   #isClosed = false
 
   constructor(options: PoolOptions) {
@@ -105,22 +104,24 @@ export class SessionPool {
   }
 
   /** After `close`, waits until the work under all locks has ended or their leases have expired. */
-  readonly drained: Effect.Effect<void> = Effect.suspend(() => {
-    const millis = Math.max(0, ...this.#all.map(({ drainMillis }) => drainMillis))
-    if (millis === 0) return Effect.void
-    this.#drained.closeUnsafe()
-    return Effect.raceFirst(Effect.andThen(this.#drained.await, this.drained), Effect.sleep(Math.ceil(millis)))
-  })
+  readonly drained: Effect.Effect<void> = Effect.suspend(() =>
+    Effect.forEach([...this.#lingering], ([session, ended]) => {
+      const millis = Math.ceil(session.drainMillis)
+      const wait = millis === 0 ? Effect.void : Effect.raceFirst(ended.await, Effect.sleep(millis))
+      return Effect.map(wait, () => session.warnOfRunningWork())
+    }, { concurrency: "unbounded", discard: true })
+  )
 
   get #all(): ReadonlyArray<ClientSession> {
-    return [...this.#byTtl.values(), this.#lingering].flatMap((sessions) => [...sessions])
+    return [...this.#byTtl.values(), this.#lingering.keys()].flatMap((sessions) => [...sessions])
   }
 
   #remove(session: ClientSession): void {
     const sameTtl = this.#byTtl.get(session.ttlMillis)
     if (sameTtl?.delete(session) === true && sameTtl.size === 0) this.#byTtl.delete(session.ttlMillis)
-    if (session.isLingering) this.#lingering.add(session)
-    else this.#lingering.delete(session)
-    this.#drained.openUnsafe()
+    const ended = this.#lingering.get(session)
+    if (session.isLingering) return void this.#lingering.set(session, ended ?? Latch.makeUnsafe())
+    this.#lingering.delete(session)
+    return void ended?.openUnsafe()
   }
 }

@@ -200,7 +200,9 @@ export interface Client extends AsyncDisposable {
   /**
    * Closes the client: aborts the signals of all locks and stops renewing them. A lock from `acquire` is released
    * immediately. A lock of `withLock`, `withLocks` or `lead` is released when its callback ends, or expires with its
-   * lease. Resolves when all locks have ended, or immediately if called from inside such a callback.
+   * lease, with a warning. Resolves when all locks have ended, or immediately if called from inside such a callback.
+   *
+   * To shut down safely, abort the `signal` option, wait for the work, and close the client last.
    */
   close(): Promise<void>
 }
