@@ -64,7 +64,7 @@ const flags = {
   label: processLabelFlag,
   quiet: Flag.Boolean("quiet").pipe(
     Flag.withAlias("q"),
-    Flag.withDescription("Do not report that another client holds the lock"),
+    Flag.withDescription("Do not report that another client holds the lock, or that --at-least has no --wait"),
     Flag.withDefault(false)
   ),
   noKey: Flag.Boolean("no-key").pipe(
@@ -104,7 +104,7 @@ export const run = Command.make("run", flags, (given) =>
     if (command === undefined) {
       return yield* new UsageError({ message: noCommand })
     }
-    if (given.atLeast > 0 && Option.isNone(given.wait)) {
+    if (given.atLeast > 0 && Option.isNone(given.wait) && !given.quiet) {
       yield* warn(minimumHoldWithoutWait)
     }
     const supervisor = yield* Supervisor.launch(descriptors)

@@ -22,6 +22,13 @@ const holdersOf = (node: RealNode.RealNode["Service"], name: string) =>
   Effect.map(request("GET", `http://${node.http}/v1/locks/${name}`), ({ body }) => body["holders"])
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast run --at-least", (it) => {
+  it.effect("--quiet suppresses the warning about a missing --wait", () =>
+    Effect.gen(function*() {
+      const { rpc } = yield* RealNode.RealNode
+      const result = yield* runToEnd(["run", `--nodes=${rpc}`, "quiet", "--at-least=1h", "--quiet", "--", "true"])
+      assert.deepInclude(result, { code: 0, stderr: "" })
+    }), slow)
+
   it.effect(
     "--at-least blocks a second run after the first has finished, until the lock is freed",
     () =>
