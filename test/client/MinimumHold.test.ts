@@ -3,9 +3,9 @@
  * program.
  */
 import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Exit, Latch } from "effect"
 import { Channel } from "../../src/client/engine/Channel.ts"
-import { LockClient } from "../../src/index.ts"
+import { CurrentLock, LockClient } from "../../src/index.ts"
 import { InvalidRequest, LockHeld, LockLost, type WorkOptions } from "../../src/promise.ts"
 import { createTestCluster, type TestClient, type TestCluster } from "../../src/promise/testing.ts"
 import { TestCluster as OfEffect } from "../../src/testing.ts"
@@ -218,5 +218,19 @@ describe("The Effect client", () => {
     yield* locks.withLock("report", { atLeast: "1 hour" })(Effect.void)
     const { holders } = yield* (yield* OfEffect).look("report")
     assert.strictEqual(holders[0]?.expiresInMs, hour)
+  })
+
+  inCluster("interrupted work keeps its minimum hold, unless its finalizer releases the lock", function*() {
+    const [locks, { look }] = [yield* LockClient, yield* OfEffect]
+    const releaseIfInterrupted = Effect.flatMap(
+      CurrentLock,
+      ({ release }) => Effect.addFinalizer((exit) => Exit.hasInterrupts(exit) ? release : Effect.void)
+    )
+    for (const [name, setUp] of [["kept", Effect.void], ["released", releaseIfInterrupted]] as const) {
+      const started = yield* Latch.make()
+      const work = Effect.all([setUp, started.open, Effect.never])
+      yield* Effect.raceFirst(locks.withLock(name, { atLeast: "1 hour" })(work), started.await)
+      assert.lengthOf((yield* look(name)).holders, name === "kept" ? 1 : 0)
+    }
   })
 })
