@@ -20,6 +20,8 @@ interface Plan extends RunOptions {
   readonly holdMs: number
   readonly cancelAfterMs?: number
   readonly cancelsOnGrant?: boolean
+  /** Runs the first half of the work in a reentrant call, which may release the lock through its own handle. */
+  readonly inner?: "returns" | "releases" | undefined
 }
 
 /** Plans a worker's next job. Only that worker uses the lock `name`. */
@@ -86,6 +88,12 @@ const workers: ReadonlyArray<Worker> = [
   [limited, limited]
 ].flat()
 
+/** A permit cannot be reentered, an inner block does not see the loss of other locks, and a release ends `atLeast`. */
+const withInnerBlock = (rng: Rng, plan: Plan): Plan =>
+  plan.permits !== undefined || plan.also !== undefined || !rng.chance(0.25)
+    ? plan
+    : { ...plan, inner: plan.atLeastMs === undefined && rng.chance(0.5) ? "releases" : "returns" }
+
 const waitMillisMax = 20_000
 
 interface Options {
@@ -101,13 +109,13 @@ interface Options {
 export const run = (options: Options, parent: Rng) =>
   Effect.forEach(workers, (worker, index) => {
     const rng = parent.fork()
-    const job = Effect.suspend(() => runJob(options, worker(rng, `own/${index}`)))
+    const job = Effect.suspend(() => runJob(options, withInnerBlock(rng, worker(rng, `own/${index}`))))
     return Effect.delay(Effect.repeat(job, { until: options.isOver }), rng.between(0, 3_000))
   }, { concurrency: "unbounded" })
 
 const runJob = Effect.fnUntraced(
   function*({ backpressure, client, history, isOver, pauses, prefix }: Options, plan: Plan) {
-    const { also, cancelAfterMs = waitMillisMax, cancelsOnGrant, holdMs, idleMs, name, ...rest } = plan
+    const { also, cancelAfterMs = waitMillisMax, cancelsOnGrant, holdMs, idleMs, inner, name, ...rest } = plan
     yield* Effect.delay(backpressure, idleMs)
     const value = `job ${history.jobs.size}`
     // A lease of only a few round trips would expire during the acquire, and cause endless retries.
@@ -134,7 +142,12 @@ const runJob = Effect.fnUntraced(
     if (outcome?.event === "granted") {
       job.grant = { token: outcome.token, at: nowMillis() }
       history.log(value, `the application gets token ${outcome.token}`)
-      yield* work(job, call, holdMs, isOver)
+      const workMs = inner === undefined ? holdMs : Math.floor(holdMs / 2)
+      if (inner !== undefined) {
+        job.inner = yield* reenter(client, job, call, inner === "releases", (own) => work(job, own, workMs, isOver))
+        history.log(value, `the reentrant call ends: ${JSON.stringify(job.inner)}`)
+      }
+      yield* work(job, call, workMs, isOver)
     }
     if (outcome?.event === "done") job.error = outcome.error
     else {
@@ -146,6 +159,21 @@ const runJob = Effect.fnUntraced(
     history.log(value, `the call returns ${job.error}`)
   }
 )
+
+const reenter = Effect.fnUntraced(function*(
+  client: Client,
+  { options: { name, shared = false, ttlMs } }: Job,
+  outer: Run,
+  releases: boolean,
+  innerWork: (call: Run) => Effect.Effect<void>
+) {
+  const call = yield* client.run({ name, shared, ttlMs, waitMs: 0, reentrant: true, inside: outer.id })
+  const outcome = yield* call.events.next("granted", "done")
+  if (outcome.event === "done") return { error: outcome.error }
+  yield* innerWork(call)
+  if (releases) yield* call.release
+  return { token: outcome.token, error: yield* call.finish }
+})
 
 /** The work continues for a while after a loss or a notice, during which the lock must not return or be released. */
 const work = Effect.fnUntraced(function*(job: Job, { events }: Run, holdMs: number, isOver: () => boolean) {

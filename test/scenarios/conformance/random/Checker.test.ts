@@ -57,6 +57,7 @@ const done = (doneAt: number, error: string | null = null): Step => ({
   at: doneAt,
   job: { doneAt, error, stoppedAt: doneAt }
 })
+const reentered = (inner: NonNullable<Job["inner"]>): Step => ({ at: 0, job: { ...done(0).job, inner } })
 
 /** The violation, the history that has it, and a change to the last step that makes the history correct. */
 const cases: ReadonlyArray<readonly [string, ReadonlyArray<Step>, Partial<Step>]> = [
@@ -82,6 +83,12 @@ const cases: ReadonlyArray<readonly [string, ReadonlyArray<Step>, Partial<Step>]
   ["the result unavailable", [{ ...done(500, "unavailable"), options: { waitMs: 0 } }], { fault: [0, 100] }],
   ["the result forbidden", [{ ...done(500, "forbidden"), forbiddenAt: -5_000 }], { forbiddenAt: 100 }],
   ["the wrong result null", [granted, expired, done(9_100)], done(9_100, "lock-lost")],
+  ["got another token", [granted, reentered({ token: 2, error: null })], reentered({ token: 1, error: null })],
+  [
+    "inner block ends with the wrong result",
+    [granted, reentered({ error: "lock-held" })],
+    reentered({ token: 1, error: null })
+  ],
   ["for its minimum hold", [granted, { ...done(0), options: { atLeastMs: 2_000 } }], { cluster: 2_000, kept: true }],
   [
     "beyond its minimum hold",

@@ -95,7 +95,9 @@ export class Checker {
 
   #checkHolder(job: Job, token: number, holder: Holder | undefined, sample: Sample): void {
     const seen = this.#seen(job)
-    const lease = sample.leases.find((each) => each.token === token)
+    // An inner block has a lease too, which it may have released.
+    const leases = sample.leases.filter((each) => each.token === token)
+    const lease = leases.find(({ held }) => held) ?? leases[0]
     if (lease === undefined) return
     if (lease.held) {
       if (seen.lostAt !== undefined) this.#fail(job, "a lost lock is held again")
@@ -195,6 +197,7 @@ export class Checker {
     }
     if (this.#tokens.has(grant.token)) this.#fail(job, "two calls got the same token")
     this.#tokens.add(grant.token)
+    if (job.inner !== undefined) this.#checkInnerBlock(job, job.inner)
     if (job.hasNotice && revocations.length === 0) this.#fail(job, "the holder got a notice without a force-release")
     const isPossible: Readonly<Record<string, boolean>> = {
       "expired": true,
@@ -209,6 +212,14 @@ export class Checker {
     } else if (error !== null || lossReason !== undefined || seen.lostAt !== undefined) {
       this.#fail(job, `the work ends with the wrong result ${error}`)
     }
+  }
+
+  /** The outer work outlasts the inner block, so `#checkHolder` detects a premature release. */
+  #checkInnerBlock(job: Job, { error, token }: NonNullable<Job["inner"]>): void {
+    if (token !== undefined && token !== job.grant?.token) this.#fail(job, "the inner block got another token")
+    const isPossible = error === null ? token !== undefined : error === "lock-lost" && job.error === "lock-lost"
+    if (!isPossible) this.#fail(job, `the inner block ends with the wrong result ${error}`)
+    if (token !== undefined) this.#history.count("reentered")
   }
 
   /** The timeout is too short for a limit on a single call, so only an unbroken series of timeouts is a violation. */

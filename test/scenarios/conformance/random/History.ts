@@ -14,6 +14,8 @@ export interface Job {
   /** If set, the proxy opens this latch just before it delivers the grant, and the application then cancels. */
   readonly cancellation?: Latch.Latch
   grant?: { readonly token: number; readonly at: number }
+  /** The result of a reentrant call in the work. `token` is absent if the inner work did not start. */
+  inner?: { readonly token?: number; readonly error: string | null }
   /** Set by a fault that needs a release at this moment. */
   mustFinish?: true
   hasNotice?: true

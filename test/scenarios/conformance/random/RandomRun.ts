@@ -31,7 +31,14 @@ export interface Options {
 const sampleIntervalMillis = 200
 
 /** A run continues until it has these counts, so that it also tests something on a slow machine. */
-const countsMin = { "conclusive samples": 300, "healthy seconds": 9, "released": 30, "cancelled": 1, "freed": 1 }
+const countsMin = {
+  "conclusive samples": 300,
+  "healthy seconds": 9,
+  "released": 30,
+  "reentered": 5,
+  "cancelled": 1,
+  "freed": 1
+}
 
 /** A calm phase outlasts the reaction time. Until one has been long, each also outlasts a short lease after that. */
 const calmMillis = { short: 4_000, long: 9_000 }
