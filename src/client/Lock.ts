@@ -64,7 +64,11 @@ export interface Lock {
   readonly assertHeld: Effect.Effect<void, LockLost>
   /** Fails when the lock is lost, and never succeeds. */
   readonly lost: Effect.Effect<never, LockLost>
-  /** Releases the lock. Does not fail if the lock has already been released or has expired. */
+  /**
+   * Releases the lock. Does not fail if the lock has already been released or has expired. If the lock has been
+   * reentered, the release takes effect when every other block has ended. Waits up to 5 seconds for the cluster, and
+   * then retries in the background.
+   */
   readonly release: Effect.Effect<void>
 }
 

@@ -86,7 +86,10 @@ export interface ElectionOf {
  * ```
  */
 export class LockClient extends Context.Service<LockClient, {
-  /** Waits for the lock, which is released when the scope closes. */
+  /**
+   * Waits for the lock, which is released when the scope closes. After an interruption, the client leaves the queue and
+   * releases any grant that arrives later. It waits up to half a second for that, and then continues in the background.
+   */
   readonly acquire: (name: string, options?: LockOptions) => Acquired
   /** Like `acquire`, but fails with `LockHeld` instead of waiting. */
   readonly tryAcquire: (name: string, options?: LockOptions) => Acquired

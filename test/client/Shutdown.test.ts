@@ -25,7 +25,8 @@ describe("close() of a promise client, under fake timers", () => {
   let client: Client
   /** The locks whose lease has ended under running work, according to the warnings. */
   let warned: Array<string>
-  const onWarning = ({ message }: Error) => warned.push(.../"(.*)" has ended under running/.exec(message)?.slice(1) ?? [])
+  const onWarning = ({ message }: Error) =>
+    warned.push(.../"(.*)" has ended under running/.exec(message)?.slice(1) ?? [])
 
   beforeEach(async () => {
     warned = []

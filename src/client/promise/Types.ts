@@ -66,7 +66,14 @@ export interface Lock extends AsyncDisposable {
   readonly beat: () => void
   /** Throws `LockLost` if the lock has been lost or released. */
   assertHeld(): void
-  /** Releases the lock. Does not reject if the lock has already been released or has expired. */
+  /**
+   * Releases the lock. Does not reject if the lock has already been released or has expired. If the lock has been
+   * reentered, the release takes effect when every other block has ended.
+   *
+   * Waits up to 5 seconds for the cluster, and then retries in the background. Sessions do not expire while the cluster
+   * is down, so the retries continue until an hour after the lease, or until the client closes. Repeated rejections
+   * cause a warning, at most once a minute.
+   */
   release(): Promise<void>
 }
 
@@ -155,7 +162,11 @@ export interface Election {
  * ```
  */
 export interface Client extends AsyncDisposable {
-  /** Waits for the lock. */
+  /**
+   * Waits for the lock. If the signal aborts, the client leaves the queue and releases any grant that arrives later.
+   * The call waits up to half a second for this withdrawal, which then continues in the background. `close` waits for
+   * it, and so does this client's next acquire of the lock if the two conflict.
+   */
   acquire(name: string, options?: LockOptions): Promise<Lock>
   /** Like `acquire`, but rejects with `LockHeld` instead of waiting. */
   tryAcquire(name: string, options?: LockOptions): Promise<Lock>
