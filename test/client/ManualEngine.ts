@@ -146,10 +146,12 @@ const makeClient = (now: () => number, random: () => number) => {
     clock: { now, atLeast: now },
     random,
     outbox: new Outbox(new Scheduler.MixedScheduler().makeDispatcher()),
+    onOverloaded: (problem) => sessions.window.rejected(problem),
     onSurplusSession: (session) => sessions.endSurplus(session),
     onRepeatedRejection: (problem) => warnings.push(problem)
   })
   const sessions = new SessionPool({ dispatcher, label: "", fork, sendAfterClose: (_, done) => done() })
+  sessions.window.connected(false)
   dispatcher.connected(new Channel(false))
   return { dispatcher, sessions, wake, warnings }
 }

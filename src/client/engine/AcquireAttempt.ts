@@ -8,6 +8,7 @@
 import { Struct } from "effect"
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
 import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+import { limitOf } from "../../older/api/OverloadLimit.ts"
 import { isProxyRejection } from "../ClientErrors.ts"
 import { longPollMillis } from "../transport/ClientTransport.ts"
 import { type AcquireRequest, heldLocksMax, waitMillisMax } from "./AcquireRequestParams.ts"
@@ -88,9 +89,10 @@ export class AcquireAttempt implements Waiter {
     return this.#request.waitMillis !== null && !this.#isOver
   }
 
-  /** A rejected open does not count, because it must not hold back the acquires of other sessions. */
+  /** An open that exceeds a limit other than the load must not hold back the acquires of other sessions. */
   get awaitsSession(): boolean {
-    return !this.#session.isReady && this.#session.openProblem?._tag !== "Overloaded"
+    const { isReady, openProblem } = this.#session
+    return !isReady && (openProblem?._tag !== "Overloaded" || limitOf(openProblem) === "load")
   }
 
   /** Whether the given request can share this attempt instead of sending its own. */
@@ -159,6 +161,7 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: this.#phase === "confirming" ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
       isBlocking,
+      kind: "acquire",
       updateAt: isBlocking && first?.request.heldLocks?.().length ? first.startedAt + deadlockCheckMillis : undefined,
       canSend: () => session.isReady && this.#isCurrent,
       hasLocalDeadline: () => this.#waitsUntil > deadline || !this.#isCurrent,

@@ -5,14 +5,18 @@
 import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { AcquireError, Unavailable } from "../ClientErrors.ts"
+import { Ticket } from "../window/Ticket.ts"
 import { AcquireAttempt, type AttemptCaller } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
-import { type NewAcquire, Ticket } from "./AcquireWindow.ts"
-import { closedError, errorOf, overloadedError, unavailableError } from "./CallErrors.ts"
+import { closedError, errorOf, unavailableError } from "./CallErrors.ts"
 import { type Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
 import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import type { SessionPool } from "./SessionPool.ts"
+import type { NewAcquire } from "./WindowDriver.ts"
+
+/** An acquire that does not wait is held back for at most this long, which leaves time for its request. */
+const heldBackMillisMax = requestTimeoutMillis - 2_000
 
 export interface AcquireListener {
   readonly granted: (lock: HeldLock) => void
@@ -29,7 +33,7 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   readonly #earlierResponses: number
   /** Identifies the lock's withdrawals that were pending at the start, until the acquire has waited for them. */
   #lastWithdrawalId: number | null
-  readonly #ticket = new Ticket(this)
+  readonly #ticket = new Ticket<NewAcquire>(this)
   #attempt: AcquireAttempt | null = null
   #isOver = false
 
@@ -42,16 +46,13 @@ export class Acquisition implements AttemptCaller, NewAcquire {
     this.#lastWithdrawalId = sessions.withdrawals.lastIdFor(request.name)
     this.startedAt = dispatcher.now
     this.deadline = this.startedAt + (request.waitMillis ?? requestTimeoutMillis)
-    if (sessions.window.isFull) this.#reject(overloadedError())
-    else sessions.window.enter(this.#ticket)
+    // An owner that already holds or awaits the lock must share that grant, and so is not held back.
+    if (sessions.hasClaim(request)) this.proceed()
+    else sessions.window.enter(this.#ticket, this.startedAt, request.waitMillis ?? heldBackMillisMax, isNested(request))
   }
 
   get awaitsSession(): boolean {
     return this.#attempt?.awaitsSession === true
-  }
-
-  get hasClaim(): boolean {
-    return this.#sessions.hasClaim(this.request)
   }
 
   get isNodeSilent(): boolean {
@@ -59,8 +60,13 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   }
 
   proceed(): void {
-    if (this.#dispatcher.isFull) this.#reject(overloadedError())
+    if (this.#isOver) return
+    if (this.#dispatcher.isFull) this.#sessions.window.refuseAsFull(this.#ticket)
     else this.#start()
+  }
+
+  refuse(problem: Problem): void {
+    this.#reject(problem)
   }
 
   /** Cancels the acquire, unless it has been granted or rejected. Calls `done` when the waiter has left the queue. */
@@ -119,11 +125,14 @@ export class Acquisition implements AttemptCaller, NewAcquire {
     if (this.#sessions.isClosed) return this.#reject(closedError())
     const session = this.#sessions.sessionFor(this.request)
     const claim = owner === null ? null : session.claims.getOrCreate(name, owner)
-    if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) return this.#readInstead(claim)
-    const shared = claim?.attempts.filter((attempt) => attempt instanceof AcquireAttempt)
-      .find((attempt) => attempt.satisfies(this.request))
-    this.#attempt = shared ?? new AcquireAttempt(session, this.request, claim, this.#sessions.withdrawals)
-    return this.#attempt.join(this)
+    if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) this.#readInstead(claim)
+    else {
+      const shared = claim?.attempts.filter((attempt) => attempt instanceof AcquireAttempt)
+        .find((attempt) => attempt.satisfies(this.request))
+      this.#attempt = shared ?? new AcquireAttempt(session, this.request, claim, this.#sessions.withdrawals)
+      this.#attempt.join(this)
+    }
+    return this.#sessions.window.submitted(this.#ticket)
   }
 
   // A non-blocking acquire would remove this owner's waiter from the queue, so the client reads the lock instead.
@@ -159,7 +168,12 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   #reject(problem: Problem | Unavailable): void {
     if (this.#isOver) return
     this.#isOver = true
+    // The dispatcher fails a call with this error only if the application has no other credentials.
+    if (problem._tag === "Unauthenticated") this.#sessions.window.abort(problem)
     this.#sessions.window.leave(this.#ticket)
     this.#listener.rejected(errorOf(this.request, problem))
   }
 }
+
+const isNested = ({ enclosingLocks, heldLocks }: AcquireRequest): boolean =>
+  Boolean(heldLocks?.().length || (enclosingLocks !== heldLocks && enclosingLocks?.().length))

@@ -6,7 +6,7 @@
 /** What the windows need to know about a call. */
 interface Call {
   readonly isBlocking: boolean
-  readonly kind?: "open" | "renewal" | "free" | "ping" | undefined
+  readonly kind?: "acquire" | "open" | "renewal" | "free" | "ping" | undefined
   readonly sentAt: number
 }
 

@@ -200,6 +200,7 @@ const start = Effect.fnUntraced(
       onBusy: () => driver.wake(),
       onRenewNow: (session) => sessions.renewNow(session),
       onKeyRejected: (isKeyKnown) => driver.keyRejected(isKeyKnown),
+      onOverloaded: (problem) => sessions.window.rejected(problem),
       onSurplusSession: (session) => sessions.endSurplus(session),
       onRepeatedRejection: (problem) => {
         if (dispatcher.now < warnAt) return

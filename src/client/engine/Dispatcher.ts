@@ -8,6 +8,7 @@
  */
 import type { Types } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
+import type { Overloaded } from "../../api/Problems.ts"
 import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
@@ -35,6 +36,8 @@ export interface DispatcherOptions {
    * call `failUnauthenticated`.
    */
   readonly onKeyRejected: (isKeyKnown: boolean) => void
+  /** Called when a node has rejected an acquire or an open, which is then retried. */
+  readonly onOverloaded: (problem: Overloaded) => void
   /** Called with a session that was opened by a superseded attempt. */
   readonly onSurplusSession: (session: SessionId) => void
   /** Called when a background call keeps being rejected. No caller receives that error. */
@@ -471,7 +474,9 @@ export class Dispatcher {
     if (isTransient(problem)) {
       countOverload(call, channel, problem)
       call.problem = problem
-      return problem._tag === "Overloaded" ? this.#throttle(call, problem.retryAfterMs) : this.#backOff(call, channel)
+      if (problem._tag !== "Overloaded") return this.#backOff(call, channel)
+      this.#throttle(call, problem.retryAfterMs)
+      return call.kind === "acquire" || call.kind === "open" ? this.options.onOverloaded(problem) : undefined
     }
     if (problem._tag !== "Unauthenticated") return this.#fail(call, problem, channel)
     // The active connection may have a newer key.

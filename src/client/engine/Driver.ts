@@ -76,7 +76,7 @@ export class Driver {
     const capabilities = transport.capabilities ?? customCapabilities
     const keepsSpare = spare && capabilities.keepsSpare
     this.#manager = new ConnectionManager({ ...capabilities, keepsSpare, isOrdered: nodesOrdered, seed })
-    sessions.window.setEnabled(transport.capabilities?.canStream === true)
+    sessions.window.connected(transport.capabilities?.canStream === true)
     dispatcher.reports.onAdded = () => this.reportLosses()
   }
 
@@ -149,7 +149,6 @@ export class Driver {
     const dispatcher = this.#dispatcher
     this.#timer = null
     dispatcher.observations.expectTick(Infinity, dispatcher.exactNow)
-    this.#sessions.window.tick(this.#active?.isLeaderless === true)
     const { busy, dueAt, isUsed, load, undrained } = dispatcher.tick()
     const { now } = dispatcher
     const { inUse } = this.#sessions
@@ -166,7 +165,7 @@ export class Driver {
     if (this.#active === null && this.#hasWork && (!hadWork || this.#nodes.length === 0)) this.#resolve()
     // Completing the dispatcher's event avoids a copy, which would be the largest cost of a tick.
     load.requests += Number(this.#isStarting)
-    load.waits += this.#sessions.window.backlog
+    load.waits += this.#sessions.window.extraWaits
     // A session that is still being opened has no lease at risk.
     load.sessions = inUse.reduce((count, { lostAt }) => count + Number(lostAt < Infinity), 0)
     load.ttlMillis = Math.floor(inUse.reduce((least, { ttlMillis }) => Math.min(least, ttlMillis), load.ttlMillis))
@@ -176,7 +175,7 @@ export class Driver {
       if (channel.isFailing) this.#report({ type: "failing", id: dial.id })
       channel.isFailing = false
     }
-    this.#tickWithin(Math.max(resolutionMillis, Math.ceil(Math.min(dueAt, this.#sessions.window.dueAt) - now)))
+    this.#tickWithin(Math.max(resolutionMillis, Math.ceil(dueAt - now)))
   }
 
   /** Closes a connection that has drained or that an idle client does not need, and records a dial that hangs. */
@@ -355,7 +354,7 @@ export class Driver {
     // The streaming API sends a session's notices only on the connections that have used the session.
     if (connection.state.node !== "") { for (const session of this.#sessions.inUse) session.renewEarly() }
     dispatcher.connected(connection.channel, type)
-    this.#sessions.window.setEnabled(connection.channel.isStream)
+    this.#sessions.window.connected(connection.channel.isStream, connection)
     dispatcher.nodeErrors.clear()
     dispatcher.nodeErrors.set(connection.dial.address, "connected, awaiting a response")
     connection.wake()

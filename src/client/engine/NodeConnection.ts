@@ -35,6 +35,7 @@ export class NodeConnection {
   channel = new Channel(false)
   state: NodeState = { node: "", leader: "", isReady: true, idleMillis: never }
   isLeaderless = false
+  acceptsBacklogReports = false
   clusterId: string | undefined
   credentials: "current" | "checking" | "outdated" = "current"
   /** When a draining connection closes at the latest. */
@@ -112,7 +113,10 @@ export class NodeConnection {
     const { dispatcher, onEvent, transport } = this.#owner
     const options: DialOptions = {
       kind,
-      onNode: (state, clusterId) => this.#setState(state, clusterId),
+      onNode: (state, clusterId, acceptsBacklogReports) => {
+        this.acceptsBacklogReports = acceptsBacklogReports
+        this.#setState(state, clusterId)
+      },
       onRequestLost: (attempt, why) => {
         // On a stream, this is a response, and any response to a ping shows that the stream works.
         if (kind === "stream") this.#recordArrival()
@@ -174,6 +178,7 @@ export class NodeConnection {
       if (outcome._tag === "RenewNow") continue
       if (outcome._tag === "Leader") {
         const state = { ...this.state, leader: outcome.address ?? "", isReady: outcome.isDraining !== true }
+        this.acceptsBacklogReports = outcome.backlogReports === true
         if (transport.followsLeader) this.#setState(state, outcome.clusterId)
       } else if (outcome.id === this.#pingId) onEvent({ type: "pong", id: this.dial.id })
       else if (this.#reports.size > 0) this.#settleReport(outcome)

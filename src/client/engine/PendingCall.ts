@@ -44,8 +44,8 @@ export interface CallOptions {
   readonly deadline: number
   /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
   readonly isBlocking: boolean
-  /** Marks the operations with their own resend rules. A duplicate of `free` may fail, so it is resent late. */
-  readonly kind?: "open" | "renewal" | "free" | "ping" | undefined
+  /** Marks the operations with their own rules. A duplicate of `free` may fail, so it is resent late. */
+  readonly kind?: "acquire" | "open" | "renewal" | "free" | "ping" | undefined
   /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
   readonly canSend?: (() => boolean) | undefined
   /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */

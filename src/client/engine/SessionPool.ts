@@ -9,9 +9,9 @@ import { Effect, Equal, Latch } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { WaitGroup } from "../../data/WaitGroup.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
-import { AcquireWindow } from "./AcquireWindow.ts"
 import { endSurplusSession } from "./Cleanup.ts"
 import { ClientSession, type SessionOptions } from "./ClientSession.ts"
+import { WindowDriver } from "./WindowDriver.ts"
 import { Withdrawals } from "./Withdrawals.ts"
 
 type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label" | "sendAfterClose">
@@ -25,7 +25,7 @@ export class SessionPool {
   /** The pending release and `EndSession` requests that a closing client waits for. */
   readonly cleanup = new WaitGroup()
   readonly withdrawals: Withdrawals
-  readonly window: AcquireWindow
+  readonly window: WindowDriver
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Set<ClientSession>>()
   /** Sessions that the client has abandoned but that may still exist in the cluster. Each latch opens at the end. */
@@ -34,7 +34,7 @@ export class SessionPool {
 
   constructor(options: PoolOptions) {
     this.#options = options
-    this.window = new AcquireWindow(options.dispatcher)
+    this.window = new WindowDriver(options.dispatcher, options.fork)
     this.withdrawals = new Withdrawals(options.fork)
   }
 
@@ -75,7 +75,7 @@ export class SessionPool {
       atLeastMillis,
       endRequests: this.endRequests,
       hasSurplus: () => this.#byTtl.size > ttlsKeptMax,
-      onReady: () => this.window.advance(),
+      onReady: () => this.window.sessionsChanged(),
       onOver: (session) => this.#remove(session)
     })
     this.#byTtl.set(ttlMillis, (this.#byTtl.get(ttlMillis) ?? new Set<ClientSession>()).add(session))
@@ -95,7 +95,8 @@ export class SessionPool {
   /** Closes all sessions, and rejects further acquires. */
   close(): void {
     this.#isClosed = true
-    this.window.setEnabled(false)
+    // The held-back acquires then proceed, and fail.
+    this.window.connected(false)
     for (const session of this.#all) session.close(this.cleanup)
     // The program may have just released a lost lock. During an outage, waiting for that would only delay the close.
     if (!this.#options.dispatcher.isResponsive) return

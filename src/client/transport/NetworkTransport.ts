@@ -20,7 +20,7 @@ export interface NetworkTransport extends Omit<ClientTransport["Service"], "conn
 
 export interface DialOptions extends Preference {
   readonly kind?: Kind
-  readonly onNode?: (state: NodeState, clusterId: string | undefined) => void
+  readonly onNode?: (state: NodeState, clusterId: string | undefined, acceptsBacklogReports: boolean) => void
   /** Called when one request has failed without a node's response, and the connection remains usable. */
   readonly onRequestLost?: (id: number, why: string) => void
 }

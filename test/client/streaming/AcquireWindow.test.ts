@@ -1,45 +1,57 @@
-/** Flow control for bursts of acquires, against scripted nodes that report an admission queue. */
+/** The driver of the acquire window, against scripted nodes that report an admission queue. */
 import { assert, it } from "@effect/vitest"
-import { type Duration, Effect, Exit, Fiber, Schema, Scope } from "effect"
-import { OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
+import { type Duration, Effect, Exit, Fiber, FiberSet, Schema, Scope } from "effect"
+import { OutcomeUnknown, Overloaded, Unauthenticated } from "../../../src/api/Problems.ts"
 import { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
 import type { AcquireOptions } from "../../../src/client/AcquireOptions.ts"
-import { windowSize } from "../../../src/client/engine/AcquireWindow.ts"
+import { constants } from "../../../src/client/window/AcquireWindow.ts"
 import { pass, type Request, ScriptedNodes } from "./ScriptedNodes.ts"
 
-const { initial, min, retained } = windowSize
+const { sizeInitial: initial, sizeMin: min } = constants
 
 const problems = {
   overloaded: Schema.encodeSync(Problem)(new Overloaded({})),
+  load: Schema.encodeSync(Problem)(new Overloaded({ limit: "load", detail: "Reworded." })),
+  account: Schema.encodeSync(Problem)(new Overloaded({ limit: "account" })),
+  revoked: Schema.encodeSync(Problem)(new Unauthenticated({ detail: "", keyKnown: true })),
   "outcome-unknown": Schema.encodeSync(Problem)(new OutcomeUnknown({}))
 }
 
 /** Lets the fibers run while the clock stands still. */
 const settle = Effect.replicateEffect(Effect.yieldNow, 200, { discard: true })
 
-const nextPing = Effect.andThen(pass(900), settle)
+const nextPing = Effect.andThen(pass(1_100), settle)
 
 const namesOf = (count: number) => Array.from({ length: count }, (_, index) => `lock${index}`)
 
-/** The node responds to an acquire only in `respond`. If it is congested, it reports the others as queued. */
+/**
+ * The node responds to an acquire only in `respond`. If it is congested, it reports the others as queued. That pong
+ * takes a millisecond, because the client would otherwise keep pinging while the clock stands still.
+ */
 const setup = Effect.fnUntraced(function*(isCongested: boolean) {
   const nodes = new ScriptedNodes()
   const state = { isCongested, opensSessions: true, pings: 0 }
   const sent: Array<string> = []
   const queue: Array<Request> = []
   const results = new Map<string, string>()
+  const fork = yield* FiberSet.makeRuntime()
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const client = yield* Scope.provide(nodes.client(["node1"], { spare: false, ttl: "1 minute" }), scope)
+  yield* Effect.scoped(client.acquire("opens the session"))
   nodes.intercept = (request) => {
     const { id, name, op } = request
     if (op === "ping") state.pings += 1
-    if (op === "ping" && state.isCongested) return [{ id, status: 204, queued: queue.length }]
+    if (op === "ping" && state.isCongested) {
+      const [{ push }, queued] = [nodes.peer, queue.length]
+      fork(Effect.delay(Effect.sync(() => push({ id, status: 204, queued })), 1))
+      return []
+    }
     if (op === "open" && !state.opensSessions) return []
     if (op !== "acquire") return undefined
     sent.push(name!)
     queue.push(request)
     return []
   }
-  const scope = yield* Scope.fork(yield* Effect.scope)
-  const client = yield* Scope.provide(nodes.client(["node1"], { spare: false, ttl: "1 minute" }), scope)
   const acquire = (name: string, options?: AcquireOptions<Duration.Input>) =>
     Effect.match(client.acquire(name, options), {
       onSuccess: () => results.set(name, "Granted"),
@@ -52,7 +64,7 @@ const setup = Effect.fnUntraced(function*(isCongested: boolean) {
       for (const { id } of queue.splice(0, count)) nodes.peer.push({ id, ...response })
       return settle
     })
-  return { nodes, state, sent, queue, results, start, respond, close: Scope.close(scope, Exit.void) }
+  return { client, nodes, state, sent, queue, results, start, respond, close: Scope.close(scope, Exit.void) }
 })
 
 it.effect("a burst that fits in the window needs no ping", () =>
@@ -69,65 +81,48 @@ it.effect("if the node reports no queue, all waits are sent in order while the c
     assert.deepStrictEqual(sent, namesOf(1_000))
   }))
 
+it.effect("a first burst of 100 is sent after one pong", () =>
+  Effect.gen(function*() {
+    const { sent, start, state } = yield* setup(false)
+    yield* start(namesOf(100))
+    assert.deepStrictEqual([sent.length, state.pings], [100, 1])
+  }))
+
 it.effect("while the node reports a queue, the window shrinks and the pings back off", () =>
   Effect.gen(function*() {
     const { respond, sent, start, state } = yield* setup(true)
     yield* start(namesOf(1_000))
     yield* pass(3_000)
     assert.lengthOf(sent, initial)
-    assert.isAtMost(state.pings, 8)
+    assert.isAtMost(state.pings, 16)
     yield* respond(initial)
-    assert.deepStrictEqual(sent, namesOf(initial + min))
+    assert.deepStrictEqual(sent, namesOf(initial + initial / 2))
     state.isCongested = false
     yield* nextPing
     assert.deepStrictEqual(sent, namesOf(1_000))
   }))
 
-it.effect("after a reported queue has emptied, the window grows in steps instead of doubling", () =>
+it.effect("under a frozen clock, an acquire is sent behind waiters for which the node has reported a queue", () =>
   Effect.gen(function*() {
-    const { nodes, start, state } = yield* setup(true)
-    yield* start(namesOf(initial + 9 * min))
-    yield* pass(500)
-    state.isCongested = false
-    nodes.peer.messages.length = 0
-    yield* nextPing
-    const counts = nodes.peer.messages.map((message) => message.filter(({ op }) => op === "acquire").length)
-    assert.deepStrictEqual(counts.filter(Boolean), [2 * min, 3 * min, 4 * min])
-  }))
-
-it.effect.each([[retained, 5_000, false], [3 * retained, 5_000, true], [2 * retained, 600, false]] as const)(
-  "bursts of %i acquires are %i ms apart; the window has to grow again: %s",
-  ([count, intervalMillis, growsAgain]) =>
-    Effect.gen(function*() {
-      const { respond, start, state } = yield* setup(false)
-      for (const round of "abcd") {
-        state.pings = 0
-        yield* start(namesOf(count).map((name) => round + name))
-        yield* Effect.andThen(respond(count), pass(intervalMillis))
-      }
-      assert.strictEqual(state.pings > 0, growsAgain)
-    })
-)
-
-it.effect("an acquire after a window full of old waiters needs no ping", () =>
-  Effect.gen(function*() {
-    const { sent, start, state } = yield* setup(false)
-    yield* Effect.andThen(start(namesOf(initial)), pass(1_000))
-    state.pings = 0
-    yield* start(["single"])
-    assert.deepStrictEqual([sent.at(-1), state.pings], ["single", 0])
+    const { nodes, sent, start } = yield* setup(false)
+    const { intercept } = nodes
+    const queued = [0, initial, initial, initial]
+    nodes.intercept = (request) =>
+      request.op === "ping" ? [{ id: request.id, status: 204, queued: queued.shift() }] : intercept(request)
+    yield* start([...namesOf(300), "free"])
+    assert.deepStrictEqual([sent.at(-1), queued], ["free", []])
   }))
 
 it.effect("a ping does not confirm the acquires that wait for their session", () =>
   Effect.gen(function*() {
     const { nodes, sent, start, state } = yield* setup(true)
     state.opensSessions = false
-    yield* start(namesOf(1_000))
-    yield* pass(200)
-    const { id } = nodes.peer.messages.flat().find(({ op }) => op === "open")!
+    yield* start(namesOf(1_000), { ttl: "2 minutes" })
+    yield* pass(1_200)
+    const { id } = nodes.peer.messages.flat().findLast(({ op }) => op === "open")!
     nodes.peer.push({ id, status: 201, session: "session" })
     yield* settle
-    assert.lengthOf(sent, initial)
+    assert.lengthOf(sent, constants.sizeHealthy)
   }))
 
 it.effect("after a switch, only the window is resent, and the backlog then drains", () =>
@@ -154,44 +149,128 @@ it.effect("after the fallback to plain HTTP, no acquire is held back", () =>
     assert.notInclude(nodes.httpRequests.map(({ op }) => op), "ping")
   }))
 
-const conditions = {
-  Overloaded: () => {},
-  NoLeader: ({ limits, peer }: ScriptedNodes) =>
-    peer.push({ event: "node", nodeId: "node1", leaderId: null, ready: true, limits }),
-  Unavailable: (nodes: ScriptedNodes) => {
-    nodes.handshake = "hangs"
-    nodes.onHttp = () => false
-    nodes.peer.close()
-  }
-}
+it.effect("a held-back wait is sent at its limit with a minimal wait, and can obtain its lock", () =>
+  Effect.gen(function*() {
+    const { queue, respond, results, sent, start } = yield* setup(true)
+    yield* start(namesOf(initial))
+    yield* start(["last"], { wait: "1 second" })
+    yield* pass(950)
+    assert.notInclude(sent, "last")
+    yield* Effect.andThen(pass(50), settle)
+    assert.include(queue.at(-1), { name: "last", waitMs: 1 })
+    yield* respond(initial + 1)
+    assert.strictEqual(results.get("last"), "Granted")
+  }))
 
-it.effect.each(["Overloaded", "NoLeader", "Unavailable"] as const)(
-  "a held-back acquire fails with the cluster's condition, %s, at its deadline",
-  (error) =>
+it.effect.each([["3 seconds", 3_000], [0, 8_000]] as const)(
+  "under a lasting overload, a held-back acquire with a wait of %s fails as overloaded after %i ms",
+  ([wait, millis]) =>
     Effect.gen(function*() {
-      const { close, nodes, results, sent, start } = yield* setup(true)
+      const { results, sent, start } = yield* setup(true)
       yield* start(namesOf(initial))
-      yield* start(["last"], { wait: "1 second" })
-      conditions[error](nodes)
-      yield* pass(950)
+      yield* start(["last"], { wait })
+      yield* pass(millis - 50)
       assert.isUndefined(results.get("last"))
-      yield* pass(50)
-      assert.strictEqual(results.get("last"), error)
+      yield* Effect.andThen(pass(50), settle)
+      assert.strictEqual(results.get("last"), "Overloaded")
       assert.notInclude(sent, "last")
-      yield* Effect.andThen(Effect.forkChild(close), pass(2_000))
     })
 )
 
-it.effect("under overload, an acquire that is close to its deadline starts after a newer one", () =>
+it.effect("without a leader, a held-back wait is sent at its limit although the congestion has lasted", () =>
   Effect.gen(function*() {
-    const { respond, sent, start } = yield* setup(true)
+    const { nodes: { limits, ...nodes }, sent, start } = yield* setup(true)
     yield* start(namesOf(initial))
-    yield* start(["late"], { wait: "2 seconds" })
-    yield* start(["early"], { wait: "5 seconds" })
-    yield* pass(1_100)
-    yield* respond(initial)
-    assert.deepStrictEqual(sent.slice(initial), ["early", "late"])
+    yield* start(["last"], { wait: "3 seconds" })
+    for (const { push } of nodes.peers) push({ event: "node", nodeId: "node1", leaderId: null, ready: true, limits })
+    yield* Effect.andThen(pass(3_000), settle)
+    assert.include(sent, "last")
   }))
+
+it.effect("without a connection, a held-back wait fails as unavailable at its deadline", () =>
+  Effect.gen(function*() {
+    const { close, nodes, results, start } = yield* setup(true)
+    yield* start(namesOf(initial))
+    yield* start(["last"], { wait: "3 seconds" })
+    yield* pass(2_500)
+    nodes.handshake = "hangs"
+    nodes.onHttp = () => false
+    nodes.peer.close()
+    yield* pass(450)
+    assert.isUndefined(results.get("last"))
+    yield* pass(100)
+    assert.strictEqual(results.get("last"), "Unavailable")
+    yield* Effect.andThen(Effect.forkChild(close), pass(2_000))
+  }))
+
+it.effect.each([["withLocks", undefined], ["withLocks", []], ["withLock", undefined], ["withLock", []]] as const)(
+  "the second lock of %s with `holding` %j starts before the backlog, but only when the window has space",
+  ([method, holding]) =>
+    Effect.gen(function*() {
+      const { client, respond, sent, start } = yield* setup(true)
+      const options = holding === undefined ? {} : { holding }
+      yield* Effect.forkChild(
+        method === "withLocks"
+          ? client.withLocks(["a", "b"], options)(Effect.void)
+          : client.withLock("a")(client.withLock("b", options)(Effect.void))
+      )
+      yield* Effect.andThen(settle, start(namesOf(100)))
+      yield* respond(1)
+      assert.notInclude(sent, "b")
+      yield* respond(1)
+      assert.strictEqual(sent.at(-1), "b")
+    })
+)
+
+it.effect.each([["load", min], ["overloaded", min], ["account", initial]] as const)(
+  "after the rejection %s, the window holds %i acquires",
+  ([problem, size]) =>
+    Effect.gen(function*() {
+      const { respond, sent, start } = yield* setup(true)
+      yield* Effect.andThen(start(["rejected"]), respond(1, problems[problem]))
+      yield* start(namesOf(100))
+      assert.lengthOf(sent, size)
+    })
+)
+
+it.effect.each([["account", true], ["load", false]] as const)(
+  "opens are rejected for the limit %s; an acquire in another session is sent: %s",
+  ([problem, isSent]) =>
+    Effect.gen(function*() {
+      const { close, nodes, sent, start } = yield* setup(false)
+      const { intercept } = nodes
+      nodes.intercept = (each) => each.op === "open" ? [{ id: each.id, ...problems[problem] }] : intercept(each)
+      yield* start(namesOf(300), { ttl: "2 minutes" })
+      yield* start(["last"])
+      assert.strictEqual(sent.includes("last"), isSent)
+      yield* Effect.andThen(Effect.forkChild(close), pass(6_000))
+    })
+)
+
+it.effect("a final rejection of the credentials fails the whole backlog, which is never sent", () =>
+  Effect.gen(function*() {
+    const { respond, results, sent, start } = yield* setup(true)
+    yield* start(namesOf(1_000))
+    yield* respond(initial, problems.revoked)
+    assert.deepStrictEqual([...results.values()], Array(1_000).fill("Unauthenticated"))
+    assert.notInclude(sent, `lock${initial}`)
+  }))
+
+it.effect.each([true, undefined] as const)(
+  "held-back and failed acquires are reported if the node's `backlogReports` is true: %s",
+  (backlogReports) =>
+    Effect.gen(function*() {
+      const { nodes, start } = yield* setup(true)
+      yield* start(namesOf(initial))
+      nodes.backlogReports = backlogReports
+      nodes.announce()
+      yield* start(["a", "b"], { wait: "2500 millis" })
+      yield* pass(6_000)
+      const reports = nodes.peer.messages.flat().filter((request) => "heldBack" in request)
+      const expected = backlogReports ? [[2, 0], [2, 0], [0, 2]] : []
+      assert.deepStrictEqual(reports.map(({ failed, heldBack }) => [heldBack, failed]), expected)
+    })
+)
 
 it.effect("a held-back acquire that is canceled is never sent", () =>
   Effect.gen(function*() {
@@ -251,8 +330,13 @@ it.effect.each([[true, false], [false, true]])(
     Effect.gen(function*() {
       const nodes = new ScriptedNodes()
       let attempts = 0
+      const fork = yield* FiberSet.makeRuntime()
       nodes.intercept = ({ id, op }) => {
-        if (op === "ping" && hasQueue) return [{ id, status: 204, queued: initial }]
+        if (op === "ping" && hasQueue) {
+          const pong = () => nodes.peers.forEach(({ push }) => push({ id, status: 204, queued: initial }))
+          fork(Effect.delay(Effect.sync(pong), 1))
+          return []
+        }
         if (op === "get") attempts += 1
         return op === "acquire" || op === "get" ? [] : undefined
       }

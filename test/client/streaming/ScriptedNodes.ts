@@ -21,6 +21,9 @@ export interface Request {
   readonly name?: string
   readonly session?: string
   readonly seq?: number
+  readonly waitMs?: number
+  readonly heldBack?: number
+  readonly failed?: number
   readonly losses?: ReadonlyArray<{ readonly cause: string }>
 }
 
@@ -52,6 +55,7 @@ export class ScriptedNodes {
   onHttp = (): boolean => true
   handshakeMillis = 0
   isRemote = false
+  backlogReports: true | undefined
   /** Returns the responses that replace the default response to a request on a stream. */
   intercept: (request: Request) => ReadonlyArray<object> | undefined = () => undefined
   dials = 0
@@ -70,10 +74,10 @@ export class ScriptedNodes {
 
   /** Sends the current state of each node to its clients. */
   announce(peers: Iterable<Peer> = this.peers): void {
-    const { leaderId, limits } = this
+    const { backlogReports, leaderId, limits } = this
     for (const { nodeId, push } of peers) {
       const [clusterId, ready] = [this.clusterIds.get(nodeId), this.faults.get(nodeId) !== "unready"]
-      push({ event: "node", nodeId, clusterId, leaderId, ready, limits })
+      push({ event: "node", nodeId, clusterId, leaderId, ready, backlogReports, limits })
     }
   }
 
@@ -89,7 +93,7 @@ export class ScriptedNodes {
     )
   }
 
-  #respond({ id, name, op, waitMs }: Request & { readonly waitMs?: number }) {
+  #respond({ id, name, op, waitMs }: Request) {
     if (op === "open") return [{ id, status: 201, session: `session${++this.#sessions}` }]
     if (op === "free") return []
     if (op === "check") return [{ id, status: 200, valid: true }]

@@ -105,10 +105,10 @@ export class StreamingConnection {
     if (item["event"] === "node") {
       const node = Messages.decodeNodeEvent(item)
       if (Option.isNone(node)) return false
-      const { clusterId, leaderId, limits, nodeId, ready } = node.value
+      const { backlogReports, clusterId, leaderId, limits, nodeId, ready } = node.value
       this.#limits = limits
       const state = { node: nodeId, leader: leaderId ?? "", isReady: ready, idleMillis: limits.idleMs }
-      this.#listener.onNode?.(state, clusterId)
+      this.#listener.onNode?.(state, clusterId, backlogReports === true)
       Deferred.doneUnsafe(this.#identified, Effect.void)
     } else if (item["event"] === "notice") {
       const notice = Messages.decodeNoticeEvent(item)

@@ -1,0 +1,171 @@
+/**
+ * The driver of the acquire window (docs/internals/connection-manager.md). It reports events to the window, performs
+ * its actions, and owns its ping and its timer. A client without a backlog has neither.
+ */
+import { Effect } from "effect"
+import { overloaded } from "../../api/OverloadLimits.ts"
+import type { Overloaded } from "../../api/Problems.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import { limitOf } from "../../older/api/OverloadLimit.ts"
+import { AcquireWindow, type Action, type Report } from "../window/AcquireWindow.ts"
+import type { Ticket } from "../window/Ticket.ts"
+import { overloadedError } from "./CallErrors.ts"
+import type { Fork } from "./ClientSession.ts"
+import type { Dispatcher } from "./Dispatcher.ts"
+import type { Call } from "./PendingCall.ts"
+
+export interface NewAcquire {
+  /** Whether the acquire is unsent because its session is being opened. */
+  readonly awaitsSession: boolean
+  readonly proceed: () => void
+  readonly refuse: (problem: Problem) => void
+}
+
+/** The current state of the active connection's node. */
+export interface ActiveNode {
+  readonly isLeaderless: boolean
+  readonly acceptsBacklogReports: boolean
+}
+
+const heldBackMax = 1_000_000
+
+export class WindowDriver {
+  readonly #dispatcher: Dispatcher
+  readonly #fork: Fork
+  readonly #window = new AcquireWindow<NewAcquire>()
+  readonly #awaitingSession = new Set<Ticket<NewAcquire>>()
+  /** The actions in progress, and those that they have caused. */
+  readonly #actions: Array<ReadonlyArray<Action<NewAcquire>>> = []
+  #node: ActiveNode | null = null
+  #ping: Call | null = null
+  #timerAt = Infinity
+  #cancelTimer = () => {}
+
+  constructor(dispatcher: Dispatcher, fork: Fork) {
+    this.#dispatcher = dispatcher
+    this.#fork = fork
+  }
+
+  get extraWaits(): number {
+    return this.#window.extraWaits
+  }
+
+  /** Lets an acquire proceed now or later, or refuses it. It must call `leave` when it ends. */
+  enter(ticket: Ticket<NewAcquire>, now: number, limitMillis: number, isNested: boolean): void {
+    if (this.#window.heldBack >= heldBackMax) this.refuseAsFull(ticket)
+    else this.#perform(this.#window.enter(now, ticket, limitMillis, isNested))
+  }
+
+  /** Called whenever the acquire has selected a session. */
+  submitted(ticket: Ticket<NewAcquire>): void {
+    if (ticket.acquire.awaitsSession) return void this.#awaitingSession.add(ticket)
+    this.#window.sent(ticket)
+    return this.#perform([])
+  }
+
+  leave(ticket: Ticket<NewAcquire>): void {
+    this.#awaitingSession.delete(ticket)
+    this.#perform(this.#window.leave(ticket))
+  }
+
+  /** Fails an acquire because the client has reached a limit on pending calls. */
+  refuseAsFull(ticket: Ticket<NewAcquire>): void {
+    this.#perform(this.#window.leave(ticket, true))
+    ticket.acquire.refuse(overloadedError())
+  }
+
+  /** Called when acquires may no longer await their session. */
+  sessionsChanged(): void {
+    for (const ticket of this.#awaitingSession) {
+      if (ticket.acquire.awaitsSession) continue
+      this.#awaitingSession.delete(ticket)
+      this.#window.sent(ticket)
+    }
+    this.#perform([])
+  }
+
+  /** Called when a node has rejected an acquire or an open. */
+  rejected(problem: Overloaded): void {
+    if (limitOf(problem) !== "load") return this.sessionsChanged()
+    this.#window.rejected(this.#dispatcher.now)
+    return this.#perform([])
+  }
+
+  /** Called for each new active connection. Without a stream, all acquires proceed. */
+  connected(isStream: boolean, node: ActiveNode | null = null): void {
+    if (this.#ping !== null) this.#dispatcher.drop(this.#ping)
+    this.#ping = null
+    this.#node = node
+    this.#perform(this.#window.connected(isStream))
+  }
+
+  /** Fails all held-back acquires. */
+  abort(problem: Problem): void {
+    for (const action of this.#window.abort()) if (action.type === "abort") action.acquire.refuse(problem)
+    this.#perform([])
+  }
+
+  /** An action can end its acquire at once, which starts the next. The queue keeps that from recursing. */
+  #perform(actions: ReadonlyArray<Action<NewAcquire>>): void {
+    if (this.#actions.push(actions) > 1) return
+    // Creating an error costs more than all the rest of a held-back acquire.
+    let error: Overloaded | undefined
+    try {
+      for (const batch of this.#actions) {
+        for (const action of batch) {
+          if (action.type === "start") action.acquire.proceed()
+          else if (action.type === "ping") this.#sendPing(action.report)
+          else action.acquire.refuse(error ??= heldBackError())
+        }
+        if (batch === this.#actions.at(-1)) this.#tickIfDue()
+      }
+    } finally {
+      this.#actions.length = 0
+    }
+  }
+
+  #tickIfDue(): void {
+    const { dueAt } = this.#window
+    if (dueAt === Infinity) return this.#setTimer(Infinity)
+    const { isResponsive, now } = this.#dispatcher
+    if (dueAt <= now) return this.#perform(this.#window.tick(now, isResponsive && this.#node?.isLeaderless === false))
+    return dueAt < this.#timerAt ? this.#setTimer(dueAt) : undefined
+  }
+
+  #setTimer(at: number): void {
+    if (at === this.#timerAt) return
+    this.#cancelTimer()
+    this.#cancelTimer = () => {}
+    this.#timerAt = at
+    if (at === Infinity) return
+    this.#cancelTimer = this.#fork(Effect.map(Effect.sleep(Math.max(1, Math.ceil(at - this.#dispatcher.now))), () => {
+      this.#cancelTimer = () => {}
+      this.#timerAt = Infinity
+      this.#perform([])
+    }))
+  }
+
+  #sendPing(report: Report | undefined): void {
+    let unreported = this.#node?.acceptsBacklogReports === true ? report : undefined
+    this.#ping = this.#dispatcher.submit({
+      session: null,
+      operation: (id) => {
+        const ping = { _tag: "Ping" as const, id, ...unreported }
+        // A resend would count the failures twice.
+        unreported = undefined
+        return ping
+      },
+      deadline: Infinity,
+      isBlocking: false,
+      kind: "ping",
+      // After a rejection, the acquires proceed and receive their own errors.
+      settle: (result) => {
+        this.#ping = null
+        this.#perform(this.#window.pong(this.#dispatcher.now, result._tag === "Pong" ? result.queued ?? 0 : 0))
+      }
+    })
+  }
+}
+
+const heldBackError = (): Overloaded =>
+  overloaded("load", "The node is still queueing this client's earlier acquires. Nothing was sent.")
