@@ -1,6 +1,5 @@
 /**
- * Compares the specification's table of constants with the sources. The transcripts cover the ports of the manager, so
- * only the drivers are read in all four languages.
+ * Compares the specification's table of the drivers' constants with the sources. The transcripts cover the manager's.
  */
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -19,11 +18,7 @@ const drivers = {
 type Language = keyof typeof drivers
 
 const table = read("docs/internals/connection-manager.md").split("\n## ").find((text) => text.startsWith("Constants"))!
-const rows = [...table.matchAll(/^\| `(\w+)` \| (.*?) \| (.*) \|$/gm)].map(([, name, cell, meaning]) => ({
-  name: name!,
-  cell: cell!,
-  isDriver: meaning!.startsWith("Driver")
-}))
+const rows = [...table.matchAll(/^\| `(\w+)` \| (.*?) \|/gm)].map(([, name, cell]) => ({ name: name!, cell: cell! }))
 
 /** Reads a cell such as `4,096; Python 256; Go none`. The list is empty for `none`. */
 const specified = (cell: string, language: Language): ReadonlyArray<number> => {
@@ -47,21 +42,13 @@ const definitionsIn = (language: Language) => {
     found.filter(({ name }) => name === normalize(wanted)).map(({ value }) => Number(value?.replaceAll("_", "")))
 }
 
-it("the specification lists exactly the manager's constants, with their values", () => {
-  const listed = rows.filter(({ isDriver }) => !isDriver).map((
-    { cell, name }
-  ) => [name, ...specified(cell, "TypeScript")])
-  expect(Object.fromEntries(listed)).toEqual(constants)
-})
-
 it.each(Object.keys(drivers) as Array<Language>)(
   "the %s driver defines each constant once, as specified",
   (language) => {
     const valuesOf = definitionsIn(language)
-    const listed = rows.filter(({ isDriver }) => isDriver)
-    expect(listed).not.toEqual([])
-    expect(Object.fromEntries(listed.map(({ name }) => [name, valuesOf(name)])))
-      .toEqual(Object.fromEntries(listed.map(({ cell, name }) => [name, specified(cell, language)])))
+    expect(rows).not.toEqual([])
+    expect(Object.fromEntries(rows.map(({ name }) => [name, valuesOf(name)])))
+      .toEqual(Object.fromEntries(rows.map(({ cell, name }) => [name, specified(cell, language)])))
   }
 )
 
