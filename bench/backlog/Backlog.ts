@@ -48,17 +48,20 @@ export const measure = Effect.fnUntraced(function*(options: Selection & Trial.Op
     const [scenario, isEtcd] = [scenarios[name], clientName === "etcd"]
     const client = isEtcd ? `etcd ${yield* versionOf("etcd")}` : clientName
     yield* Console.error(`${name}, ${client}`)
-    if (isEtcd && scenario.isSecure) return yield* Effect.die(new Error("this scenario does not support etcd"))
+    const { port, version } = clients[clientName]
+    const isSupported = scenario.call.pairs ? version !== undefined : !isEtcd || scenario.setup === "default"
+    if (!isSupported) return yield* Effect.die(new Error(`this scenario does not support ${clientName}`))
     const programs = {
       service: yield* builds[clientName],
-      port: clients[clientName].port,
+      port,
       bystanders: yield* builds[isEtcd ? "etcd" : "go"]
     }
-    const { errors, figures } = yield* (isEtcd ? Systems.etcd : Systems.holdfast(launcher, scenario.isSecure)).pipe(
+    const { errors, figures } = yield* (isEtcd ? Systems.etcd : Systems.holdfast(launcher, scenario.setup)).pipe(
       Effect.flatMap((system) => Trial.run(system, programs, scenario, options)),
       Effect.scoped
     )
-    const row: Row = { scenario: name, client, ...figures, missed: isEtcd ? [] : missed(scenario.targets, figures) }
+    const misses = isEtcd ? [] : missed(scenario.targets, figures, version === "released")
+    const row: Row = { scenario: name, client, ...figures, missed: misses }
     const samples = Object.entries(errors).flatMap(([of, all]) => samplesOf(all).map((text) => `${of}: ${text}`))
     for (const line of [lineOf(row), ...samples]) yield* Console.error(`  ${line}`)
     return row

@@ -7,18 +7,22 @@ import type { Port } from "./Systems.ts"
 
 export interface Client extends Program {
   readonly port: Port
+  /** Whether this is one of Holdfast's client packages, and of which version. */
+  readonly version?: "current" | "released"
 }
 
+const current = { port: "http", version: "current" } as const
+
 const packages = {
-  go: { ...go("backlog/go", "holdfast"), port: "http" },
-  typescript: { ...typescript("backlog/typescript/main.ts"), port: "http" },
-  python: { ...python("backlog/generator.py"), port: "http" },
-  java: { ...java("backlog/Generator.java"), port: "http" }
+  go: { ...go("backlog/go", "holdfast"), ...current },
+  typescript: { ...typescript("backlog/typescript/main.ts"), ...current },
+  python: { ...python("backlog/generator.py"), ...current },
+  java: { ...java("backlog/Generator.java"), ...current }
 } satisfies Record<string, Client>
 
-const previous = (client: Client): Client => ({ ...client, build: () => client.build("previous") })
+const previous = (client: Client): Client => ({ ...client, version: "released", build: () => client.build("previous") })
 
-export const clients = {
+const all = {
   ...packages,
   "rpc": { ...packages.typescript, port: "rpc" },
   "previous-go": previous(packages.go),
@@ -32,4 +36,6 @@ export const clients = {
   "etcd": { ...go("backlog/go", "etcd"), needs: Etcd.needs, hint: Etcd.hint, port: "etcd" }
 } satisfies Record<string, Client>
 
-export type ClientName = keyof typeof clients
+export type ClientName = keyof typeof all
+
+export const clients: Readonly<Record<ClientName, Client>> = all

@@ -13,13 +13,22 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** The load generator of the Java package. Generator.ts describes its argument, its input and its output. */
 final class Generator {
     record Plan(List<String> addresses, int clients, String prefix, long ttlMs) {}
 
-    record Batch(int count, long sentAt, int locks, long deadlineMs, long holdMs, boolean keeps, long repeatMs) {}
+    record Batch(
+            int count,
+            long sentAt,
+            int locks,
+            boolean pairs,
+            long deadlineMs,
+            long holdMs,
+            boolean keeps,
+            long repeatMs) {}
 
     static final class Report {
         final List<long[]> grants = new ArrayList<>();
@@ -72,10 +81,12 @@ final class Generator {
         var options = batch.deadlineMs > 0
                 ? LockOptions.builder().maxWait(Duration.ofMillis(batch.deadlineMs)).build()
                 : LockOptions.defaults();
-        clients.get(index % clients.size())
-                .acquireAsync(prefix + suffix, options)
-                .thenComposeAsync(lock -> hold(lock, batch, sentAt), loop)
-                .whenCompleteAsync((ignored, error) -> finish(batch, error), loop);
+        HoldfastClient client = clients.get(index % clients.size());
+        String last = batch.pairs ? prefix + "/second/" + index : prefix + suffix;
+        Supplier<CompletableFuture<Void>> cycle =
+                () -> client.acquireAsync(last, options).thenComposeAsync(lock -> hold(lock, batch, sentAt), loop);
+        var result = batch.pairs ? client.withLockAsync(prefix + suffix, options, outer -> cycle.get()) : cycle.get();
+        result.whenCompleteAsync((ignored, error) -> finish(batch, error), loop);
     }
 
     private CompletableFuture<Void> hold(HoldfastLock lock, Batch batch, long sentAt) {

@@ -24,6 +24,8 @@ export interface Batch {
   readonly sentAt: number
   /** The calls contend for this many locks, named `PREFIX/contended/N`. With 0, each call has its own lock. */
   readonly locks: number
+  /** Whether each call holds a second, free lock too. Only the packages support this, and not with `keeps`. */
+  readonly pairs: boolean
   /** The deadline of each acquire; 0 for none. */
   readonly deadlineMs: number
   readonly holdMs: number
@@ -47,7 +49,7 @@ const Report = Schema.Struct({
 export type Report = typeof Report.Type
 const decodeReport = Schema.decodeSync(Schema.fromJsonString(Report))
 
-const defaults = { count: 1, locks: 0, deadlineMs: 0, holdMs: 20, keeps: false, repeatMs: 0 }
+const defaults = { count: 1, locks: 0, pairs: false, deadlineMs: 0, holdMs: 20, keeps: false, repeatMs: 0 }
 
 export type Generator = Effect.Success<ReturnType<typeof start>>
 

@@ -2,14 +2,16 @@
  * The scenarios of the benchmark: how the backlog arises, which targets apply, and which clients run by default.
  */
 import { Effect, Record, type Scope } from "effect"
+import type { SlowDisk } from "../../test/support/SlowDisk.ts"
 import { type ClientName, clients } from "./Clients.ts"
-import { type Generator, openLoop } from "./Generator.ts"
-import type { Member } from "./Systems.ts"
+import { type Batch, type Generator, openLoop } from "./Generator.ts"
+import type { Member, Setup } from "./Systems.ts"
 import { type Targets, targets } from "./Verdict.ts"
 
 export interface Stage {
   readonly members: ReadonlyArray<Member>
   readonly leader: Member
+  readonly disk: SlowDisk | undefined
   readonly service: Generator
   /** Starts another process like the service. */
   readonly startService: (prefix: string) => Effect.Effect<Generator, never, Scope.Scope>
@@ -27,11 +29,11 @@ export interface Scenario {
   readonly targets: Targets
   readonly clients: number
   readonly ttlMs: number
-  /** The number of contended locks, on which the capacity is measured; 0 for free locks. */
-  readonly locks: number
+  /** The kind of call with which the capacity is measured. The default takes one free lock. */
+  readonly call: Partial<Batch>
   /** The steady load, as a fraction of the capacity. Without one, recovery is not measured. */
   readonly steadyShare: number
-  readonly isSecure: boolean
+  readonly setup: Setup
   /** The minimum time for which the cluster is observed after `run`. */
   readonly lingerMs: number
   /** Ends when the time for recovery starts. Returns the successful calls per second, if they have a target. */
@@ -56,11 +58,11 @@ export const goodputDuring = Effect.fnUntraced(function*({ totals }: Generator, 
 const signal = (members: ReadonlyArray<Member>, name: NodeJS.Signals) =>
   Effect.sync(() => members.forEach(({ pid }) => process.kill(pid, name)))
 
-const burstOf = (calls: number, locks = 0) => ({ capacity, scale, service, steadyRate }: Stage) => {
+const burstOf = (calls: number, call: Partial<Batch> = {}) => ({ capacity, scale, service, steadyRate }: Stage) => {
   const count = Math.ceil(calls * scale)
-  // A backlog that remains after this time has missed the target.
-  const drained = waitFor(() => service.backlog() <= steadyRate / 2, 5_000 + 2_500 * count / capacity)
-  return goodputDuring(service, Effect.andThen(service.send({ count, locks, ...locks > 0 && { holdMs: 0 } }), drained))
+  // A released package has no target for its goodput, but needs a limit too: a tenth of the capacity.
+  const drained = waitFor(() => service.backlog() <= steadyRate / 2, 5_000 + 10_000 * count / capacity)
+  return goodputDuring(service, Effect.andThen(service.send({ ...call, count }), drained))
 }
 
 /** Waits until at most a quarter of a burst can have been served. */
@@ -87,6 +89,17 @@ const overload = ({ capacity, scale, service, steadyRate }: Stage) => {
   return goodputDuring(service, Effect.timeoutOption(load, 60_000 * scale))
 }
 
+/** Syncs take 100 ms, except for 0.2 s in every 3 s. The load is 40% of the capacity, and its deadlines are 2 s. */
+const unevenDisk = ({ capacity, disk, scale, service, steadyRate }: Stage) => {
+  const period = Effect.all([disk!.delay({ sync: 100 }), Effect.sleep(2_800), disk!.heal, Effect.sleep(200)])
+  return openLoop(service, 0.4 * capacity - steadyRate, { deadlineMs: 2_000 }).pipe(
+    Effect.raceFirst(Effect.forever(period)),
+    Effect.timeoutOption(30_000 * scale),
+    Effect.andThen(disk!.heal),
+    Effect.as(null)
+  )
+}
+
 /** Adds holders until ten seconds after the first rejection or loss. */
 const addHolders = ({ capacity, scale, service }: Stage) => {
   const { failures, losses } = service.totals
@@ -102,9 +115,9 @@ const burst: Scenario = {
   targets: targets.burst,
   clients: 50,
   ttlMs: defaultTtlMs,
-  locks: 0,
+  call: {},
   steadyShare: 0.05,
-  isSecure: false,
+  setup: "default",
   lingerMs: 0,
   run: burstOf(burstCalls)
 }
@@ -112,15 +125,20 @@ const burst: Scenario = {
 const inGo: Scenario = { ...burst, clientNames: ["go"] }
 const besideEtcd: Scenario = { ...burst, clientNames: [...burst.clientNames, "etcd"] }
 
+const contended = { locks: 10, holdMs: 0 }
+const pairs = { pairs: true }
+
 export const scenarios = {
   "burst": { ...burst, clientNames: Record.keys(clients) },
   "large-burst": { ...burst, run: burstOf(10 * burstCalls) },
   "one-client": { ...inGo, clients: 1 },
   "many-clients": { ...inGo, clients: 500 },
-  "tls": { ...inGo, isSecure: true },
+  "tls": { ...inGo, setup: "secure" },
   "pause": { ...besideEtcd, targets: targets.pause, steadyShare: 0.5, run: pause },
   "overload": { ...besideEtcd, targets: targets.overload, run: overload },
-  "contended": { ...burst, locks: 10, run: burstOf(burstCalls, 10) },
+  "contended": { ...burst, call: contended, run: burstOf(burstCalls, contended) },
+  "pairs": { ...burst, clientNames: ["go", "typescript", "java"], call: pairs, run: burstOf(burstCalls, pairs) },
+  "uneven-disk": { ...burst, targets: targets.belowCapacity, setup: "slow-disk", run: unevenDisk },
   "killed-leader": { ...burst, run: killLeader },
   // The sessions of the killed program expire together.
   "killed-program": { ...burst, targets: targets.abandonedBurst, lingerMs: defaultTtlMs + 3_000, run: killProgram },

@@ -5,10 +5,14 @@ import { Effect, type Scope } from "effect"
 import * as Cluster from "../../test/support/Cluster.ts"
 import { type NoAnswer, type Reply, request } from "../../test/support/Http.ts"
 import { startEtcdCluster } from "../../test/support/servers/EtcdServer.ts"
+import * as SlowDisk from "../../test/support/SlowDisk.ts"
 import * as Secured from "../peers/holdfast/Secured.ts"
 import { nodesCore } from "../standing/Systems.ts"
 
 export type Port = "http" | "rpc" | "redis" | "etcd"
+
+/** `secure` uses TLS and an access key. With `slow-disk`, a scenario can delay the syncs. */
+export type Setup = "default" | "secure" | "slow-disk"
 
 export interface Member {
   readonly pid: number
@@ -22,6 +26,8 @@ export interface System {
   readonly leader: Effect.Effect<number>
   readonly addresses: (port: Port) => ReadonlyArray<string>
   readonly key?: string | undefined
+  /** The disk of all nodes, if it can be slowed down. */
+  readonly disk?: SlowDisk.SlowDisk | undefined
   /** The number of a lock's holders and waiters. */
   readonly contenders: (name: string) => Effect.Effect<number, NoAnswer>
 }
@@ -31,8 +37,11 @@ const site = { ...Cluster.loopback, within: nodesCore }
 const addressOf = ({ host, port }: Cluster.PortAddress) => `${host}:${port}`
 
 export const holdfast = Effect.fnUntraced(
-  function*(launcher: string, isSecure: boolean): Effect.fn.Return<System, never, Scope.Scope> {
-    const ports = yield* Cluster.withCompatPorts(Array.from({ length: 3 }, () => ({ ...site, launcher })))
+  function*(launcher: string, setup: Setup): Effect.fn.Return<System, never, Scope.Scope> {
+    const isSecure = setup === "secure"
+    const disk = setup === "slow-disk" ? yield* SlowDisk.make({ syncsOnly: true }) : undefined
+    const within = [...site.within, ...disk?.within ?? []]
+    const ports = yield* Cluster.withCompatPorts(Array.from({ length: 3 }, () => ({ ...site, within, launcher })))
     const secured = isSecure ? yield* Secured.start(ports.sites) : null
     const nodes = secured?.nodes ?? (yield* Cluster.make(ports.sites))
     yield* Effect.forEach(nodes, ({ ready }) => ready)
@@ -52,6 +61,7 @@ export const holdfast = Effect.fnUntraced(
       leader: Effect.map(Cluster.settled(nodes), ({ leader }) => nodes.indexOf(leader)),
       addresses: (port) => addresses[port],
       key: secured?.key,
+      disk,
       contenders: (name) =>
         Effect.map(
           get(0, `/v1/lock?name=${name}`),

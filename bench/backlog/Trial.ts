@@ -36,10 +36,10 @@ const faultMargins = { beforeMs: 1_000, afterMs: 3_000 }
  * Runs a closed loop in rounds until its rate stops rising, because cold nodes would understate the capacity. With a
  * known capacity, it only warms them up.
  */
-const measureCapacity = Effect.fnUntraced(function*(service: Generator.Generator, locks: number, known?: number) {
+const measureCapacity = Effect.fnUntraced(function*(service: Generator.Generator, { call }: Scenario, known?: number) {
   const { roundMs, roundsMin, workers } = closedLoop
   const runRound = Effect.andThen(
-    service.send({ count: workers, locks, holdMs: 0, repeatMs: roundMs }),
+    service.send({ ...call, count: workers, holdMs: 0, repeatMs: roundMs }),
     waitFor(() => service.backlog() === 0, 10 * roundMs)
   )
   for (let round = 1, best = 0;; round++) {
@@ -73,7 +73,7 @@ const trackFault = Effect.fnUntraced(function*({ members }: System) {
 
 export const run = Effect.fnUntraced(
   function*(system: System, programs: Programs, scenario: Scenario, options: Options) {
-    const [{ addresses, key, members }, { clients, ttlMs }] = [system, scenario]
+    const [{ addresses, disk, key, members }, { clients, ttlMs }] = [system, scenario]
     const trace = (text: string) => options.trace ? Console.error(`  ${text}`) : Effect.void
     const startService = (prefix: string) =>
       Generator.start(programs.service, { addresses: addresses(programs.port), clients, prefix, ttlMs }, key)
@@ -84,7 +84,7 @@ export const run = Effect.fnUntraced(
       { concurrency: 2 }
     )
     const samples = yield* Timeline.record(system, service, bystanders, options.trace)
-    const capacity = yield* measureCapacity(service, scenario.locks, options.capacity)
+    const capacity = yield* measureCapacity(service, scenario, options.capacity)
     const steadyRate = scenario.steadyShare * capacity
     const steadyLoad = yield* Effect.forkScoped(Generator.openLoop(service, steadyRate))
     yield* Effect.sleep("2 seconds")
@@ -95,7 +95,8 @@ export const run = Effect.fnUntraced(
 
     yield* trace(`The load starts: capacity ${capacity.toFixed(0)}/s, leader node${members.indexOf(leader) + 1}`)
     const [startedAt, scale] = [Date.now(), options.percent / 100]
-    const goodput = yield* scenario.run({ members, leader, service, startService, capacity, steadyRate, scale, fault })
+    const stage = { members, leader, disk, service, startService, capacity, steadyRate, scale, fault }
+    const goodput = yield* scenario.run(stage)
     const endedAt = Date.now()
     yield* trace("The time for recovery starts")
     // Every lease from before the load must have been renewed or have expired.

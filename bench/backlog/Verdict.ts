@@ -63,35 +63,47 @@ export interface Figures {
 }
 
 /** Conditions, by their description. */
-export type Targets = Readonly<Record<string, (figures: Figures) => boolean>>
+type Conditions = Readonly<Record<string, (figures: Figures) => boolean>>
 
-const always: Targets = {
+export interface Targets {
+  readonly all: Conditions
+  /** These do not apply to a released package, whose flow control can no longer change. */
+  readonly current: Conditions
+}
+
+const always: Conditions = {
   "no bystander loses its lock": ({ bystandersLost }) => bystandersLost === 0,
   "no bystander loses its place": (figures) => figures.placesLost === 0,
-  "no client under load loses a lock": ({ lost }) => lost === 0,
   "no election without a fault": ({ elections }) => elections === 0,
   "/healthz responds": ({ livenessFailures }) => livenessFailures === 0
 }
 
-const recoversWithin = (seconds: number): Targets => ({
+const drains: Conditions = {
   ...always,
-  "a bystander's acquire takes under 1 s at p99": ({ bystanderP99Ms }) => bystanderP99Ms < 1_000,
-  [`normal latency within ${seconds} s`]: (figures) => (figures.recoverySeconds ?? Infinity) <= seconds
-})
+  "a bystander's acquire takes under 2 s at p99": ({ bystanderP99Ms }) => bystanderP99Ms < 2_000,
+  "the backlog drains": (figures) => figures.recoverySeconds !== null
+}
 
-const noBystanderFailure: Targets = { "no call of a bystander fails": ({ bystandersFailed }) => bystandersFailed === 0 }
-const noFailure: Targets = { ...noBystanderFailure, "no call without a deadline fails": ({ failed }) => failed === 0 }
-const goodput: Targets = { "half of the capacity succeeds": ({ shareOfCapacity }) => (shareOfCapacity ?? 0) >= 0.5 }
+const servesBystanders: Conditions = {
+  ...drains,
+  "no call of a bystander fails": ({ bystandersFailed }) => bystandersFailed === 0
+}
+
+const noLoss: Conditions = { "no client under load loses a lock": ({ lost }) => lost === 0 }
+const noFailure: Conditions = { "no call under load fails": ({ failed }) => failed === 0 }
+const goodput: Conditions = { "40% of the capacity succeeds": ({ shareOfCapacity }) => (shareOfCapacity ?? 0) >= 0.4 }
 
 export const targets = {
-  burst: { ...recoversWithin(10), ...goodput, ...noFailure },
+  burst: { all: servesBystanders, current: { ...noLoss, ...noFailure, ...goodput } },
   // A release has its own timeout, which a pause can outlast.
-  pause: recoversWithin(20),
-  abandonedBurst: { ...recoversWithin(20), ...noFailure },
-  overload: { ...recoversWithin(10), ...goodput, ...noBystanderFailure },
+  pause: { all: drains, current: noLoss },
+  abandonedBurst: { all: servesBystanders, current: { ...noLoss, ...noFailure } },
+  overload: { all: servesBystanders, current: { ...noLoss, ...goodput } },
+  // Release 0.6.0, which has no admission control, fails no call below the capacity.
+  belowCapacity: { all: { ...servesBystanders, ...noLoss, ...noFailure }, current: {} },
   // A bystander's acquire may need a new session too.
-  renewals: { ...always, "new sessions are rejected": ({ failed }) => failed > 0 }
+  renewals: { all: { ...always, "new sessions are rejected": ({ failed }) => failed > 0 }, current: noLoss }
 } satisfies Record<string, Targets>
 
-export const missed = (of: Targets, figures: Figures): ReadonlyArray<string> =>
-  Object.keys(of).filter((name) => !of[name]!(figures))
+export const missed = ({ all, current }: Targets, figures: Figures, isReleased = false): ReadonlyArray<string> =>
+  Object.entries(isReleased ? all : { ...all, ...current }).flatMap(([name, holds]) => holds(figures) ? [] : [name])

@@ -38,7 +38,14 @@ class Generator:
         index, client = next(self.turns)
         suffix = f"contended/{random.randrange(batch['locks'])}" if batch["locks"] else index
         wait = batch["deadlineMs"] / 1000 or None
-        lock = await client.acquire(f"{plan['prefix']}/{suffix}", ttl=plan["ttlMs"] / 1000, wait=wait)
+        name, ttl = f"{plan['prefix']}/{suffix}", plan["ttlMs"] / 1000
+        if batch["pairs"]:
+            async with client.locks([name, f"{plan['prefix']}/second/{index}"], ttl=ttl, wait=wait):
+                self.report.grants.append((sent_at, now_ms() - sent_at))
+                await asyncio.sleep(batch["holdMs"] / 1000)
+            self.report.succeeded += 1
+            return
+        lock = await client.acquire(name, ttl=ttl, wait=wait)
         self.report.grants.append((sent_at, now_ms() - sent_at))
         if batch["keeps"]:
             loss = asyncio.get_running_loop().create_future()

@@ -1,7 +1,7 @@
 /**
  * The situations of the client packages. Each runs on a new cluster, with the old and new packages at the same time.
  */
-import { Array, Effect, Fiber, type Scope } from "effect"
+import { Array, Effect, Fiber, type Scope, Semaphore } from "effect"
 import type { Run } from "../../test/support/adapters/Adapter.ts"
 import type { Roles } from "../../test/support/Cluster.ts"
 import type { Command } from "../../test/support/Process.ts"
@@ -99,11 +99,36 @@ const retryCanceled = Effect.fnUntraced(function*(application: Application) {
   }
 })
 
+/** The error of an acquire, or null as soon as it is granted. */
+const outcomeOf = ({ events }: Run) =>
+  Effect.map(events.next("granted", "done"), (outcome) => outcome.event === "done" ? outcome.error : null)
+
+/** Acquires free locks at once, and releases them when all calls have a result. */
+const burst = Effect.fnUntraced(function*(application: Application, count: number, waitMs: number) {
+  const client = yield* usedClient(application)
+  const granted: Array<Run> = []
+  const record = (run: Run) =>
+    application.record(Effect.tap(outcomeOf(run), (error) => Effect.sync(() => error ?? granted.push(run))))
+  // A stopped process finds all calls in its input, however slowly they were written.
+  yield* application.adapter.signal("SIGSTOP")
+  const runs = yield* Effect.replicateEffect(application.start(client, waitMs), count)
+  yield* application.adapter.signal("SIGCONT")
+  yield* Effect.forEach(runs, record, { concurrency: "unbounded" })
+  yield* Effect.forEach(granted, ({ finish }) => finish, { concurrency: "unbounded" })
+}, Effect.scoped)
+
+/** The applications take turns, so that the cluster has spare capacity. */
+const bursts = (count: number, waitMs: number, roundTripMillis: number): Situation["run"] => ({ each }) => {
+  const turns = Semaphore.makeUnsafe(1)
+  return each((application) => {
+    for (const relay of application.relays) relay.delayMillis = roundTripMillis / 2
+    return turns.withPermit(burst(application, count, waitMs))
+  })
+}
+
 /** Starts a client that holds a lock and also waits for it. Returns the step that awaits the rejection of its key. */
 const startWaiter = Effect.fnUntraced(function*(application: Application, lock: string) {
   const client = yield* application.open
-  const outcomeOf = ({ events }: Run) =>
-    Effect.map(events.next("granted", "done"), (outcome) => outcome.event === "done" ? outcome.error : null)
   yield* application.record(Effect.flatMap(application.start(client, 10_000, lock), outcomeOf))
   const waited = outcomeOf(yield* application.start(client, 20_000, lock))
   return application.record(Effect.map(waited, (error) => error === "unauthenticated" ? null : error ?? "granted"))
@@ -159,6 +184,8 @@ export const situations = {
   "thawed-function": { run: ({ each }) => each(thaw) },
   "missed-deadline": { run: ({ each }) => each(missDeadline) },
   "canceled-at-distance": { nodeCount: 1, run: ({ each }) => each(retryCanceled) },
+  "short-wait-burst": { run: bursts(1_000, 200, 0) },
+  "first-distant-burst": { nodeCount: 1, run: bursts(100, 10_000, 250) },
   "revoked-key": { nodeCount: 1, requiresKey: true, run: revokeKey },
   "full-proxy": {
     balancer: { mode: "tcp", more: "maxconn 16" },

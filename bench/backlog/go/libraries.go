@@ -13,9 +13,44 @@ import (
 
 func connectHoldfast(p plan, _ int) (client, error) {
 	c, err := holdfast.New(holdfast.Config{Nodes: p.Addresses})
+	ttl := holdfast.WithTTL(millis(p.TTLMs))
 	return func(ctx context.Context, name string) (lock, error) {
-		return c.Acquire(ctx, name, holdfast.WithTTL(millis(p.TTLMs)))
+		if second, ok := ctx.Value(secondLock{}).(string); ok {
+			return acquirePair(ctx, c, []string{name, second}, ttl)
+		}
+		return c.Acquire(ctx, name, ttl)
 	}, err
+}
+
+// A pair is a running call of DoAll, whose work lasts until Release.
+type pair struct {
+	ctx      context.Context
+	released chan struct{}
+	result   chan error
+}
+
+func acquirePair(ctx context.Context, c *holdfast.Client, names []string, ttl holdfast.Option) (lock, error) {
+	p, granted := pair{released: make(chan struct{}), result: make(chan error, 1)}, make(chan context.Context)
+	go func() {
+		p.result <- c.DoAll(ctx, names, func(held context.Context, _ []*holdfast.Lock) error {
+			granted <- held
+			<-p.released
+			return nil
+		}, ttl)
+	}()
+	select {
+	case p.ctx = <-granted:
+		return p, nil
+	case err := <-p.result:
+		return nil, err
+	}
+}
+
+func (p pair) Context() context.Context { return p.ctx }
+
+func (p pair) Release(context.Context) error {
+	close(p.released)
+	return <-p.result
 }
 
 type etcdLock struct {

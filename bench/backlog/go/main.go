@@ -25,7 +25,7 @@ type plan struct {
 type batch struct {
 	Count, Locks                         int
 	SentAt, DeadlineMs, HoldMs, RepeatMs int64
-	Keeps                                bool
+	Keeps, Pairs                         bool
 }
 
 type report struct {
@@ -48,6 +48,9 @@ type lock interface {
 
 // A client waits for the named lock.
 type client func(ctx context.Context, name string) (lock, error)
+
+// secondLock is the context key for the name of another lock that the call holds too.
+type secondLock struct{}
 
 var libraries = map[string]func(p plan, index int) (client, error){
 	"holdfast": connectHoldfast,
@@ -84,10 +87,14 @@ func (g *generator) acquire(b batch) (lock, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.DeadlineMs == 0 {
-		return acquire(context.Background(), name)
+	ctx := context.Background()
+	if b.Pairs {
+		ctx = context.WithValue(ctx, secondLock{}, fmt.Sprintf("%s/second/%d", g.prefix, index))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), millis(b.DeadlineMs))
+	if b.DeadlineMs == 0 {
+		return acquire(ctx, name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, millis(b.DeadlineMs))
 	defer cancel()
 	return acquire(ctx, name)
 }

@@ -25,16 +25,22 @@ const emptyReport = () => ({
 let report = emptyReport()
 let calls = 0
 
-const call = async ({ deadlineMs, holdMs, keeps, locks }: Batch, sentAt: number): Promise<void> => {
+const call = async ({ deadlineMs, holdMs, keeps, locks, pairs }: Batch, sentAt: number): Promise<void> => {
   const index = calls++
   const name = `${plan.prefix}/${locks > 0 ? `contended/${Math.floor(Math.random() * locks)}` : index}`
-  const lock = await clients[index % clients.length]!.acquire(name, deadlineMs > 0 ? { wait: deadlineMs } : {})
-  report.grants.push([sentAt, Date.now() - sentAt])
-  if (keeps) {
-    if (!lock.signal.aborted) await Promise.race([inputEnded, once(lock.signal, "abort")])
-    if (lock.signal.aborted) return void report.losses.push(String(lock.signal.reason))
-  } else if (holdMs > 0) await sleep(holdMs)
-  await lock.release()
+  const [client, options] = [clients[index % clients.length]!, deadlineMs > 0 ? { wait: deadlineMs } : {}]
+  const hold = async () => {
+    report.grants.push([sentAt, Date.now() - sentAt])
+    if (holdMs > 0 && !keeps) await sleep(holdMs)
+  }
+  if (pairs) await client.withLocks([name, `${plan.prefix}/second/${index}`], options, hold)
+  else {
+    const lock = await client.acquire(name, options)
+    await hold()
+    if (keeps && !lock.signal.aborted) await Promise.race([inputEnded, once(lock.signal, "abort")])
+    if (keeps && lock.signal.aborted) return void report.losses.push(String(lock.signal.reason))
+    await lock.release()
+  }
   report.succeeded += 1
 }
 

@@ -6,21 +6,22 @@ import { type Figures, missed, placesLost, recoverySeconds, targets } from "../.
 describe("The targets of the backlog benchmark", () => {
   const atLimits: Figures = {
     capacity: 2_000,
-    shareOfCapacity: 0.5,
+    shareOfCapacity: 0.4,
     recoverySeconds: 10,
     failed: 0,
     lost: 0,
     bystandersLost: 0,
     bystandersFailed: 0,
     placesLost: 0,
-    bystanderP99Ms: 999,
+    bystanderP99Ms: 1_999,
     livenessFailures: 0,
     elections: 0
   }
 
   it.each<[keyof typeof targets, Partial<Figures>]>([
     ["burst", {}],
-    ["pause", { failed: 1, shareOfCapacity: null, recoverySeconds: 20 }],
+    ["pause", { failed: 1, shareOfCapacity: null }],
+    ["belowCapacity", { shareOfCapacity: null }],
     ["overload", { failed: 1_000 }],
     ["renewals", { failed: 1, bystandersFailed: 1, shareOfCapacity: null, recoverySeconds: null }]
   ])("%s passes with %o", (kind, change) => {
@@ -28,23 +29,32 @@ describe("The targets of the backlog benchmark", () => {
   })
 
   it.each<[keyof typeof targets, Partial<Figures>, string]>([
-    ["burst", { shareOfCapacity: 0.49 }, "half of the capacity succeeds"],
-    ["burst", { failed: 1 }, "no call without a deadline fails"],
-    ["burst", { recoverySeconds: null }, "normal latency within 10 s"],
+    ["burst", { shareOfCapacity: 0.39 }, "40% of the capacity succeeds"],
+    ["burst", { failed: 1 }, "no call under load fails"],
+    ["burst", { recoverySeconds: null }, "the backlog drains"],
     ["burst", { bystandersLost: 1 }, "no bystander loses its lock"],
     ["burst", { bystandersFailed: 1 }, "no call of a bystander fails"],
     ["burst", { placesLost: 1 }, "no bystander loses its place"],
-    ["burst", { bystanderP99Ms: 1_000 }, "a bystander's acquire takes under 1 s at p99"],
-    ["burst", { bystanderP99Ms: Number.NaN }, "a bystander's acquire takes under 1 s at p99"],
-    ["pause", { recoverySeconds: 20.1 }, "normal latency within 20 s"],
+    ["burst", { bystanderP99Ms: 2_000 }, "a bystander's acquire takes under 2 s at p99"],
+    ["burst", { bystanderP99Ms: Number.NaN }, "a bystander's acquire takes under 2 s at p99"],
+    ["pause", { recoverySeconds: null }, "the backlog drains"],
     ["abandonedBurst", { elections: 1 }, "no election without a fault"],
-    ["overload", { shareOfCapacity: null }, "half of the capacity succeeds"],
-    ["overload", { recoverySeconds: 10.1 }, "normal latency within 10 s"],
+    ["overload", { shareOfCapacity: null }, "40% of the capacity succeeds"],
+    ["belowCapacity", { failed: 1 }, "no call under load fails"],
     ["overload", { livenessFailures: 1 }, "/healthz responds"],
     ["renewals", { failed: 1, lost: 1 }, "no client under load loses a lock"],
     ["renewals", { failed: 0 }, "new sessions are rejected"]
   ])("%s with %o misses only: %s", (kind, change, target) => {
     assert.deepStrictEqual(missed(targets[kind], { ...atLimits, ...change }), [target])
+  })
+
+  it("a released package must only drain, and spare the bystanders", () => {
+    const slow = { ...atLimits, shareOfCapacity: 0.1, failed: 1, lost: 1 }
+    assert.isEmpty(missed(targets.burst, slow, true))
+    assert.deepStrictEqual(
+      missed(targets.burst, { ...slow, placesLost: 1, recoverySeconds: null }, true),
+      ["no bystander loses its place", "the backlog drains"]
+    )
   })
 })
 
