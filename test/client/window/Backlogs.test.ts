@@ -80,7 +80,10 @@ class Model {
   #perform(client: Client, actions: ReadonlyArray<Action<Acquire>>): void {
     for (const action of actions) {
       if (action.type !== "ping") client.window.sent(action.acquire.ticket)
-      this.#after(this.#load.oneWayMillis, () => action.type === "ping" ? this.#pong(client) : this.#add(action.acquire))
+      this.#after(
+        this.#load.oneWayMillis,
+        () => action.type === "ping" ? this.#pong(client) : this.#add(action.acquire)
+      )
     }
   }
 
