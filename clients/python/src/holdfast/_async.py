@@ -11,13 +11,13 @@ from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
-from ._claim import LockOptions
+from ._claim import LockOptions, reject_reentrant
 from ._engine import Stream
 from ._errors import Aborted, LockHeld, LockLost
 from ._host import lease_clock
 from ._latch import Latch, post
 from ._lock import BaseLock
-from ._override import OverrideCalls, is_genuine, uses_override
+from ._override import OverrideCalls, is_genuine, is_in_override, uses_override
 from ._runtime import CANCEL_GRACE, Admit, Job, call_soon, is_loop_available, warn
 from ._session import RELEASE_TIMEOUT, Session
 from ._types import Duration, Holder, LockEvent, LossReason, seconds
@@ -70,6 +70,7 @@ class AsyncLock(BaseLock):
 
         With `keep=True`, the cluster keeps the lock for the rest of `at_least`, as at the end of a block. Otherwise the
         lock is freed now. Outside a block, cutting `at_least` short logs a warning unless `keep` is False.
+        If the lock was reentered, the release takes effect when every other block has ended.
 
         It waits for the cluster for up to 5 seconds, and then keeps trying in the background.
         """
@@ -148,7 +149,9 @@ class _AsyncBlock(Block):
         self.raise_if_stopped(None if is_ours and isinstance(error, asyncio.CancelledError) else error)
 
     def _cancel(self, lock: BaseLock) -> None:
-        if self.is_open and not self._has_cancelled and lock._loss is not LossReason.RELEASED:
+        # A second cancellation would interrupt the cleanup, so only the outermost block of a lock cancels the task.
+        is_outermost = lock._reentry is None or lock._reentry.running[:1] == [lock]
+        if is_outermost and self.is_open and not self._has_cancelled and lock._loss is not LossReason.RELEASED:
             self._has_cancelled = self._task.cancel()
 
 
@@ -169,6 +172,7 @@ class AsyncClient(BaseClient):
         self, names: Iterable[str], **options: Unpack[LockOptions]
     ) -> AbstractAsyncContextManager[dict[str, AsyncLock], None]:
         """Holds several locks during an `async with` block, which gets them by name. See `Client.locks`."""
+        reject_reentrant("locks", options)
         ordered = several(names)
         acquire = functools.partial(self._acquire_for, "locks", ordered, options)
         return _Scope(acquire, lambda locks: dict(zip(ordered, locks, strict=True)))
@@ -178,6 +182,8 @@ class AsyncClient(BaseClient):
 
         It raises the same errors as `Client.acquire`.
         """
+        if not is_in_override(self):
+            reject_reentrant("acquire", options)
         return (await self._acquire([name], options, lambda: False))[0]
 
     async def try_acquire(self, name: str, **options: Unpack[LockOptions]) -> AsyncLock | None:
@@ -211,6 +217,7 @@ class AsyncClient(BaseClient):
 
         Returns the result of the first term that ends without a loss.
         """
+        reject_reentrant("lead", options)
         while True:
             lock = None
             try:
@@ -253,6 +260,8 @@ class AsyncClient(BaseClient):
     async def _acquire(self, names: list[str], options: LockOptions, is_gone: Callable[[], bool]) -> list[AsyncLock]:
         loop = asyncio.get_running_loop()
         call = self._acquisition(names, options, _worker(), is_gone, functools.partial(AsyncLock, loop=loop), loop)
+        if options.get("reentrant") and (lock := call.reenter()):
+            return [lock]
         return await _run(call.run, discard_all, call.admit)
 
     async def _acquire_for(

@@ -13,7 +13,7 @@ from typing import Any, Generic, TypeVar
 from urllib.parse import urlsplit
 
 from ._acquisition import Caller
-from ._block import enclosing_locks
+from ._block import enclosing_lock, enclosing_locks
 from ._claim import Claim, LockOptions, in_lock_order
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials, KeySource, StrPath, has_identity_token, load_credentials
@@ -34,7 +34,7 @@ L = TypeVar("L", bound=BaseLock)
 
 @dataclass(slots=True)
 class AcquireCall(Generic[L]):
-    """The two steps of an acquire's `Job`. Both run on the I/O loop."""
+    """An acquire. `admit` and `run` are the steps of its `Job`, and run on the I/O loop."""
 
     engine: Engine
     claim: Claim
@@ -46,6 +46,12 @@ class AcquireCall(Generic[L]):
     def admit(self, job: Job[Any]) -> None:
         self.submitted_at = now()
         self.engine.admit(job, self.claim, self.caller)
+
+    def reenter(self) -> L | None:
+        """Returns a handle for the grant of an enclosing block, if one covers the claim."""
+        if (outer := enclosing_lock(partial(self.engine.covers, self.claim))) is None:
+            return None
+        return self.wrap(outer._session, self.cluster)._share(outer, self.caller.is_gone)
 
     async def run(self) -> list[L]:
         sessions = await self.engine.acquire(self.claim, self.caller, now() - self.submitted_at)

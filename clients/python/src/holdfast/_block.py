@@ -20,6 +20,7 @@ from typing import Any, Generic, TypeVar
 from ._errors import Aborted
 from ._lock import BaseLock
 from ._runtime import call_soon, log
+from ._session import Session
 from ._types import LossReason
 
 T = TypeVar("T")
@@ -42,8 +43,17 @@ def current_lock() -> BaseLock:
 
 def enclosing_locks() -> list[BaseLock]:
     """Returns the locks of the caller's own blocks. The block that started a task does not always wait for it."""
+    return list({lock._session: lock for lock in _own_locks() if lock.held}.values())
+
+
+def enclosing_lock(covers: Callable[[Session], bool]) -> BaseLock | None:
+    """Returns the innermost lock of the caller's own blocks that satisfies `covers`, even if it is no longer held."""
+    return next((lock for lock in reversed(_own_locks()) if covers(lock._session)), None)
+
+
+def _own_locks() -> list[BaseLock]:
     own = [block for block in _blocks.get() if block.is_open and block.owner is _task_or_thread()]
-    return [lock for block in own for lock in block.locks if lock.held]
+    return [lock for block in own for lock in block.locks]
 
 
 def _task_or_thread() -> object:
@@ -66,14 +76,14 @@ class Block:
     @property
     def is_open(self) -> bool:
         """An interrupt can end a block without a call of `end`."""
-        return not (self._has_ended or any(lock._session.is_abandoned() for lock in self.locks))
+        return not (self._has_ended or any(lock._is_abandoned for lock in self.locks))
 
     def begin(self, worker: object) -> None:
         """Raises `LockLost` or `Aborted` if the work must not start. In that case, the caller must still call `end`."""
         for lock in self.locks:
             lock.check()
         for lock in self.locks:
-            lock._session.worker, lock._session.keeps = worker, True
+            lock._begin(worker)
         _blocks.set((*(block for block in _blocks.get() if block.is_open), self))
 
     def end(self) -> None:

@@ -45,6 +45,11 @@ class LockOptions(TypedDict, total=False):
     """Renew the lock only while the work calls `beat()` at least this often. Default: always renew it."""
     holding: Sequence[BaseLock]
     """The locks held during the wait, for deadlock detection. Default: those of the enclosing blocks."""
+    reentrant: bool
+    """For `lock` and `job`: if a block of this client in the same thread or task holds the lock, run under its grant.
+
+    It cannot be combined with `permits`, `at_least`, `progress`, `max_hold` or `lock_delay`.
+    """
 
 
 class Claim(NamedTuple):
@@ -58,6 +63,14 @@ class Claim(NamedTuple):
     progress: float
     max_hold: float
     fields: Json
+
+    @property
+    def is_shared(self) -> bool:
+        return bool(self.fields["mode"] == "shared")
+
+    @property
+    def is_semaphore(self) -> bool:
+        return bool(self.fields.get("permits", 1) != 1)
 
     @classmethod
     def parse(cls, names: Iterable[str], default_ttl: float, options: LockOptions) -> Self:
@@ -86,6 +99,8 @@ class Claim(NamedTuple):
             max_hold=math.inf if max_hold is None else seconds("max_hold", max_hold),
             fields=fields,
         )
+        if options.get("reentrant") and (conflict := claim._conflict_with_reentry()):
+            raise ValueError(f"reentrant cannot be combined with {conflict}, which an inner block could not apply")
         if claim.at_least > claim.max_hold:
             log.warning(
                 "lock %s: the minimum hold (at_least=%g) exceeds the maximum hold (max_hold=%g); "
@@ -95,6 +110,21 @@ class Claim(NamedTuple):
                 claim.max_hold,
             )
         return claim
+
+    def _conflict_with_reentry(self) -> str | None:
+        is_set = {
+            "permits": self.is_semaphore,
+            "at_least": self.at_least > 0,
+            "progress": self.progress < math.inf,
+            "max_hold": self.max_hold < math.inf,
+            "lock_delay": self.fields["lockDelayMs"] > 0,
+        }
+        return next(filter(is_set.get, is_set), None)
+
+
+def reject_reentrant(method: str, options: LockOptions) -> None:
+    if options.get("reentrant"):
+        raise ValueError(f"{method}() does not support reentrant; use lock() or job()")
 
 
 def in_lock_order(names: Iterable[str]) -> list[str]:

@@ -1,4 +1,4 @@
-"""The core that `Client` and `AsyncClient` share. Its methods run on the I/O loop, except for `abort`."""
+"""The core that `Client` and `AsyncClient` share. Only `abort` and `covers` run outside the I/O loop."""
 
 import math
 import os
@@ -34,6 +34,9 @@ class Engine:
         self._window = AcquireWindow(self._lifetime)
         self._renewer = driver.sessions = Renewer(self._dispatcher, self._pool)
         self._label = label
+
+    def covers(self, claim: Claim, session: Session) -> bool:
+        return session.covers(self._dispatcher, claim)
 
     def admit(self, job: Job[Any], claim: Claim, caller: Caller) -> None:
         """Launches a job that calls `acquire`, as soon as the window has capacity."""

@@ -82,17 +82,21 @@ class LockHeld(Rejected):
 class WaitTimeout(Rejected):
     """The lock was not granted within `wait`. The request has left the queue."""
 
+    _can_reenter = False
+
     @property
     def circle(self) -> list[Json]:
         """The wait-for cycle if the wait ended early because of a deadlock, and otherwise empty. See `Deadlock`."""
         return list(self.problem.get("circle", []))
 
     def __str__(self) -> str:
-        return _deadlock(self.problem) if self.circle else f"{_lock(self.problem)} was not granted in time"
+        return _deadlock(self) if self.circle else f"{_lock(self.problem)} was not granted in time"
 
 
 class Deadlock(Rejected):
     """The holders of the lock are waiting for locks that the caller holds. The request has left the queue."""
+
+    _can_reenter = False
 
     @property
     def circle(self) -> list[Json]:
@@ -100,7 +104,12 @@ class Deadlock(Rejected):
         return list(self.problem["circle"])
 
     def __str__(self) -> str:
-        return _deadlock(self.problem)
+        return _deadlock(self)
+
+    def _as_timeout(self) -> WaitTimeout:
+        timeout = WaitTimeout({**self.problem, "type": "/problems/wait-timeout"})
+        timeout._can_reenter = self._can_reenter
+        return timeout
 
 
 class Overloaded(Rejected, Unavailable):
@@ -155,6 +164,7 @@ def _lock(problem: Json) -> str:
     return f"lock {problem['name']!r}" if "name" in problem else "the lock"
 
 
-def _deadlock(problem: Json) -> str:
-    steps = (f"{s['label']} {'holds' if s['token'] else 'waits for'} {s['name']!r}" for s in problem["circle"])
-    return f"waiting for {_lock(problem)} would deadlock: {', '.join(steps)}"
+def _deadlock(error: Deadlock | WaitTimeout) -> str:
+    steps = (f"{s['label']} {'holds' if s['token'] else 'waits for'} {s['name']!r}" for s in error.circle)
+    hint = "; the caller holds this lock itself: to enter it again, pass reentrant=True to lock() or job()"
+    return f"waiting for {_lock(error.problem)} would deadlock: {', '.join(steps)}{hint if error._can_reenter else ''}"

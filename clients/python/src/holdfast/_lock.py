@@ -3,9 +3,12 @@
 import os
 from collections.abc import Callable
 from functools import partial
+from typing import Any, Self
 
 from ._errors import Aborted, LockLost
 from ._host import lease_clock
+from ._latch import Latch
+from ._reentry import Reentry
 from ._runtime import call_soon, can_wait, log, warn
 from ._session import Session
 from ._types import LossReason, Notice
@@ -18,6 +21,13 @@ class BaseLock:
         self._session = session
         self._cluster = cluster
         self._pid = os.getpid()
+        self._reentry: Reentry | None = None
+        self._entry: tuple[BaseLock, Callable[[], bool]] | None = None
+        """For a reentrant block that has not begun: the enclosing handle, and whether the statement has ended."""
+        self._has_released = False
+        self._is_detached = False
+        """Whether the handle's block has ended, while another block keeps the lock."""
+        self._subscriptions: list[Callable[[], object]] = []
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} token={self.token} {self._loss or 'held'}>"
@@ -75,17 +85,23 @@ class BaseLock:
     def on_notice(self, callback: Callable[[Notice], object]) -> None:
         """Calls `callback` once when a revocation notice arrives, or now if one has arrived already."""
         dispatch = self._dispatcher()
-        self._session.noticed.subscribe(lambda: self.notice and dispatch(partial(callback, self.notice)))
+        self._subscribe(self._session.noticed, lambda: self.notice and dispatch(partial(callback, self.notice)))
 
     def _dispatcher(self) -> Callable[[Callable[[], object]], object]:
         """Returns a function that runs an application callback outside the I/O loop."""
         raise NotImplementedError
 
     def _when_stopped(self, callback: Callable[[], object]) -> None:
-        self._session.stopped.subscribe(callback)
+        self._subscribe(self._session.stopped, callback)
+
+    def _subscribe(self, latch: Latch[Any], callback: Callable[[], object]) -> None:
+        if not self._is_detached:
+            self._subscriptions.append(latch.subscribe(callback))
 
     @property
     def _loss(self) -> LossReason | None:
+        if self._is_detached:
+            return LossReason.RELEASED
         return self._session.loss if os.getpid() == self._pid else LossReason.FORKED
 
     @property
@@ -93,17 +109,54 @@ class BaseLock:
         return self._session.aborted.value is not None
 
     @property
+    def _is_abandoned(self) -> bool:
+        """Whether the `with` statement of this handle has ended."""
+        return self._session.is_abandoned() if self._reentry is None else not self._reentry.is_running(self)
+
+    @property
+    def _may_release(self) -> bool:
+        return os.getpid() == self._pid and (self._reentry is None or self._reentry.is_unused())
+
+    @property
     def _is_releasing(self) -> bool:
-        return os.getpid() == self._pid and self._session.ended.value is None
+        return self._may_release and self._session.ended.value is None
+
+    def _share(self, outer: "BaseLock", has_ended: Callable[[], bool]) -> Self:
+        """Makes this the handle of a reentrant block inside the block of `outer`."""
+        self._reentry = outer._reentry = outer._reentry or Reentry(outer)
+        self._entry = outer, has_ended
+        return self
+
+    def _begin(self, worker: object) -> None:
+        """Starts the handle's block. A reentrant block raises `LockLost` if the enclosing one has released the lock."""
+        if self._reentry is None:
+            self._session.worker, self._session.keeps, self._session.has_block = worker, True, True
+        elif self._entry is not None:
+            (outer, has_ended), self._entry = self._entry, None
+            self._reentry.enter(self, has_ended)
+            if outer._has_released or outer._is_abandoned:
+                raise self._session.error(LossReason.RELEASED)
 
     def _release(self) -> None:
-        """Starts the release. If the caller is interrupted halfway, the renewer completes it."""
-        if os.getpid() == self._pid:
+        """Ends the use of this handle, and starts the release unless another block still uses the lock."""
+        if self._reentry is not None:
+            self._reentry.leave(self)
+        self._release_if_unused()
+        if self._reentry is not None and self.held:
+            self._is_detached = True
+            while self._subscriptions:
+                self._subscriptions.pop()()
+
+    def _release_if_unused(self) -> None:
+        """If the caller is interrupted halfway, the renewer completes the release."""
+        if self._may_release:
             self._session.lose(LossReason.RELEASED)
             call_soon(self._session.end)
 
     def _release_now(self) -> None:
-        self._session.keeps = False
+        # A reentrant block that fails to begin must not cancel the minimum hold of the enclosing one.
+        if self._reentry is None or self._is_aborted:
+            self._session.keeps = False
         self._release()
 
     def _release_explicitly(self, keep: bool | None) -> None:
@@ -111,7 +164,8 @@ class BaseLock:
         cuts_hold_short = is_held and not session.keeps and self.notice is None and lease_clock() < session.keep_until
         if is_held:
             session.keeps = bool(keep)
-        self._release()
+        self._has_released = True
+        self._release_if_unused()
         if cuts_hold_short and keep is None and not self._is_aborted:
             message = (
                 "release() frees lock %r before the end of its minimum hold (at_least), so another client can repeat "

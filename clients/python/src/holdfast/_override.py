@@ -29,12 +29,17 @@ def uses_override(client: object, method: str, originals: Mapping[str, object]) 
     def is_replaced(name: str) -> bool:
         return getattr(getattr(client, name), "__func__", None) is not originals[name]
 
-    if not is_replaced("acquire") or client in (_running.get() or []):  # An override may itself enter a block.
+    if not is_replaced("acquire") or is_in_override(client):  # An override may itself enter a block.
         return False
     if is_replaced(method):  # Calling both overrides could add a prefix twice.
         _warn_once(type(client).__name__, method)
         return False
     return True
+
+
+def is_in_override(client: object) -> bool:
+    """Whether a block is calling the client's override. Only the inherited `acquire` knows the name to reenter."""
+    return client in (_running.get() or [])
 
 
 @functools.cache
@@ -88,6 +93,6 @@ class OverrideCalls(Generic[L]):
 
     def add(self, result: L) -> None:
         self.results.append(result)
-        if is_genuine(result):
+        if is_genuine(result) and result._reentry is None:
             session = result._session
             self.held[result], session.progress, session.is_abandoned = session.progress, math.inf, self._is_gone

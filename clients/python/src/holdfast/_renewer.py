@@ -20,6 +20,10 @@ _TICK = 0.25
 """The longest sleep. The operating system does not count a suspend toward a timeout, but the lease clock does."""
 _MAX_SCAN_INTERVAL = 2.0
 """How long a lock can outlast a block whose exit was interrupted."""
+_CLOSED_UNDER_WORK = (
+    "the lease of lock %r has ended after close() while its block is still running, so another client can now get the "
+    "lock; to shut down, call abort(), wait for the work, and close the client last"
+)
 
 
 class Renewer:
@@ -111,6 +115,8 @@ class Renewer:
                     scan_at = min(scan_at, session.expires_at)
                 else:
                     self._remove(session)
+                    if loss is LossReason.CLOSED and session.has_block:
+                        warn(_CLOSED_UNDER_WORK, session.name)
             elif session.pending_renewals:
                 scan_at = min(scan_at, session.deadline)
             elif session.is_stalled:

@@ -12,6 +12,7 @@ import math
 from collections.abc import Callable
 from contextlib import suppress
 
+from ._claim import Claim
 from ._diagnosis import Loss, diagnose
 from ._dispatcher import SURPLUS_GRACE, SURPLUS_TIMEOUT, Dispatcher
 from ._errors import HoldfastError, InvalidRequest, LockLost, Rejected
@@ -32,7 +33,7 @@ _MAX_OUTAGE = 3600.0
 
 
 class Session:
-    """Any thread can use attributes, properties, `beat`, `error`, `lose` and `start_work`, and nothing else."""
+    """Other threads can use only attributes, properties, `beat`, `covers`, `error`, `lose` and `start_work`."""
 
     def __init__(self, dispatcher: Dispatcher, pool: SessionPool, name: str, lease: Lease) -> None:
         self.id = lease.session
@@ -48,10 +49,13 @@ class Session:
         """The time at which the minimum hold (`at_least`) ends."""
         self.keeps = False
         """Whether the minimum hold applies: a block has begun, or `release` was called with `keep=True`."""
+        self.has_block = False
+        self.claim: Claim | None = None
+        """The request, once it has been granted."""
         self.worker: object = None
         """The thread or task that works under the lock."""
         self.is_abandoned: Callable[[], bool] = lambda: False
-        """Whether the `with` statement that requested the lock has ended."""
+        """Whether the `with` statement that requested the lock has ended, and no reentrant block uses the lock."""
         self.aborted = dispatcher.lifetime.aborted
         self.noticed: Latch[Notice] = Latch()
         self.stopped: Latch[LossReason] = Latch()
@@ -110,6 +114,12 @@ class Session:
     def beat(self) -> None:
         self._beat_at = self._clock()
 
+    def covers(self, dispatcher: Dispatcher, claim: Claim) -> bool:
+        """Whether a block of the dispatcher's client can reenter this lock instead of making the request."""
+        if self.claim is None or dispatcher is not self._dispatcher or claim.names != [self.name]:
+            return False
+        return not (self.claim.is_semaphore or claim.is_semaphore) and (claim.is_shared or not self.claim.is_shared)
+
     def lose(self, reason: LossReason, force_release: Json | None = None) -> None:
         """Marks the lock as no longer held, which stops the renewals. The cluster keeps it until `end` or the TTL."""
         if self.loss is None:
@@ -125,7 +135,7 @@ class Session:
 
     def error(self, reason: LossReason) -> LockLost:
         error = LockLost(self.name, self.token, reason)
-        if reason is not LossReason.FORKED:
+        if reason not in (LossReason.FORKED, LossReason.RELEASED):
             error.diagnosis = self._loss[None][1]
         return error
 

@@ -10,13 +10,13 @@ from typing import Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
-from ._claim import LockOptions
+from ._claim import LockOptions, reject_reentrant
 from ._engine import Stream
 from ._errors import Aborted, LockHeld, LockLost
 from ._host import current_host, lease_clock
 from ._latch import wait_for_any
 from ._lock import BaseLock
-from ._override import OverrideCalls, is_genuine, uses_override
+from ._override import OverrideCalls, is_genuine, is_in_override, uses_override
 from ._runtime import can_wait
 from ._session import RELEASE_TIMEOUT
 from ._threads import run_blocking
@@ -55,6 +55,7 @@ class Lock(BaseLock):
 
         With `keep=True`, the cluster keeps the lock for the rest of `at_least`, as at the end of a block. Otherwise the
         lock is freed now. Outside a block, cutting `at_least` short logs a warning unless `keep` is False.
+        If the lock was reentered, the release takes effect when every other block has ended.
 
         It waits for the cluster for up to 5 seconds, and then keeps trying in the background.
         """
@@ -88,6 +89,7 @@ class Client(BaseClient):
         All clients acquire them in the same order, which prevents deadlocks. `wait` limits the total time. If a lock is
         lost during the wait for another, all are released, and the error is `LockLost`.
         """
+        reject_reentrant("locks", options)
         ordered = several(names)
         acquire = functools.partial(self._acquire_for, "locks", ordered, cancel, options)
         return _Scope(acquire, lambda locks: dict(zip(ordered, locks, strict=True)))
@@ -104,6 +106,8 @@ class Client(BaseClient):
             Overloaded: A limit of the account or the cluster still applied at the end of `wait`.
             Unavailable: No node responded within `wait`.
         """
+        if not is_in_override(self):
+            reject_reentrant("acquire", options)
         return self._acquire([name], cancel, options, lambda: False)[0]
 
     def try_acquire(self, name: str, **options: Unpack[LockOptions]) -> Lock | None:
@@ -141,6 +145,7 @@ class Client(BaseClient):
         Returns the result of the first term that ends without a loss.
         """
         _require_blocking(work)
+        reject_reentrant("lead", options)
         while True:
             lock = None
             try:
@@ -187,6 +192,8 @@ class Client(BaseClient):
         self, names: list[str], cancel: threading.Event | None, options: LockOptions, is_gone: Callable[[], bool]
     ) -> list[Lock]:
         call = self._acquisition(names, options, threading.current_thread(), is_gone, Lock)
+        if options.get("reentrant") and (lock := call.reenter()):
+            return [lock]
         return run_blocking(call.run, cancel, discard_all, call.admit)
 
     def _acquire_for(

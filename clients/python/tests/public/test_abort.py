@@ -189,3 +189,15 @@ def test_abort_in_a_signal_handler_at_any_point_of_a_block_leaves_a_minimum_hold
                 break
     """
     assert set(output_of(program)) == {"kept", "released"}
+
+
+def test_close_warns_only_when_a_lease_ends_under_a_running_block(cluster: FakeCluster, warnings: list[str]) -> None:
+    client = cluster.client()
+    client.acquire("plain", ttl=1)
+    with pytest.raises(LockLost), client.lock("running", ttl=2):  # noqa: PT012
+        with pytest.raises(LockLost), client.lock("ended", ttl=1):
+            client.close()
+        eventually(lambda: warnings)
+    assert len(warnings) == 1
+    assert "'running'" in warnings[0]
+    assert "abort()" in warnings[0]

@@ -39,6 +39,7 @@ def options(command: Command) -> LockOptions:
         at_least=command.get("atLeastMs", 0) / 1000,
         max_hold=command["maxHoldMs"] / 1000 if "maxHoldMs" in command else None,
         progress=command["progressMs"] / 1000 if "progressMs" in command else None,
+        reentrant=command.get("reentrant", False),
     )
     if "value" in command:
         result["value"] = command["value"]

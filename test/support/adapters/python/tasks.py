@@ -16,7 +16,7 @@ from protocol import Command, emit, error_name, names, options, report, report_i
 class Run:
     task: asyncio.Task[object] | None
     steps: asyncio.Queue[Command] = field(default_factory=asyncio.Queue)
-    """The commands that the work executes: `nest` and `finish`."""
+    """The commands that the work executes: `nest`, an inner `run` and `finish`."""
     lock: AsyncLock | None = None
 
 
@@ -35,8 +35,8 @@ async def hold(command: Command, client: AsyncClient, state: Run) -> None:
             emit(command, "nested", error=None)
 
     async def until_finish() -> None:
-        while (step := await state.steps.get())["op"] == "nest":
-            await nest(step["name"])
+        while (step := await state.steps.get())["op"] != "finish":
+            await (run(step) if step["op"] == "run" else nest(step["name"]))
 
     async def work(lock: AsyncLock, *others: AsyncLock) -> None:
         state.lock = lock
@@ -73,6 +73,10 @@ async def run(command: Command) -> None:
     except (Exception, asyncio.CancelledError) as raised:
         error = error_name(raised)
     del runs[command["id"]]
+    if error == "cancelled" and "inside" in command:
+        # Only a loss cancels an inner block. The cancellation continues to the outermost block, which reports the loss.
+        emit(command, "done", error="lock-lost")
+        raise asyncio.CancelledError
     emit(command, "done", error=error)
 
 
@@ -94,6 +98,11 @@ async def handle(command: Command) -> None:
                 report_leases(command, [each.lock for each in runs.values()])
             case "memory":
                 report_memory(command)
+            case "run" if "inside" in command:
+                runs[command["inside"]].steps.put_nowait(command)
+            case "release" if state and state.lock:
+                await state.lock.release()
+                emit(command, "released")
             case "run" | "observe" | "watch":
                 await run(command)
             case "check" if state:

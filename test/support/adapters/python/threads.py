@@ -17,7 +17,7 @@ from protocol import Command, emit, error_name, names, options, report, report_i
 class Run:
     cancel: threading.Event = field(default_factory=threading.Event)
     steps: queue.SimpleQueue[Command] = field(default_factory=queue.SimpleQueue)
-    """The commands that the work executes: `nest` and `finish`."""
+    """The commands that the work executes: `nest`, an inner `run` and `finish`."""
     lock: Lock | None = None
 
 
@@ -43,7 +43,10 @@ def hold(command: Command, client: Client, state: Run) -> None:
                 lock.sleep(0.02)
             if (step := state.steps.get())["op"] == "finish":
                 return
-            nest(step["name"])
+            if step["op"] == "run":
+                run(step)
+            else:
+                nest(step["name"])
 
     if command.get("lead"):
         client.lead(command["name"], work, cancel=state.cancel, **options(command))
@@ -87,6 +90,9 @@ def handle(command: Command) -> None:
                 emit(command, "verified", valid=clients[command["id"]].check(command["name"], command["token"]))
             case "leases":
                 report_leases(command, [each.lock for each in runs.copy().values()])
+            case "release" if lock := runs[command["id"]].lock:
+                lock.release()
+                emit(command, "released")
             case "memory":
                 report_memory(command)
             case _:
@@ -115,5 +121,8 @@ for line in sys.stdin:
         continue
     if "client" in command:
         runs[command["id"]] = Run()
-    threading.Thread(target=handle, args=[command], daemon=True).start()
+    if "inside" in command:
+        runs[command["inside"]].steps.put(command)
+    else:
+        threading.Thread(target=handle, args=[command], daemon=True).start()
 os._exit(0)  # A normal exit would wait for a blocked log handler.
