@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from holdfast import Cancelled, ClientClosed, Lock, LockOptions, Unavailable, WaitTimeout
+from holdfast import Cancelled, ClientClosed, Lock, LockOptions, Overloaded, Unauthenticated, Unavailable, WaitTimeout
 from holdfast._acquisition import Caller
 from holdfast._base import AcquireCall
 from holdfast._claim import Claim
@@ -35,7 +35,7 @@ class Application:
         self.loop: asyncio.AbstractEventLoop | None = Mock(call_soon_threadsafe=self._callbacks.append)
 
     def submit(self, name: str, *held: Session, **options: Unpack[LockOptions]) -> Job[list[Lock]]:
-        caller = Caller(holding=held, loop=self.loop)
+        caller = Caller(holding=held, loop=self.loop, is_nested=bool(held))
         call = AcquireCall(self._net.engine, Claim.parse([name], 30, options), caller, None, Lock)
         call.admit(job := Job(call.run))
         return job
@@ -124,11 +124,89 @@ async def test_acquires_of_one_lock_start_together_and_in_call_order(net: Networ
 
 
 @simulated
-async def test_nested_acquire_starts_at_once_but_after_earlier_ones_of_its_lock(net: Network, app: Application) -> None:
+async def test_nested_acquire_starts_first_but_after_earlier_ones_of_its_lock(net: Network, app: Application) -> None:
     jobs = await app.burst(NAMES)
     app.submit("299", await granted(jobs[0]), value="nested")
+    await app.catch_up()
+    assert net.values("acquire", "name")[16:19] == ["299", "299", "16"]
+    assert net.values("acquire", "value")[16:18] == [None, "nested"]
+
+
+@simulated
+async def test_burst_of_nested_acquires_stays_within_the_window_and_does_not_starve_others(
+    net: Network, app: Application
+) -> None:
+    outer = await granted((await app.burst(NAMES[:20]))[0])
+    for name in NAMES[20:]:
+        app.submit(name, outer)
     await asyncio.sleep(0.01)
-    assert net.values("acquire", "value")[16:] == [None, "nested"]
+    assert len(net.values("acquire", "name")) == 16
+    await app.catch_up()
+    started = net.values("acquire", "name")[16:]
+    assert (len(started), started.index("16"), started.index("17")) == (128, 32, 65)
+
+
+def test_acquire_inside_a_block_is_nested_even_without_holding(cluster: FakeCluster) -> None:
+    client = cluster.client()
+
+    def is_nested() -> bool:
+        return client._acquisition(["b"], {"holding": []}, None, lambda: False, Lock).caller.is_nested
+
+    with client.lock("a"):
+        assert is_nested()
+    assert not is_nested()
+
+
+@pytest.mark.parametrize("is_held_back", [True, False])
+@simulated
+async def test_rejected_credentials_fail_the_unsent_acquires_at_once(
+    net: Network, app: Application, is_held_back: bool
+) -> None:
+    net.script = lambda _: problem(401, "unauthenticated")
+    net.upgrade_delay, app.loop = 0.1, app.loop if is_held_back else None
+    for job in await app.burst(NAMES):
+        with pytest.raises(Unauthenticated):
+            await granted(job)
+    assert len(net.values("open", "id")) <= (16 if is_held_back else 256)
+
+
+def reports(net: Network) -> list[tuple[int, int]]:
+    return [(each["heldBack"], each["failed"]) for each in net.received if "heldBack" in each]
+
+
+@pytest.mark.usefixtures("_endless_rounds")
+@pytest.mark.parametrize("is_supported", [True, False])
+@simulated
+async def test_backlog_is_reported_once_a_second_to_a_node_that_supports_it(
+    net: Network, app: Application, is_supported: bool
+) -> None:
+    net.features = {"backlogReports": True} if is_supported else {}
+    await app.burst(NAMES[:20])
+    await asyncio.sleep(0.98)
+    assert reports(net) == []
+    await asyncio.sleep(1.02)
+    await app.catch_up()
+    await asyncio.sleep(3)
+    assert reports(net) == ([(4, 0), (4, 0)] if is_supported else [])
+
+
+@simulated
+async def test_series_of_short_bursts_is_not_reported(net: Network, app: Application) -> None:
+    net.features = {"backlogReports": True}
+    for start in range(0, 300, 50):
+        await granted((await app.burst(NAMES[start : start + 50]))[-1])
+        await app.catch_up()
+    assert (now() > 1, reports(net)) == (True, [])
+
+
+@simulated
+async def test_acquires_that_fail_in_the_queue_are_overloaded_and_reported_once(net: Network, app: Application) -> None:
+    net.features, net.delays, app.loop = {"backlogReports": True}, dict.fromkeys("abc", 0.9), None
+    jobs = await app.burst(map(str, range(600)), wait=0.1)
+    errors = await asyncio.gather(*map(granted, jobs), return_exceptions=True)
+    await asyncio.sleep(3)
+    assert reports(net)[0][0] > 0
+    assert sum(failed for _, failed in reports(net)) == sum(isinstance(error, Overloaded) for error in errors) > 0
 
 
 @pytest.mark.usefixtures("_endless_rounds")

@@ -93,6 +93,17 @@ async def test_loss_of_an_earlier_lock_interrupts_each_step_of_the_next(sim: Sim
     assert now() == pytest.approx(0.9)
 
 
+@pytest.mark.parametrize("name", "xy")
+@simulated
+async def test_loss_of_any_earlier_lock_ends_the_wait_for_a_later_one(sim: Simulation, name: str) -> None:
+    await sim.acquire("z")
+    asyncio.get_running_loop().call_later(1, sim.server.expire, name)
+    with pytest.raises(LockLost) as lost:
+        await sim.engine.acquire(Claim.parse("xyz", 6, {"wait": 60}), Caller())
+    assert lost.value.name == name
+    assert now() == pytest.approx(2, abs=0.1)
+
+
 @simulated
 async def test_wait_of_a_caller_that_is_gone_ends_within_2_seconds(sim: Simulation) -> None:
     await sim.acquire()

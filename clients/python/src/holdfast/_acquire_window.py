@@ -6,7 +6,7 @@ window limits neither waiters nor holders, and an outage does not stall it.
 
 A held-back acquire has no task yet, because scanning thousands of suspended tasks keeps the garbage collector busy.
 The acquires of one lock count as one and start together. Otherwise, one that finds an idle session could overtake an
-earlier one that is still opening its own.
+earlier one that is still opening its own. Nested acquires go first, because their callers keep other locks meanwhile.
 """
 
 import asyncio
@@ -15,11 +15,17 @@ from collections import Counter, OrderedDict
 from functools import partial
 from typing import Any
 
+from ._acquisition import Caller
+from ._backlog_reports import BacklogReports
+from ._errors import rejection
 from ._latch import Latch, post
 from ._lifetime import Lifetime
 from ._runtime import Job
+from ._types import Json
 
 _INITIAL_SIZE, _SHARED_SIZE = 16, 128
+_NESTED_IN_A_ROW = 32
+"""After this many nested acquires, another one starts, so that other callers do not starve."""
 _ROUND_TIMEOUT = 0.25
 """The caller's event loop may be blocked or stopped."""
 
@@ -28,15 +34,19 @@ _busy_windows: Counter[asyncio.AbstractEventLoop] = Counter()
 
 
 class AcquireWindow:
-    def __init__(self, lifetime: Lifetime) -> None:
+    def __init__(self, lifetime: Lifetime, reports: BacklogReports) -> None:
         self._lifetime = lifetime
+        self._reports = reports
         self._held_back: OrderedDict[str, dict[Job[Any], asyncio.TimerHandle | None]] = OrderedDict()
+        self._nested: OrderedDict[str, None] = OrderedDict()
+        """The held-back locks with a nested acquire."""
+        self._nested_streak = 0
         self._running: Counter[str] = Counter()
         self._credit = _INITIAL_SIZE
         """How many more acquires can start before the first round. It is restored after the last."""
         self._caller_loop: asyncio.AbstractEventLoop | None = None
 
-    def submit(self, job: Job[Any], name: str, limit: float, caller_loop: asyncio.AbstractEventLoop | None) -> None:
+    def submit(self, job: Job[Any], name: str, limit: float, caller: Caller) -> None:
         """Launches the job that acquires the lock, after at most `limit` seconds."""
         if name in self._running:
             self._launch(job, name)
@@ -49,8 +59,16 @@ class AcquireWindow:
             loop = asyncio.get_running_loop()
             timer = None if limit == math.inf else loop.call_later(limit, self._start_held_back, name)
             self._held_back.setdefault(name, {})[job] = timer
+            if caller.is_nested:
+                self._nested[name] = None
+            self._reports.add_held_back(1)
         if self._credit == 0:
-            self._caller_loop = caller_loop
+            self._caller_loop = caller.loop
+
+    def reject_held_back(self, problem: Json) -> None:
+        for name in list(self._held_back):
+            for job in self._take(name):
+                job.fail(rejection(dict(problem)))
 
     async def _run_rounds(self) -> None:
         loop = asyncio.get_running_loop()
@@ -73,13 +91,21 @@ class AcquireWindow:
     def _start_next(self, count: int) -> None:
         target = len(self._running) + count  # Cancelled acquires do not count.
         while self._held_back and len(self._running) < target:
-            self._start_held_back(next(iter(self._held_back)))
+            is_nested_turn = bool(self._nested) and self._nested_streak < _NESTED_IN_A_ROW
+            self._nested_streak = self._nested_streak + 1 if is_nested_turn else 0
+            self._start_held_back(next(iter(self._nested if is_nested_turn else self._held_back)))
 
     def _start_held_back(self, name: str) -> None:
-        for job, timer in self._held_back.pop(name, {}).items():
-            if timer is not None:
-                timer.cancel()
+        for job in self._take(name):
             self._launch(job, name)
+
+    def _take(self, name: str) -> list[Job[Any]]:
+        self._nested.pop(name, None)
+        jobs = self._held_back.pop(name, {})
+        for timer in filter(None, jobs.values()):
+            timer.cancel()
+        self._reports.add_held_back(-len(jobs))
+        return list(jobs)
 
     def _launch(self, job: Job[Any], name: str) -> None:
         if not (task := job.launch()).done():

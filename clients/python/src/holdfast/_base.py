@@ -147,11 +147,13 @@ class BaseClient:
         """Validates an acquire, and returns its work for the I/O loop."""
         engine, claim = self._engine, Claim.parse(names, self._ttl, options)
         cluster = self._transport or frozenset(self._urls)
+        enclosing = enclosing_locks()
         if "holding" in options:
             holding = [lock._session for lock in options["holding"] if lock.held]
         else:  # A name and a token mean nothing in another cluster.
-            holding = [lock._session for lock in enclosing_locks() if lock._cluster == cluster]
-        return AcquireCall(engine, claim, Caller(worker, holding, is_gone, loop), cluster, wrap)
+            holding = [lock._session for lock in enclosing if lock._cluster == cluster]
+        caller = Caller(worker, holding, is_gone, loop, is_nested=bool(holding or enclosing))
+        return AcquireCall(engine, claim, caller, cluster, wrap)
 
     def _without_wait(self, options: LockOptions) -> LockOptions:
         if options.get("wait") and not self._has_ignored_wait:

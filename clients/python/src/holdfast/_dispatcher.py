@@ -12,8 +12,9 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterable
 from typing import Protocol
 
+from ._backlog_reports import BacklogReports
 from ._diagnosis import Observations
-from ._errors import HoldfastError, Overloaded, Unavailable
+from ._errors import HoldfastError, Overloaded, Unavailable, rejection
 from ._latch import Latch
 from ._lifetime import Lifetime
 from ._loss_reports import LossReports
@@ -22,7 +23,7 @@ from ._manager.events import Load
 from ._operation import LANES, Attempt, Call, Channel, Lane, Operation, Reply, StreamChannel
 from ._runtime import now, unless, warn
 from ._transport import Node, Response
-from ._types import Diagnosis
+from ._types import Diagnosis, Json
 
 REQUEST_TIMEOUT = 10.0
 """How long to retry a request that does not wait for a lock."""
@@ -34,6 +35,7 @@ _MIN_TTL = 1.0
 """A shorter TTL does not shorten the timeouts any further."""
 _WARN_AFTER, _RECENT_REPLY = 3.0, 1.0
 _FIRST_API_WITH_BATCHES = 4
+_QUEUE_FULL = {"type": "/problems/overloaded", "limit": "load", "detail": "this client has too many requests queued"}
 _ATTEMPTS_MAX, _MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 6, 128, 2
 
 
@@ -53,6 +55,7 @@ class Dispatcher:
         self.lifetime = Lifetime()
         self.observations = Observations()
         self.losses = LossReports()
+        self.backlog = BacklogReports(self._count_unsent_acquires, self._report_backlog)
         self.stream: StreamChannel | None = None
         """The active connection, if it is a stream."""
         self.moved: Latch[bool] = Latch()
@@ -97,9 +100,16 @@ class Dispatcher:
                 if not result.cancelled() and result.exception() is None:  # The cancellation came too late.
                     result.result().operation.discard(result.result().response)
         if reply is None:
-            raise self._error(call)
+            error = self._error(call)
+            if first.name in ("open", "acquire") and isinstance(error, Overloaded) and error.problem == _QUEUE_FULL:
+                self.backlog.add_failure()
+            raise error
         reply.raise_if_rejected()
         return reply
+
+    def reject_unsent_acquires(self, problem: Json) -> None:
+        for call in (*self._queues[Lane.OPEN], *self._queues[Lane.WAIT]):
+            self.abort(call, rejection(dict(problem)))
 
     def report_loss(self, name: str, token: int, diagnosis: Diagnosis) -> None:
         """Losses that are noticed together share a report."""
@@ -267,6 +277,14 @@ class Dispatcher:
                 while queue and channel.has_room(lane):
                     self._send(channel, queue.popitem(last=False)[0])
             channel.flush()
+        self.backlog.update()
+
+    def _count_unsent_acquires(self) -> int:
+        return len(self._queues[Lane.OPEN]) + len(self._queues[Lane.WAIT])
+
+    def _report_backlog(self, fields: Json) -> None:
+        if self.stream is not None:
+            self.stream.report_backlog(fields)
 
     def _send(self, channel: Channel, call: Call) -> None:
         if call.result.done():  # The caller has been cancelled, and is about to finish the call.
@@ -316,7 +334,7 @@ class Dispatcher:
         if call.overloaded is not None and now() < call.overloaded[1]:
             return Overloaded(call.overloaded[0])
         if call.latest is None and self._driver.active is not None and now() - self._replied_at < _RECENT_REPLY:
-            return Overloaded({"type": "/problems/overloaded", "detail": "this client has too many requests queued"})
+            return Overloaded(dict(_QUEUE_FULL))
         failures = dict(self._driver.failures)
         if call.latest is not None:
             failures.setdefault(call.latest.channel.node, call.error)

@@ -11,7 +11,7 @@ from ._acquisition import Acquisition, Caller, hold_back_limit
 from ._claim import Claim
 from ._dispatcher import REQUEST_TIMEOUT
 from ._driver import Driver
-from ._errors import ClientClosed
+from ._errors import ClientClosed, Unauthenticated
 from ._lifetime import Lifetime
 from ._operation import Operation
 from ._renewer import Renewer
@@ -31,7 +31,7 @@ class Engine:
         self._dispatcher = driver.dispatcher
         self._lifetime = self._dispatcher.lifetime
         self._pool = SessionPool(self._dispatcher)
-        self._window = AcquireWindow(self._lifetime)
+        self._window = AcquireWindow(self._lifetime, self._dispatcher.backlog)
         self._renewer = driver.sessions = Renewer(self._dispatcher, self._pool)
         self._label = label
 
@@ -40,12 +40,17 @@ class Engine:
 
     def admit(self, job: Job[Any], claim: Claim, caller: Caller) -> None:
         """Launches a job that calls `acquire`, as soon as the window has capacity."""
-        self._window.submit(job, next(iter(claim.names), ""), hold_back_limit(claim, caller), caller.loop)
+        self._window.submit(job, next(iter(claim.names), ""), hold_back_limit(claim), caller)
 
     async def acquire(self, claim: Claim, caller: Caller, held_back: float = 0) -> list[Session]:
         """`held_back` is the time since `admit`, which counts toward the timeouts."""
         acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, self._label, claim, caller, held_back)
-        return await self._lifetime.while_open(acquisition.run, is_abortable=True)
+        try:
+            return await self._lifetime.while_open(acquisition.run, is_abortable=True)
+        except Unauthenticated as error:  # The rejection is final, so the backlog would fail too, one by one.
+            self._window.reject_held_back(error.problem)
+            self._dispatcher.reject_unsent_acquires(error.problem)
+            raise
 
     async def holders(self, name: str, timeout: float = REQUEST_TIMEOUT) -> list[Holder]:
         get = Operation("get", {"name": name})

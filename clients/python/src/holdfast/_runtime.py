@@ -175,6 +175,15 @@ class Job(Generic[T]):
             self._task.add_done_callback(lambda task: self._schedule(partial(self.done.set, task)))
         return self._task
 
+    def fail(self, error: Exception) -> None:
+        """Ends a job that has not been launched. It runs on the I/O loop."""
+
+        async def work() -> T:
+            raise error
+
+        self._work = work
+        self.launch()
+
     @property
     def has_failed(self) -> bool:
         return (task := self.done.value) is not None and not has_result(task)

@@ -36,6 +36,7 @@ class NodeStream(BaseChannel):
         super().__init__(driver, id, node)
         self.has_session_limit = True
         self.cluster_id: str | None = None
+        self._accepts_backlog_reports = False
         self._state: NodeState | None = None
         self._max_bytes = self._max_requests = self._last_id = 0
         self._handlers: dict[int, Callable[[Response], None]] = {}
@@ -60,6 +61,11 @@ class NodeStream(BaseChannel):
     def ping(self, on_pong: Callable[[], None]) -> None:
         self._append("ping", {}, lambda _: on_pong())
         self.flush()
+
+    def report_backlog(self, fields: Json) -> None:
+        if self._accepts_backlog_reports:
+            self._append("ping", fields, lambda _: None)
+            self.flush()
 
     def send_report(self, fields: Json) -> None:
         if not self._append("report", fields, self._report_answered):
@@ -162,6 +168,7 @@ class NodeStream(BaseChannel):
                 self._max_bytes, self._max_requests = limits["messageBytes"], limits["messageRequests"]
                 self.has_session_limit = limits["sessions"] is not None
                 self.accepts_reports = bool(limits.get("losses"))
+                self._accepts_backlog_reports = event.get("backlogReports") is True
                 self.cluster_id = event.get("clusterId")
                 self._driver.compare_clusters()
                 state = NodeState(event["nodeId"], event["leaderId"] or "", event["ready"], limits["idleMs"])
