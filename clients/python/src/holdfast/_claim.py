@@ -65,12 +65,8 @@ class Claim(NamedTuple):
     fields: Json
 
     @property
-    def is_shared(self) -> bool:
-        return bool(self.fields["mode"] == "shared")
-
-    @property
-    def is_semaphore(self) -> bool:
-        return bool(self.fields.get("permits", 1) != 1)
+    def mode(self) -> str:
+        return str(self.fields["mode"]) if self.fields.get("permits", 1) == 1 else "semaphore"
 
     @classmethod
     def parse(cls, names: Iterable[str], default_ttl: float, options: LockOptions) -> Self:
@@ -113,7 +109,7 @@ class Claim(NamedTuple):
 
     def _conflict_with_reentry(self) -> str | None:
         is_set = {
-            "permits": self.is_semaphore,
+            "permits": self.mode == "semaphore",
             "at_least": self.at_least > 0,
             "progress": self.progress < math.inf,
             "max_hold": self.max_hold < math.inf,

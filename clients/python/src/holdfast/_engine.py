@@ -36,7 +36,7 @@ class Engine:
         self._label = label
 
     def covers(self, claim: Claim, session: Session) -> bool:
-        return session.covers(self._dispatcher, claim)
+        return session.covers(self._dispatcher, claim.names[0], claim.mode)
 
     def admit(self, job: Job[Any], claim: Claim, caller: Caller) -> None:
         """Launches a job that calls `acquire`, as soon as the window has capacity."""

@@ -6,29 +6,33 @@ handler could find a mutex locked. So a release and a new block each record them
 """
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import Protocol
 
-if TYPE_CHECKING:
-    from ._lock import BaseLock
+from ._session import Session
+
+
+class Handle(Protocol):
+    _session: Session
+    _has_released: bool
 
 
 class Reentry:
-    def __init__(self, outermost: "BaseLock") -> None:
+    def __init__(self, outermost: Handle) -> None:
         self._blocks = {outermost: outermost._session.is_abandoned}
         """For each handle, whether its `with` statement has ended. An interrupt can prevent the call of `leave`."""
         outermost._session.is_abandoned = self.is_unused
 
-    def enter(self, lock: "BaseLock", has_ended: Callable[[], bool]) -> None:
+    def enter(self, lock: Handle, has_ended: Callable[[], bool]) -> None:
         self._blocks[lock] = has_ended
 
-    def leave(self, lock: "BaseLock") -> None:
+    def leave(self, lock: Handle) -> None:
         self._blocks.pop(lock, None)
 
-    def is_running(self, lock: "BaseLock") -> bool:
+    def is_running(self, lock: Handle) -> bool:
         return (has_ended := self._blocks.get(lock)) is not None and not has_ended()
 
     @property
-    def running(self) -> "list[BaseLock]":
+    def running(self) -> list[Handle]:
         """The handles of the running blocks, outermost first."""
         return [lock for lock, has_ended in self._blocks.copy().items() if not has_ended()]
 

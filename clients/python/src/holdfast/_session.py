@@ -12,7 +12,6 @@ import math
 from collections.abc import Callable
 from contextlib import suppress
 
-from ._claim import Claim
 from ._diagnosis import Loss, diagnose
 from ._dispatcher import SURPLUS_GRACE, SURPLUS_TIMEOUT, Dispatcher
 from ._errors import HoldfastError, InvalidRequest, LockLost, Rejected
@@ -50,8 +49,8 @@ class Session:
         self.keeps = False
         """Whether the minimum hold applies: a block has begun, or `release` was called with `keep=True`."""
         self.has_block = False
-        self.claim: Claim | None = None
-        """The request, once it has been granted."""
+        self.mode: str | None = None
+        """The mode of the grant: "exclusive", "shared" or "semaphore"."""
         self.worker: object = None
         """The thread or task that works under the lock."""
         self.is_abandoned: Callable[[], bool] = lambda: False
@@ -114,11 +113,10 @@ class Session:
     def beat(self) -> None:
         self._beat_at = self._clock()
 
-    def covers(self, dispatcher: Dispatcher, claim: Claim) -> bool:
-        """Whether a block of the dispatcher's client can reenter this lock instead of making the request."""
-        if self.claim is None or dispatcher is not self._dispatcher or claim.names != [self.name]:
-            return False
-        return not (self.claim.is_semaphore or claim.is_semaphore) and (claim.is_shared or not self.claim.is_shared)
+    def covers(self, dispatcher: Dispatcher, name: str, mode: str) -> bool:
+        """Whether a block of the dispatcher's client can reenter this lock instead of requesting `name` in `mode`."""
+        is_same_lock = dispatcher is self._dispatcher and name == self.name
+        return is_same_lock and "semaphore" not in (mode, self.mode) and self.mode in ("exclusive", mode)
 
     def lose(self, reason: LossReason, force_release: Json | None = None) -> None:
         """Marks the lock as no longer held, which stops the renewals. The cluster keeps it until `end` or the TTL."""
