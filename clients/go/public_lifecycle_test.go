@@ -135,7 +135,7 @@ func TestCloseWarnsOnceIfALeaseEndsBeforeItsWork(t *testing.T) {
 		} else {
 			WantError(s.T, s.Close(late.Context()), context.Canceled)
 		}
-		s.RunTo(SimulatedTTL + time.Second)
+		s.RunTo(SimulatedTTL)
 		WantError(s.T, late.Release(background), nil)
 		WantEqual(s.T, "warnings", s.Logged(warning), 1)
 		WantEqual(s.T, "warnings for the late work", s.Logged(late.Name()), 1)

@@ -13,7 +13,7 @@ import { equivalents } from "./equivalents/Go.ts"
 import { copyOf, prepareTests, withReplacement } from "./PackageCopy.ts"
 
 const gremlins = "github.com/go-gremlins/gremlins/cmd/gremlins@v0.6.0"
-const files = ["client.go", "clock.go", "lock.go", "renewer.go", "session.go", "session_pool.go"]
+const files = ["block.go", "client.go", "clock.go", "lock.go", "renewer.go", "session.go", "session_pool.go"]
 
 /** The report has only the type and the position of a mutation. */
 const replacements: Readonly<Record<string, Readonly<Record<string, string>>>> = {
