@@ -18,7 +18,8 @@ const testFiles = [
   ["acquisition", "session", "renewer", "session_reuse", "ownership", "diagnosis", "lease", "lease_rules"],
   ["acquire_window", "driver", "failover", "streaming", "client", "async_client", "blocks", "cancellation"]
 ].flat().map((name) => `tests/test_${name}.py`)
-const publicTestFiles = ["client", "async_client", "blocks"].map((name) => `tests/public/test_${name}.py`)
+const publicTestFiles = ["client", "async_client", "blocks", "reentrancy", "abort"]
+  .map((name) => `tests/public/test_${name}.py`)
 
 /** Ends an infinite loop long before the timeout of the whole run. The slowest test takes a few seconds. */
 const testTimeout = ["-o", "faulthandler_timeout=60", "-o", "faulthandler_exit_on_timeout=true"]

@@ -15,6 +15,24 @@ export const equivalents: ReadonlyArray<Equivalent> = [
     reason: "Only the truth value is used."
   },
   {
+    file: "_session.py",
+    source: "self.has_block = False",
+    change: "self.has_block = False -> self.has_block = None",
+    reason: "Only the truth value is used."
+  },
+  {
+    file: "_lock.py",
+    source: "self._has_released = False",
+    change: "self._has_released = False -> self._has_released = None",
+    reason: "Only the truth value is used."
+  },
+  {
+    file: "_lock.py",
+    source: "self._is_detached = False",
+    change: "self._is_detached = False -> self._is_detached = None",
+    reason: "Only the truth value is used."
+  },
+  {
     file: "_renewer.py",
     source: "is_reusable = False",
     change: "session.is_reusable = False -> session.is_reusable = None",
