@@ -230,6 +230,8 @@ public final class LockOptions {
          * Names the locks that the caller holds until this acquire returns, for deadlock detection. For a blocking
          * acquire, the default is the locks that the calling thread has acquired with blocking methods. A lock of
          * another client is ignored with a warning.
+         *
+         * <p>During a burst, the acquires of callers that hold a lock start first.
          */
         public Builder holding(List<HoldfastLock> holding) {
             this.holding = List.copyOf(holding);

@@ -2,6 +2,7 @@ package holdfast;
 
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** The cluster rejected a request, which had no effect. */
 public final class RejectedException extends HoldfastException {
@@ -33,15 +34,23 @@ public final class RejectedException extends HoldfastException {
 
     private final String type;
     private final String field;
+    /** Null in an exception that an earlier release has serialized. */
+    private final @Nullable String limit;
 
     @SuppressWarnings("serial") // The client's holders are serializable.
     private final Holder[] holders;
 
     /** Creates the exception. The field is an empty string unless the request was invalid. */
     public RejectedException(String type, String detail, String field, List<Holder> holders) {
+        this(type, detail, field, holders, "");
+    }
+
+    /** Creates the exception. The limit is an empty string unless one was reached. */
+    public RejectedException(String type, String detail, String field, List<Holder> holders, String limit) {
         super(type + ": " + detail);
         this.type = type;
         this.field = field;
+        this.limit = limit;
         this.holders = holders.toArray(Holder[]::new);
     }
 
@@ -63,6 +72,14 @@ public final class RejectedException extends HoldfastException {
     /** Returns the invalid field of the HTTP request, such as {@code maxHoldMs}. */
     public Optional<String> field() {
         return field.isEmpty() ? Optional.empty() : Optional.of(field);
+    }
+
+    /**
+     * Returns the limit that was reached if the reason is {@link Reason#OVERLOADED}, such as {@code load} or {@code
+     * account}. Later releases may add values, and for a node before 0.8.0, only {@code load} is known.
+     */
+    public Optional<String> limit() {
+        return Optional.ofNullable(limit).filter(name -> !name.isEmpty());
     }
 
     /** Returns the current holders if the reason is {@link Reason#LOCK_HELD}. */

@@ -3,8 +3,6 @@ package holdfast.internal;
 import holdfast.LockLostException.Reason;
 import holdfast.RejectedException;
 import holdfast.UnavailableException;
-import holdfast.internal.Scheduler.Timer;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -20,8 +18,6 @@ final class Acquisition {
     static final long REQUEST_TIMEOUT = 10_000;
     /** How long to wait for the response after the wait limit has passed. */
     private static final long WAIT_GRACE = 2_000;
-    /** An acquire with a shorter wait limit can be held back this long, so that it can still obtain a free lock. */
-    private static final long MIN_HELD_BACK = 500;
 
     final Claim claim;
 
@@ -33,7 +29,6 @@ final class Acquisition {
     private final CompletableFuture<DefaultLock> result = new CompletableFuture<>();
     private @Nullable CompletableFuture<Response> call;
     private @Nullable Session current;
-    private Timer heldBackLimit = Timer.NONE;
     private CompletableFuture<Boolean> sessionEnded = CompletableFuture.completedFuture(true);
 
     Acquisition(Cluster cluster, Claim claim, String label) {
@@ -54,30 +49,21 @@ final class Acquisition {
             if (error != null) {
                 abandonSession();
             }
-            heldBackLimit.cancel();
-            cluster.acquireWindow.leave(this);
+            cluster.window.leave(this);
         });
-        if (!cluster.acquireWindow.enter(this) && claim.maxWait() < Millis.FOREVER) {
-            long limit = Math.max(MIN_HELD_BACK, deadline - WAIT_GRACE - scheduler.now());
-            heldBackLimit = scheduler.schedule(limit, this::onHeldBackLimit);
-        }
+        // The grace period remains for the request.
+        boolean isLimited = claim.maxWait() < Millis.FOREVER;
+        cluster.window.enter(this, isLimited ? deadline - WAIT_GRACE - scheduler.now() : Millis.FOREVER);
         return result;
     }
 
-    /** During an outage the acquire proceeds, so that it fails at its deadline with the error of that outage. */
-    private void onHeldBackLimit() {
-        if (cluster.acquireWindow.isOverloaded()) {
-            String detail = "The node is still queueing this client's earlier acquires. Nothing was sent.";
-            result.completeExceptionally(new RejectedException("overloaded", detail, "", List.of()));
-        } else {
-            cluster.acquireWindow.start(this);
-        }
+    void fail(RuntimeException error) {
+        result.completeExceptionally(error);
     }
 
-    /** Called once, when the acquire enters the window. */
-    void proceed(boolean mayReuseSession) {
-        heldBackLimit.cancel();
-        IdleSessions.Entry idle = mayReuseSession ? cluster.idleSessions.take(claim.ttl()) : null;
+    /** Starts the acquire in an idle session or a new one. An idle session can later replace a rejected open. */
+    void proceed(IdleSessions.@Nullable Entry idle) {
+        abandonSession();
         if (idle == null) {
             open();
         } else {
@@ -89,19 +75,16 @@ final class Acquisition {
         }
     }
 
-    /** Returns whether this is an acquire of the given lock that has no session yet. */
-    boolean isOpeningFor(String name) {
-        return current == null && claim.name().equals(name);
-    }
-
     /** After a cancellation, completes when the cluster has freed the place in the queue or the grant. */
     CompletableFuture<Boolean> withdrawal() {
         return sessionEnded;
     }
 
     private void abandonSession() {
-        if (call != null) {
-            call.cancel(false);
+        CompletableFuture<Response> obsolete = call;
+        call = null;
+        if (obsolete != null) {
+            obsolete.cancel(false);
         }
         if (current != null) {
             current.abandon();
@@ -111,8 +94,11 @@ final class Acquisition {
 
     private void open() {
         var body = new Json().with("ttlMs", claim.ttl()).with("label", label).with("notices", true);
+        var open = new Call(cluster, Lane.OPEN, () -> new Request(Op.OPEN, body), claim.ttl(), deadline);
+        open.throttleListener = response -> cluster.window.onThrottled(this, response);
+        cluster.window.onOpening(this);
         await(
-                new Call(cluster, Lane.OPEN, () -> new Request(Op.OPEN, body), claim.ttl(), deadline).start(),
+                open.start(),
                 opened -> acquireIn(new IdleSessions.Entry(
                         opened.body().string("session"), claim.ttl(), opened.sentAt(), 0, 0, null)));
     }
@@ -120,6 +106,7 @@ final class Acquisition {
     private Session acquireIn(IdleSessions.Entry idle) {
         var session = new Session(cluster, claim, idle);
         current = session;
+        cluster.window.onSession(this);
         sessionEnded = session.ended;
         cluster.renewer.add(session);
         Runnable acquire = () -> acquire(session, session.nextSeq(), scheduler.now(), false);
@@ -138,7 +125,8 @@ final class Acquisition {
             return claim.request(session.id, seq, now - startedAt, waitUntil - now);
         };
         var acquire = new Call(session, claim.maxWait() > 0 ? Lane.WAIT : Lane.REQUEST, request, deadline);
-        acquire.sendListener = () -> cluster.acquireWindow.onSent(this);
+        acquire.sendListener = () -> cluster.window.onSent(this);
+        acquire.throttleListener = response -> cluster.window.onThrottled(this, response);
         if (!claim.holding().isEmpty() && waitUntil - startedAt > Claim.DEADLOCK_CHECK_AFTER) {
             var report = scheduler.schedule(Claim.DEADLOCK_CHECK_AFTER, () -> acquire.resendIfUnansweredFor(0));
             scheduler.when(acquire.result, (response, error) -> report.cancel());
@@ -188,7 +176,7 @@ final class Acquisition {
     private void await(CompletableFuture<Response> next, Consumer<Response> onSuccess) {
         call = next;
         scheduler.when(next, (response, error) -> {
-            if (result.isDone()) {
+            if (result.isDone() || call != next) {
                 return;
             }
             if (next.isCancelled() || (response != null && needsRestart(response))) {

@@ -6,6 +6,7 @@ import holdfast.internal.manager.Event;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +36,8 @@ final class Call {
     Session session;
     /** Runs whenever an attempt is sent. */
     Runnable sendListener = () -> {};
+    /** Receives each 429, and may end the call. */
+    Consumer<Response> throttleListener = response -> {};
 
     private final Cluster cluster;
     private final Scheduler scheduler;
@@ -157,6 +160,10 @@ final class Call {
             }
             cluster.dispatcher.onAnswered(attempt, response);
             result.complete(response);
+            if (response.is("unauthenticated")) {
+                cluster.window.abort(response::rejection);
+                cluster.dispatcher.rejectUnsentWaits(response);
+            }
         } else if (isLatest(attempt)) {
             cluster.outage.record(attempt.connection, response);
             overloaded = response.status() == 429 && response.isProblem() ? response : null;
@@ -166,6 +173,7 @@ final class Call {
             } else if (sent.op() == Op.RENEW) {
                 backoff = scheduler.schedule(delay, this::send); // A lease cannot wait for Retry-After.
             } else {
+                throttleListener.accept(response);
                 throttle(Math.max(delay, response.retryAfter()) + Millis.jitter(response.retryAfter() / 4));
             }
         }
@@ -214,8 +222,8 @@ final class Call {
 
     /** An account's limit applies at every node, so this delay is no reason to switch, and no switch ends it. */
     private void throttle(long delay) {
-        if (lane == Lane.OPEN) {
-            cluster.acquireWindow.onOpenRejected();
+        if (result.isDone()) {
+            return;
         }
         if (overloaded != null && scheduler.now() + delay + maxBackoff() >= deadline) {
             expire(); // A retry might get no response, which would hide the cause.

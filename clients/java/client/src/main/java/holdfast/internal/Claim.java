@@ -8,8 +8,9 @@ import java.util.List;
  *
  * @param maxWait the wait limit, which replaces that of the options
  * @param holding the sessions of the locks that the caller holds while it waits, newest first
+ * @param isNested whether the caller holds a lock, even one that deadlock detection does not see
  */
-record Claim(String name, LockOptions options, long ttl, long maxWait, List<Session> holding) {
+record Claim(String name, LockOptions options, long ttl, long maxWait, List<Session> holding, boolean isNested) {
     /** After waiting this long, an acquire reports the caller's locks for deadlock detection. Most end sooner. */
     static final long DEADLOCK_CHECK_AFTER = 1_000;
 

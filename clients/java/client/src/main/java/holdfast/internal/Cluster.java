@@ -22,7 +22,7 @@ final class Cluster {
     final Cleanups cleanups;
     final SurplusSessions surplusSessions;
     final IdleSessions idleSessions;
-    final AcquireWindow acquireWindow;
+    final WindowDriver window;
     /** The application's calls in progress. Any thread may use this set, which has no lock. */
     final Set<Operation<?>> operations = new ConcurrentSkipListSet<>(Comparator.comparingLong(each -> each.number));
 
@@ -40,7 +40,7 @@ final class Cluster {
         cleanups = new Cleanups(scheduler, this::disconnectIfDone);
         surplusSessions = new SurplusSessions(this);
         idleSessions = new IdleSessions(this);
-        acquireWindow = new AcquireWindow(this);
+        window = new WindowDriver(this);
     }
 
     /** Starts a call on which no lease depends. */
@@ -54,6 +54,7 @@ final class Cluster {
 
     void close() {
         isClosed = true;
+        window.abort(Operation::closed);
         lossReports.send();
         idleSessions.endAll();
         cleanups.close();

@@ -199,7 +199,7 @@ public final class DefaultClient implements HoldfastClient {
                 onFailure.accept(error);
             } else {
                 lock.beat();
-                onGrant.accept(lock);
+                threadLocks.deliver(lock.session, () -> onGrant.accept(lock));
             }
         });
         acquire.start();
@@ -425,7 +425,8 @@ public final class DefaultClient implements HoldfastClient {
                 engine.optionWarnings().onForeignLock(name);
             }
         }
-        var claim = new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding);
+        boolean isNested = !holding.isEmpty() || threadLocks.holdsAny();
+        var claim = new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding, isNested);
         engine.optionWarnings().checkMinimumHold(claim, "atLeast", claim.atLeast());
         return claim;
     }

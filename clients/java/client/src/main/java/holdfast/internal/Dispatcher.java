@@ -102,6 +102,14 @@ final class Dispatcher {
         forEachRunning(call -> call.resendIfUnansweredFor(call.lane == Lane.WAIT ? Millis.FOREVER : age));
     }
 
+    /** After a final rejection of the credentials, each resend would only need its own connection to fail too. */
+    void rejectUnsentWaits(Response rejection) {
+        window(Lane.WAIT).running.stream()
+                .filter(call -> !call.isUnansweredFor(0))
+                .toList()
+                .forEach(call -> call.result.complete(rejection));
+    }
+
     void renewOneWait() {
         window(Lane.WAIT).running.stream().findFirst().map(call -> call.session).ifPresent(Session::renewEarly);
     }
@@ -157,10 +165,10 @@ final class Dispatcher {
         int sessions = cluster.isClosed() ? 0 : cluster.renewer.size();
         int waits = window(Lane.WAIT).running.size();
         int requests = pending.size() - waits - hidden;
-        long pingedAt = cluster.acquireWindow.awaitsPongSince();
+        long pingedAt = cluster.window.awaitsPongSince();
         requests += pingedAt < Millis.FOREVER ? 1 : 0;
         oldest = Math.max(oldest, now - pingedAt);
-        waits += pending.isEmpty() ? 0 : cluster.acquireWindow.extraWaits();
+        waits += pending.isEmpty() ? 0 : cluster.window.extraWaits();
         int renewals = window(Lane.RENEWAL).running.size();
         long deadline = cluster.driver.active() == null ? timeToDeadline(now) : NEVER;
         var load = new Load(

@@ -299,11 +299,11 @@ final class Driver {
             case SWITCH, MOVE -> {
                 hasLeftFreely |= type == Action.Type.MOVE && active == serving;
                 active = connection;
-                cluster.acquireWindow.onActivated();
                 if (connection instanceof StreamConnection) {
                     cluster.renewer.renewAll();
                 }
                 cluster.dispatcher.onActivated(type == Action.Type.MOVE);
+                cluster.window.onActivated();
             }
             case PING -> ((StreamConnection) connection).ping();
             case DRAIN -> {

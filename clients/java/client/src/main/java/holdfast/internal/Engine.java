@@ -195,7 +195,7 @@ final class Engine {
      */
     private void recover(Throwable cause) {
         cluster.driver.stop();
-        cluster.acquireWindow.clear();
+        cluster.window.clear();
         cluster.dispatcher.failAll(internalError(cause));
         cluster.idleSessions.endAll();
         renewer.recover();

@@ -67,7 +67,7 @@ final class IdleSessions {
         if (accepts(entry.ttl)) {
             entries.addFirst(entry);
             sweepBy(entry.dueAt());
-            cluster.acquireWindow.advanceLater();
+            cluster.window.onIdleSession(entry.ttl);
         } else {
             end(entry);
         }

@@ -25,6 +25,9 @@ record Response(
     static final int STREAM_API = 5;
     static final int REPORT_API = 6;
 
+    /** The limit of an overloaded node. */
+    static final String LOAD = "load";
+
     private static final String PROBLEMS = "/problems/";
 
     private record ReportedHolder(String label, long token, String value) implements Holder, Serializable {}
@@ -56,6 +59,16 @@ record Response(
         return body.string("type").replace(PROBLEMS, "");
     }
 
+    /** Returns the limit that an {@code overloaded} problem has reached, or an empty string. */
+    String limit() {
+        if (!is("overloaded")) {
+            return "";
+        }
+        // Release 0.7.0 names no limit. Remove this test when its nodes are no longer supported.
+        boolean isLoad = !body.has("limit") && body.string("detail").startsWith("There is more to do");
+        return isLoad ? LOAD : body.string("limit");
+    }
+
     boolean deniesAccess() {
         return status == 401 || status == 403;
     }
@@ -83,7 +96,7 @@ record Response(
                 detail.append(" Lock \"%s\" is taken by \"%s\".".formatted(link.string("name"), link.string("label")));
             }
         }
-        return new RejectedException(type, detail + advice, body.string("field"), holders());
+        return new RejectedException(type, detail + advice, body.string("field"), holders(), limit());
     }
 
     /** Frees the connection of a response that will not be used. */

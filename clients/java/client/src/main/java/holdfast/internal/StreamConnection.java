@@ -41,6 +41,10 @@ final class StreamConnection extends Connection {
     /** Empty if the node has not confirmed it, or runs a release before 0.6.0. */
     String clusterId = "";
 
+    boolean acceptsBacklogReports;
+    /** When the latest message arrived. */
+    long receivedAt;
+
     private final Dialer.Socket socket;
     // The queues, in the order in which they fill a message.
     private final Queue<Control> controls = new ArrayDeque<>();
@@ -50,6 +54,7 @@ final class StreamConnection extends Connection {
     private final Map<Long, Consumer<Json>> unanswered = new HashMap<>();
     private final Set<Attempt> overHttp = new HashSet<>();
     private @Nullable Control queuedReport;
+    private @Nullable Control queuedPing;
     private Json limits = new Json();
     private long lastId;
     private boolean isWriting;
@@ -117,6 +122,12 @@ final class StreamConnection extends Connection {
         control("ping", new Json(), reply -> cluster.driver.report(new Event.Pong(id)));
     }
 
+    /** Sends a ping at the end of the next message. If the stream closes first, the callback does not run. */
+    void pingBehindRequests(Json fields, Consumer<Json> onReply) {
+        queuedPing = new Control("ping", fields, onReply);
+        scheduleWrite();
+    }
+
     /** Sends an operation on this stream only. If the stream closes first, the callback does not run. */
     void control(String op, Json fields, Consumer<Json> onReply) {
         controls.add(new Control(op, fields, onReply));
@@ -125,7 +136,7 @@ final class StreamConnection extends Connection {
     }
 
     /** The tasks that are already due run first, and their requests share the message. */
-    void scheduleWrite() {
+    private void scheduleWrite() {
         if (!isWriting) {
             isWriting = true;
             scheduler.execute(this::write);
@@ -148,8 +159,9 @@ final class StreamConnection extends Connection {
                 areWaitsPaused = false;
                 scheduleWrite();
             });
-        } else if (this == cluster.driver.stream() && cluster.acquireWindow.needsPing()) {
-            message.add("ping", "{}", cluster.acquireWindow.onPing());
+        } else if (queuedPing != null) {
+            message.add(queuedPing.op, queuedPing.fields.toString(), queuedPing.onReply);
+            queuedPing = null;
         }
         isWriting = message.count > 0 && !isClosed;
         if (isWriting) {
@@ -200,6 +212,7 @@ final class StreamConnection extends Connection {
     }
 
     private void receive(List<Json> message) {
+        receivedAt = scheduler.now();
         cluster.driver.onMessage(this);
         var noticed = new HashSet<String>();
         for (int i = 0; i < message.size() && !isClosed; i++) {
@@ -234,6 +247,7 @@ final class StreamConnection extends Connection {
         long idleLimit = limits.number("idleMs") > 0 ? limits.number("idleMs") : NEVER;
         state = new NodeState(event.string("nodeId"), leader, event.isTrue("ready"), idleLimit);
         acceptsReports = limits.has("losses");
+        acceptsBacklogReports = event.isTrue("backlogReports");
         clusterId = event.string("clusterId");
         cluster.outage.onState(this);
         cluster.driver.compareClusters(this);

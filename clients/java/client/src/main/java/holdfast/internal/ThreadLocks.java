@@ -5,6 +5,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The locks that each thread has acquired with a blocking method. It is thread-safe. Any thread can release such a
@@ -13,6 +14,26 @@ import java.util.List;
 final class ThreadLocks {
     @SuppressWarnings("ThreadLocalUsage") // Each client has its own locks.
     private final ThreadLocal<Deque<WeakReference<Session>>> sessions = ThreadLocal.withInitial(ArrayDeque::new);
+
+    /** The asynchronous grant whose work or dependent actions a worker is running. */
+    @SuppressWarnings("ThreadLocalUsage")
+    private final ThreadLocal<@Nullable Session> delivered = new ThreadLocal<>();
+
+    /** Runs the application's code for an asynchronous grant. The lock counts only for {@link #holdsAny}. */
+    void deliver(Session session, Runnable action) {
+        delivered.set(session);
+        try {
+            action.run();
+        } finally {
+            delivered.remove();
+        }
+    }
+
+    /** Returns whether the current thread works under a lock that was not released. */
+    boolean holdsAny() {
+        Session granted = delivered.get();
+        return (granted != null && !granted.isReleased()) || !newest(1).isEmpty();
+    }
 
     void add(Session session) {
         var own = sessions.get();

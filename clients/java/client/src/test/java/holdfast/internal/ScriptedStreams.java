@@ -46,6 +46,7 @@ final class ScriptedStreams implements Transport, Dialer {
 
     boolean isHttpDown;
     boolean acceptsReports;
+    boolean acceptsBacklogReports;
     boolean keepsSpare = true;
     String leader = "a";
     String sessionLimit = "null";
@@ -193,6 +194,9 @@ final class ScriptedStreams implements Transport, Dialer {
             if (clusterIds.containsKey(nodeId)) {
                 event.with("clusterId", clusterIds.get(nodeId));
             }
+            if (acceptsBacklogReports) {
+                event.with("backlogReports", true);
+            }
             push(event.with("event", "node")
                     .with("nodeId", nodeId)
                     .with("leaderId", leader)
@@ -224,7 +228,12 @@ final class ScriptedStreams implements Transport, Dialer {
                                     response -> request.reply(response.body().with("status", response.status())));
                 } else if (!waits && !withheld.contains(op) && (op.equals("ping") || !slow.contains(nodeId))) {
                     Json reply = nextReply.remove(op);
-                    request.reply(reply != null ? reply : success(op));
+                    Runnable respond = () -> request.reply(reply != null ? reply : success(op));
+                    if (op.equals("ping") && queued > 0) {
+                        sim.schedule(1, respond); // Without any latency, the client would ping forever.
+                    } else {
+                        respond.run();
+                    }
                 }
             }
             return CompletableFuture.completedFuture(true);
