@@ -80,3 +80,18 @@ it.effect.each(
       assert.isTrue(yield* Effect.andThen(TestClock.adjust(1), hasTimedOut))
     })
 )
+
+it.effect.each([
+  { isOverloaded: true, delaysCandidacy: false },
+  { isOverloaded: false, delaysCandidacy: true }
+])("a follower with %j grants votes after the minimum election timeout", (health) =>
+  Effect.gen(function*() {
+    const [clock, inbox] = [yield* Clock.Clock, yield* Queue.unbounded<Event>()]
+    const env = stub<Environment>({ config: { timings }, now: () => monotonicMillis(clock), random: () => 0 })
+    const timer = new ElectionTimer(env, 0, health)
+    timer.start({ ...node({ log: [1] }), role: followerOf(NodeId.make("n2")) })
+    yield* timer.fork(inbox)
+    assert.deepStrictEqual(yield* Effect.andThen(TestClock.adjust(299), Queue.clear(inbox)), [])
+    const events = yield* Effect.andThen(TestClock.adjust(1), Queue.clear(inbox))
+    assert.deepStrictEqual(events, [{ _tag: "LeaderSilent", arming: 0 }])
+  }))
