@@ -141,6 +141,7 @@ const perform = (draft: Draft, id: string, action: Action, received: StateMachin
     case "PersistHardState":
     case "PersistEntries":
     case "CompactLog":
+    case "SteppedDown":
     case "ConfirmRead":
       break
   }

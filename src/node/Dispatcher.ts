@@ -144,7 +144,7 @@ const dispatchMessage = (replica: Replica, batch: Batch, from: NodeId, message: 
       replica.probes.receive(from, message)
       break
     case "CampaignReport":
-      batch.events.push(Event.CampaignReported({ peer: message.peer }))
+      batch.events.push(Event.CampaignReported({ peer: message.peer, by: from }))
       break
     case "Addresses":
       replica.outbox.links.setSharedAddresses(from, message.reached)

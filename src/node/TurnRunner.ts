@@ -3,6 +3,7 @@
  * tasks that `Turn.ts` yields, in order.
  */
 import { Context, Effect } from "effect"
+import { Action, type StepDownReason } from "../raft/Action.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
 import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
@@ -53,6 +54,7 @@ export function* runTurn(
     const task = next.value
     const wait = task._tag === "Stepped" ? send(replica, leader, task) : startWrite(replica, task)
     if (wait !== null) yield* wait
+    if (task._tag === "Stepped" && leader !== null && !isLeading(task.state)) yield* logStepDown(task.actions)
     next = tasks.next()
   }
 
@@ -67,6 +69,23 @@ export function* runTurn(
 
 const logLeader = (state: RaftState): Effect.Effect<void> =>
   Effect.annotateLogs(Effect.logInfo(`following ${leaderOf(state)} in term ${state.term}`), { term: state.term })
+
+const logStepDown = (actions: ReadonlyArray<Action>): Effect.Effect<void> => {
+  const action = actions.find(Action.$is("SteppedDown"))
+  if (action === undefined) return Effect.void
+  const { reason, successor } = action
+  const message = `stepping down as leader${successor === null ? "" : ` in favor of ${successor}`}: ${causes[reason]}`
+  return Effect.annotateLogs(reason === "removed" ? Effect.logInfo(message) : Effect.logWarning(message), { reason })
+}
+
+const causes: Readonly<Record<StepDownReason, string>> = {
+  "no-quorum": "a majority of the voters has not responded",
+  "blocked": "this node cannot commit, because it has lost links to voters and its remaining quorum is too slow",
+  "disk-full": "this node cannot write its log",
+  "disk-hung": "this node's disk is hung",
+  "diverged": "this node's state has diverged",
+  "removed": "this node was removed from the cluster"
+}
 
 /** What remains of a task, or null if it is complete. */
 type Wait = Effect.Effect<void> | null

@@ -16,6 +16,9 @@ export interface HardState {
   readonly votedFor: NodeId | null
 }
 
+/** Why a leader has stepped down within its term. */
+export type StepDownReason = "no-quorum" | "blocked" | "disk-full" | "disk-hung" | "diverged" | "removed"
+
 export type Action = Data.TaggedEnum<{
   PersistHardState: { readonly hardState: HardState }
   /** Store these entries. They replace any stored entries at or after the first new index. The list is never empty. */
@@ -39,6 +42,8 @@ export type Action = Data.TaggedEnum<{
   Commit: { readonly index: LogIndex }
   /** The read may be answered once the state machine has applied `index` (dissertation §6.4). */
   ConfirmRead: { readonly read: number; readonly index: LogIndex }
+  /** Log that this leader has stepped down, and which voter it has asked to campaign. */
+  SteppedDown: { readonly reason: StepDownReason; readonly successor: NodeId | null }
 }>
 // On hot paths write the object literal: `taggedEnum` builds a new constructor at every access.
 export const Action = Data.taggedEnum<Action>()

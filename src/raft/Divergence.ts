@@ -5,9 +5,9 @@
 import { Action } from "./Action.ts"
 import * as Compaction from "./Compaction.ts"
 import { logIndex } from "./Entry.ts"
-import * as Leadership from "./Leadership.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { isLeading, type RaftState } from "./RaftState.ts"
+import * as Resignation from "./Resignation.ts"
 import type { Snapshot } from "./SnapshotMetadata.ts"
 import { andThen, nothing, type Step } from "./StepResult.ts"
 import { stepDown } from "./TermRule.ts"
@@ -15,7 +15,7 @@ import { stepDown } from "./TermRule.ts"
 /** A leader resigns, and a candidate abandons its campaign. */
 export const detected = (before: RaftState): Step => {
   const state = { ...before, isDiverged: true }
-  if (isLeading(state)) return Leadership.resign(state)
+  if (isLeading(state)) return Resignation.resign(state, "diverged")
   return state.role._tag === "Follower" ? nothing(state) : stepDown(state)
 }
 

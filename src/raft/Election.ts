@@ -46,10 +46,21 @@ export const timedOut = (state: RaftState, waitsForDisk = false): Step => {
 
 const preCampaign = (state: RaftState): Step => {
   const campaign = campaignOf(state)
-  const yielded = state.role._tag === "PreCandidate" && state.role.yielded && { yielded: "earlier" as const }
+  const yielded = hasYieldedInVain(state) && { yielded: "earlier" as const }
   const role: PreCandidate = { _tag: "PreCandidate", votes: ownVote(state), ...campaign && { campaign }, ...yielded }
   return andThen([{ ...state, role }, requestVotes(state, "pre-vote")], decide)
 }
+
+/** Whether this node has had the pre-votes for a campaign, but left the election to a rival that has not won it. */
+const hasYieldedInVain = (state: RaftState): boolean => {
+  const { role } = state
+  return role._tag === "PreCandidate" &&
+    (role.yielded === "now" ? hasWon(state, role.votes) : role.yielded === "earlier")
+}
+
+/** Bootstrapping a cluster needs the votes of all listed nodes. */
+const hasWon = (state: RaftState, votes: Votes): boolean =>
+  votes.size >= quorumOf(state) && Bootstrap.awaited(state, votes).length === 0
 
 /** This node's undecided campaign in the current term. */
 const campaignOf = ({ role }: RaftState): Candidate | undefined =>
@@ -86,15 +97,12 @@ const campaign = (state: RaftState, kind: CampaignKind): Step => {
 const ownVote = (state: RaftState): Votes =>
   new Map(countsVote(state, state.self, state.storeId) ? [[state.self, state.storeId]] : [])
 
-/**
- * With a quorum of votes, a pre-candidate starts its campaign and a candidate becomes leader. Bootstrapping a cluster
- * needs all listed nodes.
- */
+/** With enough votes, a pre-candidate starts its campaign and a candidate becomes leader. */
 const decide = (state: RaftState): Step => {
   const { role } = state
   if (role._tag !== "PreCandidate" && role._tag !== "Candidate") return nothing(state)
   if (role._tag === "PreCandidate" && role.yielded === "now") return nothing(state)
-  if (role.votes.size < quorumOf(state) || Bootstrap.awaited(state, role.votes).length > 0) return nothing(state)
+  if (!hasWon(state, role.votes)) return nothing(state)
   return role._tag === "PreCandidate" ? campaign(state, "timeout") : Leadership.begin(state, role.votes)
 }
 
@@ -161,15 +169,25 @@ const answerPreVote = (state: RaftState, to: NodeId, message: RequestVote): Step
 /**
  * Prevents a split vote between simultaneous pre-candidates, which random timeouts cannot do if messages take as long
  * as the timeouts differ. The node with the older log, or else the later position in the membership, yields until its
- * next timeout. It yields only once, because the rival may be unable to win.
+ * next timeout. It gives up only one campaign, because the rival may be unable to win.
  */
 const breakTie = (state: RaftState, rival: NodeId, { lastLogIndex, lastLogTerm }: RequestVote): Step => {
   const { log, role, self } = state
   if (role._tag !== "PreCandidate" || role.yielded !== undefined) return nothing(state)
-  const positionOf = (id: NodeId) => membersOf(state).findIndex(({ nodeId }) => nodeId === id)
+  const order = tieOrderOf(state)
   const isSameLog = lastLogIndex === log.lastIndex && lastLogTerm === RaftLog.lastTerm(log)
-  if (isSameLog && positionOf(self) < positionOf(rival)) return nothing(state)
+  if (isSameLog && order.indexOf(self) < order.indexOf(rival)) return nothing(state)
   return arm({ ...state, role: { ...role, yielded: "now" } }, "timeout")
+}
+
+/**
+ * The members in an order on which all nodes agree. Until the log has a membership, each node has its own `peers`
+ * setting, so the node IDs are sorted unless all settings have the same order. Releases before 0.8.0 never sort.
+ */
+const tieOrderOf = (state: RaftState): ReadonlyArray<NodeId> => {
+  const ids = membersOf(state).map(({ nodeId }) => nodeId)
+  const agrees = (id: NodeId) => id === state.self || state.links.get(id)?.listed?.join() === ids.join()
+  return state.configs.length > 0 || ids.every(agrees) ? ids : ids.toSorted()
 }
 
 const answerVote = (state: RaftState, from: NodeId, message: RequestVote): Step => {

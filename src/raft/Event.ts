@@ -52,8 +52,8 @@ export type Event = Data.TaggedEnum<{
   RepairFetched: { readonly snapshot: Snapshot }
   /** That snapshot has durably replaced the diverged state. */
   Repaired: {}
-  /** A follower has received a pre-vote request from `peer`, which is therefore running and has lost its leader. */
-  CampaignReported: { readonly peer: NodeId }
+  /** The follower `by` has received a pre-vote request from `peer`, which is running and has lost its leader. */
+  CampaignReported: { readonly peer: NodeId; readonly by: NodeId }
   /** The health reports of the other voters have changed. */
   HealthChanged: { readonly impairments: Impairments }
   /**

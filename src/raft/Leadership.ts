@@ -4,7 +4,6 @@
  */
 import * as Compaction from "./Compaction.ts"
 import { type Entry, entryBytes, type LogIndex, logIndex, type Payload } from "./Entry.ts"
-import type { DiskCondition } from "./Event.ts"
 import * as JoinRequests from "./JoinRequests.ts"
 import * as LeadershipTransfer from "./LeadershipTransfer.ts"
 import type { Membership, NodeId } from "./Membership.ts"
@@ -13,12 +12,14 @@ import * as MembershipChanges from "./MembershipChanges.ts"
 import * as Progress from "./Progress.ts"
 import * as Promotion from "./Promotion.ts"
 import { majorityOf } from "./Quorum.ts"
+import * as QuorumCheck from "./QuorumCheck.ts"
 import * as RaftLog from "./RaftLog.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { appendEntries, isLeading, type Leading, memberOf, type RaftState, type Votes } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
 import * as Replication from "./Replication.ts"
 import * as ReplicationTargets from "./ReplicationTargets.ts"
+import * as Resignation from "./Resignation.ts"
 import type { Snapshot } from "./SnapshotMetadata.ts"
 import * as SnapshotTransfer from "./SnapshotTransfer.ts"
 import { andThen, nothing, type Step } from "./StepResult.ts"
@@ -41,6 +42,9 @@ export const begin = (state: RaftState, votes: Votes): Step => {
       reads: [],
       transfer: null,
       checkedIndexes: [],
+      heartbeats: 0,
+      checkedHeartbeats: [],
+      stepDownAtHeartbeat: Infinity,
       uncommittedBytes: 0
     }
   }
@@ -99,6 +103,12 @@ const replicate = (state: RaftState): Step => isLeading(state) ? Replication.rep
 
 export const heartbeat = (state: RaftState): Step => isLeading(state) ? Replication.heartbeat(state) : nothing(state)
 
+export const heartbeatDue = (state: RaftState): Step => {
+  if (!isLeading(state)) return nothing(state)
+  const counted: Leading = { ...state, role: { ...state.role, heartbeats: state.role.heartbeats + 1 } }
+  return QuorumCheck.isOverdue(counted) ? loseQuorum(counted) : Replication.heartbeat(counted)
+}
+
 /**
  * Records that the leader's log is durable up to `index`. The leader counts toward the quorum only up to that index.
  */
@@ -140,7 +150,8 @@ const handleResponse = (
   if (term > state.term) return adoptTerm(state, term)
   const follower = isLeading(state) && term === state.term ? state.role.progress.get(from) : undefined
   if (!isLeading(state) || !follower) return nothing(state)
-  const progress = new Map(state.role.progress).set(from, Progress.responded(change(follower), round))
+  const responded = Progress.responded(change(follower), round, state.role.heartbeats)
+  const progress = new Map(state.role.progress).set(from, responded)
   const updated: Leading = { ...state, role: { ...state.role, progress } }
   const counted = andThen(Replication.replicateTo(updated, [from]), advanceCommit)
   const step = updated.role.reads.length === 0 ? counted : andThen(counted, ReadIndex.confirm)
@@ -177,7 +188,7 @@ const bytesBetween = ({ log, role }: Leading, from: LogIndex, to: LogIndex): num
 export const changeMembers = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
   // Until its removal is committed, a leader remains but does not count toward the quorum (dissertation §4.2.2).
-  if (isRemovalCommitted(state)) return resign(state)
+  if (isRemovalCommitted(state)) return Resignation.resign(state, "removed")
   return MembershipChangeRule.isOpen(state)
     ? appendMembers(state, StoreIdRecords.due(state) ?? JoinRequests.due(state))
     : nothing(state)
@@ -197,69 +208,17 @@ const appendMembers = (state: Leading, membership: Membership | null): Step =>
 const isRemovalCommitted = (state: Leading): boolean =>
   memberOf(state, state.self) === undefined && (state.configs.at(-1)?.index ?? Infinity) <= state.commitIndex
 
-/** Steps down, and asks another voter to campaign immediately. */
-export const resign = (state: Leading): Step =>
-  andThen(andThen(Replication.heartbeat(state), LeadershipTransfer.pickSuccessor), stepDown)
-
-/**
- * A leader with a hung disk resigns if the other voters may form a faster quorum: each of them either keeps up with
- * the log or is unreachable from here. If their disks are stalled too, another leader would not help. A full disk needs
- * an operator, so the leader resigns in any case, and requests fail instead of waiting.
- */
-export const diskStalled = (state: RaftState, condition: DiskCondition): Step => {
-  if (!isLeading(state)) return nothing(state)
-  if (condition === "full") return resign(state)
-  const { checkedIndexes, persisted } = state.role
-  const mayBeFaster = ({ active, matchIndex }: Progress.Progress): boolean =>
-    !active || matchIndex >= Math.max(persisted + 1, checkedIndexes[0] ?? 0)
-  return formQuorum(state, mayBeFaster) ? resign(state) : nothing(state)
-}
-
-/** Whether the followers that satisfy `counts` form a quorum without the leader. */
-const formQuorum = (state: Leading, counts: (follower: Progress.Progress, id: NodeId) => boolean): boolean => {
-  const { progress } = state.role
-  return majorityOf(state, (id) => progress.has(id) && counts(progress.get(id)!, id) ? 1 : 0) === 1
-}
-
-/** Records that another follower has received a pre-vote request from `peer`. */
-export const campaignReported = (state: RaftState, peer: NodeId): Step => {
-  const follower = isLeading(state) ? state.role.progress.get(peer) : undefined
-  if (!isLeading(state) || !follower) return nothing(state)
-  const progress = new Map(state.role.progress).set(peer, Progress.campaigning(follower))
-  return nothing({ ...state, role: { ...state.role, progress } })
-}
-
-/**
- * The number of quorum checks within which a healthy follower acknowledges an entry. That takes a round trip and up to
- * two syncs, which may exceed an election timeout although successive responses are only a heartbeat interval apart.
- */
-const responseChecksMax = 3
-
-/**
- * A leader steps down if no quorum has responded within an election timeout (dissertation §6.2), unless the first
- * responses of its term may still be in flight.
- */
+/** The leader steps down if it has lost its quorum, and resigns if it keeps another node from committing. */
 export const checkQuorum = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
-  const { role } = state
-  const hasQuorum = majorityOf(state, (id) => id === state.self || role.progress.get(id)?.active ? 1 : 0) === 1
-  const isNew = role.checkedIndexes.length < responseChecksMax
-  if (!hasQuorum && !(isNew && state.commitIndex < role.opening)) return stepDown(state)
-  if (!isNew && blocksQuorum(state, role.checkedIndexes[0]!)) return resign(state)
-  const progress = new Map([...role.progress].map(([id, follower]) => [id, Progress.checked(follower)]))
-  const checkedIndexes = [...role.checkedIndexes, state.log.lastIndex].slice(-responseChecksMax)
-  return promote(state, LeadershipTransfer.checked({ ...state, role: { ...role, progress, checkedIndexes } }))
+  if (QuorumCheck.fails(state)) return loseQuorum(state)
+  const successor = QuorumCheck.isNew(state) ? null : Resignation.unblockingSuccessor(state)
+  if (successor !== null) return Resignation.resign(state, "blocked", successor)
+  return promote(state, LeadershipTransfer.checked(QuorumCheck.checked(state)))
 }
 
-/**
- * Whether this leader cannot commit the `overdue` entry although another leader could: the followers that have the
- * entry form a quorum with those that campaign, but reject their pre-votes while this leader sends heartbeats. A silent
- * follower may be frozen, so it counts only if its campaign was reported. Slow disks and overload alone never satisfy
- * this condition.
- */
-const blocksQuorum = (state: Leading, overdue: LogIndex): boolean =>
-  state.commitIndex < overdue &&
-  formQuorum(state, ({ active, campaignChecks, matchIndex }) => campaignChecks > 0 || (active && matchIndex >= overdue))
+const loseQuorum = (state: Leading): Step =>
+  andThen([state, [{ _tag: "SteppedDown", reason: "no-quorum", successor: null }]], stepDown)
 
 /** Promotes a learner that has caught up (dissertation §4.2.1). */
 const promote = (before: Leading, state: Leading): Step => {

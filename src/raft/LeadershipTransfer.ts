@@ -64,13 +64,7 @@ export const handOver = (state: RaftState): Step => {
   return target.matchIndex === lastIndex || isRestInFlight ? [state, [sendTimeoutNow(state, to)]] : nothing(state)
 }
 
-/** A leader that steps down voluntarily asks the best successor to campaign. */
-export const pickSuccessor = (state: RaftState): Step => {
-  const to = isLeading(state) ? bestSuccessor(state) : null
-  return to === null ? nothing(state) : [state, [sendTimeoutNow(state, to)]]
-}
-
-const sendTimeoutNow = ({ term }: RaftState, to: NodeId): Action =>
+export const sendTimeoutNow = ({ term }: RaftState, to: NodeId): Action =>
   Action.Send({ to, message: RaftMessage.cases.TimeoutNow.make({ term }) })
 
 /** Aborts a leadership transfer that has used up its quorum checks. Called after each check. */
@@ -91,15 +85,15 @@ const withTransfer = (state: Leading, transfer: Leading["role"]["transfer"]): Le
 })
 
 /**
- * The most up-to-date voter, unless that voter is sick and a healthy one can take over at once. A diverged voter is
- * never chosen, because it does not campaign.
+ * The most up-to-date suitable voter, unless that voter is sick and a healthy one can take over at once. A diverged
+ * voter is never chosen, because it does not campaign.
  */
-const bestSuccessor = (state: Leading): NodeId | null => {
+export const bestSuccessor = (state: Leading, isSuitable = (_id: NodeId) => true): NodeId | null => {
   const { impairments, role, self } = state
   const matchOf = (id: NodeId) => role.progress.get(id)?.matchIndex ?? 0
   const voters = membersOf(state)
     .map(({ nodeId }) => nodeId)
-    .filter((id) => id !== self && isEligible(state, id) && impairments.get(id) !== "diverged")
+    .filter((id) => id !== self && isEligible(state, id) && impairments.get(id) !== "diverged" && isSuitable(id))
     .toSorted((a, b) => matchOf(b) - matchOf(a))
   return voters.find((id, rank) => !impairments.has(id) && (rank === 0 || isCaughtUp(state, id))) ?? voters[0] ?? null
 }

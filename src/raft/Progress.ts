@@ -6,7 +6,7 @@
  * snapshot, and no entries until the snapshot is installed. The size of a message follows the link's throughput.
  */
 import { type LogIndex, logIndex } from "./Entry.ts"
-import type { StoreId } from "./Membership.ts"
+import type { NodeId, StoreId } from "./Membership.ts"
 import type { Snapshot } from "./SnapshotMetadata.ts"
 
 interface Inflight {
@@ -36,9 +36,16 @@ export interface Progress {
   readonly round: number
   /** Whether the follower has responded since the last quorum check. */
   readonly active: boolean
-  /** For how many more quorum checks a report that the follower is campaigning stays valid. A response ends it. */
-  readonly campaignChecks: number
+  /** How many heartbeats the leader had sent at the latest response; null before the first. */
+  readonly respondedAtHeartbeat: number | null
+  /**
+   * The other followers that have reported a campaign of this follower since its last response, each with the number of
+   * quorum checks for which its report stays valid.
+   */
+  readonly reporters: ReadonlyMap<NodeId, number>
 }
+
+const noReporters: Progress["reporters"] = new Map()
 
 export const initial = (lastIndex: LogIndex, storeId: StoreId | null): Progress => ({
   mode: "Probe",
@@ -52,7 +59,8 @@ export const initial = (lastIndex: LogIndex, storeId: StoreId | null): Progress 
   snapshot: null,
   round: 0,
   active: false,
-  campaignChecks: 0
+  respondedAtHeartbeat: null,
+  reporters: noReporters
 })
 
 /** Switches to Probe mode at `nextIndex`, but never at or below the index that is known to match. */
@@ -134,20 +142,24 @@ export const isCurrentRejection = (self: Progress, prevLogIndex: LogIndex): bool
   prevLogIndex > self.matchIndex && self.mode !== "Snapshot" &&
   (self.mode === "Replicate" || prevLogIndex === self.nextIndex - 1)
 
-export const responded = (self: Progress, round: number): Progress => ({
+export const responded = (self: Progress, round: number, heartbeats: number): Progress => ({
   ...self,
   active: true,
-  campaignChecks: 0,
+  respondedAtHeartbeat: heartbeats,
+  reporters: noReporters,
   round: Math.max(self.round, round)
 })
 
 /** With the default timeouts, a campaigning node repeats its request within two quorum checks. */
-export const campaigning = (self: Progress): Progress => ({ ...self, campaignChecks: 3 })
+export const campaigning = (self: Progress, reporter: NodeId): Progress => ({
+  ...self,
+  reporters: new Map(self.reporters).set(reporter, 3)
+})
 
 /** Starts the period until the next quorum check. */
 export const checked = (self: Progress): Progress => ({
   ...self,
   active: false,
   deliveredBytes: Math.floor(self.deliveredBytes / 2),
-  campaignChecks: Math.max(0, self.campaignChecks - 1)
+  reporters: new Map([...self.reporters].flatMap(([id, checks]) => checks > 1 ? [[id, checks - 1]] : []))
 })

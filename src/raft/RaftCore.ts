@@ -19,6 +19,7 @@ import * as PeerConnectionEvents from "./PeerConnectionEvents.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { memberOf, type RaftState } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
+import * as Resignation from "./Resignation.ts"
 import { nothing, type Step } from "./StepResult.ts"
 
 export const step = (state: RaftState, event: Event): Step => {
@@ -30,7 +31,7 @@ export const step = (state: RaftState, event: Event): Step => {
     case "LeaderSilent":
       return event.arming === state.arming ? Election.leaderSilent(state) : nothing(state)
     case "HeartbeatDue":
-      return event.term === state.term ? Leadership.heartbeat(state) : nothing(state)
+      return event.term === state.term ? Leadership.heartbeatDue(state) : nothing(state)
     case "QuorumCheckDue":
       return event.term === state.term ? Leadership.checkQuorum(state) : nothing(state)
     case "Proposed":
@@ -46,9 +47,9 @@ export const step = (state: RaftState, event: Event): Step => {
     case "Persisted":
       return event.term === state.term ? Leadership.persisted(state, event.index) : nothing(state)
     case "DiskStalled":
-      return event.term === state.term ? Leadership.diskStalled(state, event.condition) : nothing(state)
+      return event.term === state.term ? Resignation.diskStalled(state, event.condition) : nothing(state)
     case "CampaignReported":
-      return Leadership.campaignReported(state, event.peer)
+      return Resignation.campaignReported(state, event.peer, event.by)
     case "SnapshotTaken":
       return Leadership.snapshotTaken(state, event.snapshot)
     case "SnapshotFailed":

@@ -89,8 +89,13 @@ export interface Leader {
   readonly round: number
   readonly reads: ReadonlyArray<PendingRead>
   readonly transfer: Transfer | null
-  /** The last log index at each recent quorum check, oldest first: see `Leadership.responseChecksMax`. */
+  /** The last log index at each recent quorum check, oldest first: see `QuorumCheck.ts`. */
   readonly checkedIndexes: ReadonlyArray<LogIndex>
+  /** The number of periodic heartbeats of this term: so far, and at the last two quorum checks. */
+  readonly heartbeats: number
+  readonly checkedHeartbeats: ReadonlyArray<number>
+  /** When the leader steps down, unless a quorum responds. Infinite if a quorum had responded at the latest check. */
+  readonly stepDownAtHeartbeat: number
   /** The total size of the uncommitted entries of this term. */
   readonly uncommittedBytes: number
 }

@@ -1,6 +1,7 @@
 /**
  * Records the events of a run as text: injected faults, changes of leadership and membership, and client results.
  */
+import type { StepDownReason } from "../raft/Action.ts"
 import type { Member } from "../raft/Membership.ts"
 import { membersOf } from "../raft/RaftState.ts"
 import type { ObservedNode, Turn } from "./World.ts"
@@ -45,7 +46,8 @@ export const recordTurn = (
     recorder.note("lead", `${id} becomes leader of term ${after.term}`, at)
   }
   if (was === "Leader" && is !== "Leader") {
-    const why = after.term > before.term ? `saw term ${after.term}` : "lost its quorum"
+    const reason = actions.find((action) => action._tag === "SteppedDown")?.reason
+    const why = reason === undefined ? `saw term ${after.term}` : stepDownCauses[reason]
     recorder.note("depose", `${id} steps down as leader of term ${before.term}: it ${why}`, at)
   }
   for (const action of actions) {
@@ -59,6 +61,15 @@ export const recordTurn = (
       if (text !== "") recorder.note("members", `${id} changes the membership: ${text}`, at)
     }
   }
+}
+
+const stepDownCauses: Readonly<Record<StepDownReason, string>> = {
+  "no-quorum": "lost its quorum",
+  "blocked": "cannot commit",
+  "disk-full": "has a full disk",
+  "disk-hung": "has a hung disk",
+  "diverged": "has diverged",
+  "removed": "was removed"
 }
 
 const changeOf = (was: ReadonlyArray<Member>, is: ReadonlyArray<Member>): string => {

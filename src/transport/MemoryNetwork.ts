@@ -32,6 +32,8 @@ export class MemoryNetwork extends Context.Service<MemoryNetwork, {
   readonly release: (from: NodeId, to: NodeId) => Effect.Effect<void>
   /** Delays all bytes that the two nodes send to each other from now on. */
   readonly delay: (a: NodeId, b: NodeId, time: Duration.Input) => Effect.Effect<void>
+  /** Limits the bandwidth of each connection between two nodes, in each direction. `repair` keeps the limit. */
+  readonly throttle: (a: NodeId, b: NodeId, bytesPerSecond: number) => Effect.Effect<void>
   /**
    * Simulates a power failure. The node's peers detect it immediately, and the node itself observes nothing. The node
    * is reachable again once it listens again.
@@ -63,6 +65,8 @@ interface Route {
   /** Whether delivery is suspended, as if the cable were unplugged. */
   held: boolean
   delayMillis: number
+  /** Unlimited by default. */
+  bytesPerSecond?: number
 }
 
 interface MemoryConnection {
@@ -97,6 +101,7 @@ const make = Effect.gen(function*() {
     hold: (from, to) => Effect.sync(() => updateRoute(state, from, to, { held: true })),
     release: (from, to) => Effect.sync(() => updateRoute(state, from, to, { held: false })),
     delay: (a, b, time) => Effect.sync(() => updateRoutes(state, a, b, { delayMillis: Duration.toMillis(time) })),
+    throttle: (a, b, bytesPerSecond) => Effect.sync(() => updateRoutes(state, a, b, { bytesPerSecond })),
     crash: (node, options) => Effect.sync(() => crash(state, node, options)),
     medium: (self, address) => ({
       dial: (peer, at) => Effect.succeed(dial(state, self, peer, at)),
@@ -224,6 +229,8 @@ export class Pipe {
   /** The chunks in flight. A chunk with null `bytes` marks the end of the stream. */
   readonly #chunks: Array<{ readonly bytes: Uint8Array | null; readonly dueMillis: number }> = []
   #byteCount = 0
+  /** When the route's bandwidth has let the last chunk leave the sender. */
+  #sentAtMillis = -Infinity
   #state: "open" | "finished" | "reset" | "frozen" = "open"
   readonly #changed = Latch.makeUnsafe()
   readonly #writable = Latch.makeUnsafe(true)
@@ -257,7 +264,10 @@ export class Pipe {
 
   push(bytes: Uint8Array | null): void {
     if (this.#state !== "open") return
-    this.#chunks.push({ bytes, dueMillis: this.#clock.currentTimeMillisUnsafe() + this.#route.delayMillis })
+    const { bytesPerSecond = Infinity, delayMillis } = this.#route
+    const startMillis = Math.max(this.#sentAtMillis, this.#clock.currentTimeMillisUnsafe())
+    this.#sentAtMillis = startMillis + 1_000 * (bytes?.length ?? 0) / bytesPerSecond
+    this.#chunks.push({ bytes, dueMillis: this.#sentAtMillis + delayMillis })
     this.#byteCount += bytes?.length ?? 0
     if (this.#byteCount > bufferBytes) this.#writable.closeUnsafe()
     this.wake()

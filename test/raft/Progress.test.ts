@@ -97,6 +97,6 @@ describe("Progress", () => {
   })
 
   it("the leader tracks the latest acknowledged round, and whether the peer has responded", () => {
-    assert.deepInclude(Progress.responded(Progress.responded(initial, 5), 3), { round: 5, active: true })
+    assert.deepInclude(Progress.responded(Progress.responded(initial, 5, 0), 3, 0), { round: 5, active: true })
   })
 })

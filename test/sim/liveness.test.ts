@@ -8,18 +8,22 @@ import { range } from "./liveness/LivenessScenario.ts"
 
 it.effect.each(
   [
-    { harness: "core-liveness", seeds: 70 },
-    { harness: "node-liveness", seeds: 3 }
+    {
+      harness: "core-liveness",
+      seeds: 70,
+      goals: ["failovers", "recoveries", "keptLeaders", "transfers", "promotions"]
+    },
+    { harness: "node-liveness", seeds: 3, goals: ["recoveries", "transfers", "promotions"] }
   ] as const
 )(
   "$harness: a healthy majority makes progress under lasting faults ($seeds seeds)",
-  ({ harness, seeds }) =>
+  ({ goals, harness, seeds }) =>
     Effect.gen(function*() {
       const reports = yield* Effect.forEach(
         range(seeds),
         (at) => Effect.promise(() => run(drawScenario(harness, at + 1)))
       )
-      for (const goal of ["transfers", "promotions"]) {
+      for (const goal of goals) {
         assert.isTrue(reports.some(({ counts }) => counts[goal]! > 0), goal)
       }
     }),

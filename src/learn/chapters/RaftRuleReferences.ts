@@ -110,6 +110,6 @@ export const rules = {
   leaving: {
     text: "A removed leader stays in office until its removal commits, and then transfers leadership.",
     ...dissertation("4.2.2"),
-    implementedBy: "raft/Leadership.resign"
+    implementedBy: "raft/Resignation.resign"
   }
 } as const satisfies Readonly<Record<string, Rule>>

@@ -5,6 +5,7 @@
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { leaderOf, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
+import { isWorthReporting } from "../../raft/Resignation.ts"
 import type { HealthReport, PastTransfer } from "../../transport/HealthReport.ts"
 import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
 import { oldestWithCampaignReports, oldestWithHealth } from "../../transport/ProtocolVersions.ts"
@@ -81,9 +82,10 @@ export class HealthExchange {
 
   /** Reports a peer's pre-vote request to the leader, which cannot distinguish a lost link from a frozen peer. */
   reportCampaign(peer: NodeId): void {
-    const { outbox, peers, state } = this.#deps
+    const { env, outbox, peers, state } = this.#deps
     const leader = leaderOf(state())
     if (leader === null || (peers.get(leader).version ?? 0) < oldestWithCampaignReports) return
+    if (!isWorthReporting(state(), this.syncMillis(peer) ?? 0, env.config.timings.electionMillisMin)) return
     outbox.links.write([leader], [{ _tag: "CampaignReport", peer }])
   }
 

@@ -19,8 +19,8 @@ export interface Image {
 /** Maps placeholder entry bytes to their commands. The core simulation skips encoding; the node simulation tests it. */
 const batches = new WeakMap<Uint8Array, ReadonlyArray<LockCommand>>()
 
-export const encode = (commands: ReadonlyArray<LockCommand>): Uint8Array<ArrayBuffer> => {
-  const bytes = new Uint8Array(1 + 40 * commands.length)
+export const encode = (commands: ReadonlyArray<LockCommand>, overheadBytes = 1): Uint8Array<ArrayBuffer> => {
+  const bytes = new Uint8Array(overheadBytes + 40 * commands.length)
   batches.set(bytes, commands)
   return bytes
 }

@@ -55,6 +55,8 @@ export const formatAction = (action: Action): string => {
       return `commit ${action.index}`
     case "ConfirmRead":
       return `confirm read ${action.read} at ${action.index}`
+    case "SteppedDown":
+      return `step down: ${action.reason}`
   }
 }
 

@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
+import { makeLogs } from "../../transport/Logs.ts"
 import { clusterTest, during, makeCluster, type Settings, wanted } from "./Cluster.ts"
 
 const seconds = (count: number) => Effect.replicateEffect(TestClock.adjust(50), count * 20, { discard: true })
@@ -50,6 +51,43 @@ describe.each([0, 250, 500, 750])("a leader whose syncs have taken 1.8 s for %d 
     yield* cluster.network.partition(leader, followers[0], { silent: true })
     yield* seconds(2)
     assert.include(followers, yield* cluster.leader)
+  })
+})
+
+describe("a leader that was elected without a link to one follower", () => {
+  const electedWithoutLink = Effect.fnUntraced(function*(farSyncMillis: number) {
+    const { cluster, followers: [leader, far], leader: near, statusOf } = yield* setUp()
+    cluster.disk(far).syncTakes(farSyncMillis)
+    yield* seconds(4 * farSyncMillis / 1_000)
+    yield* cluster.network.partition(leader, far)
+    yield* seconds(1)
+    yield* during(cluster.at(near).node.administer({ _tag: "Transfer", to: leader }))
+    yield* seconds(1)
+    assert.strictEqual(yield* cluster.leader, leader)
+    return { cluster, leader, near, statusOf }
+  })
+
+  clusterTest("the leader resigns within 2 s if its disk hangs, and logs the reason", function*() {
+    const logs = makeLogs()
+    yield* logs.keep(Effect.gen(function*() {
+      const { cluster, leader, near } = yield* electedWithoutLink(0)
+      cluster.disk(leader).syncTakes(60_000)
+      yield* seconds(2)
+      assert.strictEqual(yield* cluster.leader, near)
+      const warnings = logs.lines.filter(({ level, message }) =>
+        level === "WARN" && message.startsWith("stepping down")
+      )
+      assert.lengthOf(warnings, 1)
+      assert.include(warnings[0]!.message, `in favor of ${near}: this node cannot commit`)
+    }))
+  })
+
+  clusterTest("the leader remains if its disk is slow, but the unreachable follower's disk is as slow", function*() {
+    const { cluster, leader, statusOf } = yield* electedWithoutLink(1_500)
+    const { term } = yield* statusOf(leader)
+    cluster.disk(leader).syncTakes(1_500)
+    yield* seconds(8)
+    assert.deepInclude(yield* statusOf(leader), { role: "Leader", term })
   })
 })
 

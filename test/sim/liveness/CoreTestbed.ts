@@ -1,11 +1,14 @@
 /**
  * The liveness mode of the core harness, with all Raft invariants. Its nodes have no transport and no health monitor,
- * so this module stands in for the idle timeout and for campaign reports.
+ * so this module stands in for the order and bandwidth of a connection, its idle timeout, and campaign reports.
  */
 import { identity } from "effect"
 import { extraChecksMax } from "../../../src/node/Administration.ts"
 import { Event } from "../../../src/raft/Event.ts"
+import type { NodeId } from "../../../src/raft/Membership.ts"
+import { lastTime } from "../../../src/raft/RaftLog.ts"
 import { leaderOf } from "../../../src/raft/RaftState.ts"
+import { isWorthReporting } from "../../../src/raft/Resignation.ts"
 import { SimNetwork } from "../../../src/sim/core/SimNetwork.ts"
 import type { Listener, SimNode } from "../../../src/sim/core/SimNode.ts"
 import { encode } from "../../../src/sim/core/SimStateMachine.ts"
@@ -18,7 +21,8 @@ import { Scheduler } from "../../../src/sim/VirtualTimeScheduler.ts"
 import { timeoutsFor } from "../../../src/transport/Timeouts.ts"
 import { LivenessRun } from "./LivenessRun.ts"
 import type { LivenessScenario } from "./LivenessScenario.ts"
-import { foreverMillis, stepMillis, type Testbed } from "./Testbed.ts"
+import { proposalBytes, proposalMillis, stepMillis, type Testbed } from "./Testbed.ts"
+import { Wires } from "./Wires.ts"
 
 export const runOnCore = (scenario: LivenessScenario, recorderOf: (now: () => number) => SimRecorder) => {
   const scheduler = new Scheduler()
@@ -33,7 +37,7 @@ export const runOnCore = (scenario: LivenessScenario, recorderOf: (now: () => nu
 }
 
 const clusterOf = (scenario: LivenessScenario, scheduler: Scheduler, recorder: SimRecorder) => {
-  const { roundTripMillis, syncMillis } = scenario.liveness
+  const { peerOrders, syncMillis } = scenario.liveness
   const [rng, world] = [new Rng(scenario.seed), worldOf(scenario, scheduler)]
   const rules = checkerOf<SimNode>(world, [])
   const listener: Listener = {
@@ -44,10 +48,9 @@ const clusterOf = (scenario: LivenessScenario, scheduler: Scheduler, recorder: S
     },
     sends: (node, { message, to }) => {
       rules.sends(node, to, message)
+      wires.enqueue(node, nodeOf(to), message)
       network.send(node, to, message)
-      if (message._tag !== "Vote" || !message.preVote) return
-      const leader = nodes.find(({ id }) => id !== node.id && id === leaderOf(node.state!))
-      if (leader) scheduler.after(latency(node, leader), () => leader.offer(Event.CampaignReported({ peer: to })))
+      if (message._tag === "Vote" && message.preVote) reportCampaign(node, nodeOf(to))
     },
     sendsSnapshot: (node, { message, to }) => {
       rules.sends(node, to, message)
@@ -55,20 +58,30 @@ const clusterOf = (scenario: LivenessScenario, scheduler: Scheduler, recorder: S
     },
     restarted: rules.restarted
   }
-  const latency = (from: SimNode, to: SimNode) => 0.1 + roundTripMillis[from.at]![to.at]! / 2
+  const wires = new Wires(scenario, scheduler)
+  const latency = (from: SimNode, to: SimNode) => wires.latency(from, to)
   const nodes = nodesOf({ corruptWrite: identity, scenario, scheduler, listener, hasElectionSlots: true }, rng)
   const network = new SimNetwork({ nodes, scenario, scheduler, rng: rng.fork(), onRemoved: () => {}, latency })
+  const nodeOf = (nodeId: NodeId) => nodes.find(({ id }) => id === nodeId)!
+  const reportCampaign = (node: SimNode, peer: SimNode) => {
+    const state = node.state!
+    const leader = leaderOf(state)
+    if (leader === null || !isWorthReporting(state, peer.syncMillisMin, scenario.timings.electionMillisMin)) return
+    const report = Event.CampaignReported({ peer: peer.id, by: node.id })
+    if (leader !== node.id) scheduler.after(latency(node, nodeOf(leader)), () => nodeOf(leader).offer(report))
+  }
   Object.assign(world, { nodes })
   for (const node of nodes) {
     node.syncMillisMin = syncMillis[node.at]!
     node.requestsJoin = true
+    node.members = peerOrders[node.at]?.map((at) => node.members[at]!) ?? node.members
   }
   network.dial()
-  return { network, nodes }
+  return { network, nodes, wires }
 }
 
 const testbedOf = (scenario: LivenessScenario, scheduler: Scheduler, recorder: SimRecorder): Testbed => {
-  const { network, nodes } = clusterOf(scenario, scheduler, recorder)
+  const { network, nodes, wires } = clusterOf(scenario, scheduler, recorder)
   const { idleMillis } = timeoutsFor(scenario.timings.electionMillisMax)
   const cut = (a: number, b: number) => {
     network.cut(nodes[a]!, nodes[b]!)
@@ -82,16 +95,20 @@ const testbedOf = (scenario: LivenessScenario, scheduler: Scheduler, recorder: S
       nodes[at]!.crash()
       network.crashed(nodes[at]!)
     },
-    freeze: (at) => nodes[at]!.pause(foreverMillis),
+    freeze: (at, millis) => nodes[at]!.pause(millis),
     setSyncMillis: (at, millis) => void (nodes[at]!.syncMillisMin = millis),
-    fillDisk: (at) => void (nodes[at]!.stuckUntil = foreverMillis),
+    fillDisk: (at, millis) => void (nodes[at]!.stuckUntil = scheduler.now + millis),
     cut,
     restore: (a, b) => network.restore(nodes[a]!, nodes[b]!),
     drop: (from, to) => {
       network.cut(nodes[from]!, nodes[to]!, true)
       scheduler.after(idleMillis, () => cut(from, to))
     },
-    propose: (at) => nodes[at]!.offer(Event.Proposed({ bytes: encode([]), time: 0 })),
+    setExtraDelay: (a, b, millis) => wires.setExtraDelay(a, b, millis),
+    propose: (at) => {
+      const time = lastTime(nodes[at]!.state!.log) + proposalMillis
+      nodes[at]!.offer(Event.Proposed({ bytes: encode([], proposalBytes), time }))
+    },
     transfer: (at, to, report) => {
       nodes[at]!.offer(Event.TransferRequested({ to: nodes[to]!.id, extraChecks: extraChecksMax }))
       report(null)

@@ -8,7 +8,7 @@ import type { NodeScenario } from "../nodes/NodeScenario.ts"
 import { simulateNodes } from "../nodes/NodeSimulation.ts"
 import { LivenessRun } from "./LivenessRun.ts"
 import type { LivenessScenario } from "./LivenessScenario.ts"
-import { foreverMillis, stepMillis, type Testbed } from "./Testbed.ts"
+import { proposalBytes, stepMillis, type Testbed } from "./Testbed.ts"
 
 export const runOnNodes = (scenario: LivenessScenario, recorder: (now: () => number) => SimRecorder) => {
   const counts: Record<string, number> = {}
@@ -41,20 +41,24 @@ const request = {
   lockDelayMs: 0,
   ttlMs: 220,
   label: "",
-  value: ""
+  value: "x".repeat(proposalBytes)
 } as const
 
 const testbedOf = ({ liveness }: LivenessScenario, { cluster, now }: NodeHarness): Testbed => {
   const { hosts, network } = cluster
   const idOf = (at: number) => hosts[at]!.id
   const fork = (effect: Effect.Effect<unknown>) => Effect.runSync(cluster.background(effect))
-  const restore = (a: number, b: number) => {
-    const delay = network.delay(idOf(a), idOf(b), Math.floor(liveness.roundTripMillis[a]![b]! / 2))
-    fork(Effect.andThen(network.repair(idOf(a), idOf(b)), delay))
-  }
-  for (const { at, disk } of hosts) {
+  const delay = (a: number, b: number, extraMillis: number) =>
+    network.delay(idOf(a), idOf(b), Math.floor(liveness.roundTripMillis[a]![b]! / 2) + extraMillis)
+  const restore = (a: number, b: number) => fork(Effect.andThen(network.repair(idOf(a), idOf(b)), delay(a, b, 0)))
+  for (const host of hosts) {
+    const { at, disk } = host
+    host.peerOrder = liveness.peerOrders[at]?.map(idOf) ?? []
     disk.logSyncMillis = liveness.syncMillis[at]!
-    for (const peer of hosts.slice(at + 1)) restore(at, peer.at)
+    for (const peer of hosts.slice(at + 1)) {
+      restore(at, peer.at)
+      fork(network.throttle(host.id, peer.id, liveness.bytesPerSecond))
+    }
   }
   let acquires = 0
   return {
@@ -62,12 +66,17 @@ const testbedOf = ({ liveness }: LivenessScenario, { cluster, now }: NodeHarness
     now,
     start: (at) => fork(cluster.start(hosts[at]!)),
     kill: (at) => fork(hosts[at]!.crash("killed")),
-    freeze: (at) => hosts[at]!.clock.pause(foreverMillis),
+    freeze: (at, millis) => hosts[at]!.clock.pause(millis),
     setSyncMillis: (at, millis) => void (hosts[at]!.disk.logSyncMillis = millis),
-    fillDisk: (at) => hosts[at]!.disk.fill(true),
+    fillDisk: (at, millis) => {
+      const { disk } = hosts[at]!
+      disk.fill(true)
+      fork(Effect.delay(Effect.sync(() => disk.fill(false)), millis))
+    },
     cut: (a, b) => fork(network.partition(idOf(a), idOf(b))),
     restore,
     drop: (from, to) => fork(network.hold(idOf(from), idOf(to))),
+    setExtraDelay: (a, b, millis) => Effect.runSync(delay(a, b, millis)),
     propose: (at) => {
       const { clock, running } = hosts[at]!
       if (!clock.isPaused) running?.fork(Effect.ignore(running.locks.acquire(`load/${acquires += 1}`, request)))

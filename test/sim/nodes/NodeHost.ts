@@ -97,6 +97,8 @@ export class NodeHost implements ObservedNode {
   readonly #moves: Rng
   /** The real directory in which an automatic rejoin keeps its markers. The stores are in memory. */
   readonly #dataDir: string
+  /** The order of the `peers` setting. By default, the nodes are listed by position. */
+  peerOrder: ReadonlyArray<NodeId> = []
   /** The `peers` setting of the latest start. */
   #listed: NodeConfig["Service"]["peers"] = new Map()
   #process: Scope.Closeable | undefined
@@ -334,7 +336,7 @@ export class NodeHost implements ObservedNode {
       peers: new Map(
         [...peers].filter(([, { isInitialVoter }]) =>
           isInitialVoter || this.joins || !peers.get(this.id)!.isInitialVoter
-        )
+        ).toSorted(([a], [b]) => this.peerOrder.indexOf(a) - this.peerOrder.indexOf(b))
       ),
       joins: this.joins,
       timings: { ...timings, clockStepMillisMax: timings.electionMillisMin, leaderWaitMillis: 2000 },

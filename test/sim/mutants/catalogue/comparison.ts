@@ -31,7 +31,7 @@ export const comparisonMutants: ReadonlyArray<Mutant> = [
   {
     name: "a diverged leader stays in office",
     file: "raft/Divergence.ts",
-    from: "return Leadership.resign(state)",
+    from: "return Resignation.resign(state, \"diverged\")",
     to: "return nothing(state)",
     ...simulated
   },

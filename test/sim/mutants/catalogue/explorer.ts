@@ -7,8 +7,8 @@ export const explorerMutants: ReadonlyArray<Mutant> = [
   {
     name: "a bootstrap does not wait for the last vote",
     file: "raft/Election.ts",
-    from: "Bootstrap.awaited(state, role.votes).length > 0",
-    to: "Bootstrap.awaited(state, role.votes).length > 1",
+    from: "Bootstrap.awaited(state, votes).length === 0",
+    to: "Bootstrap.awaited(state, votes).length <= 1",
     explored: "unanimous bootstrap"
   },
   {

@@ -54,9 +54,9 @@ export const healthMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a slow leader takes a frozen follower for a healthy one",
-    file: "raft/Leadership.ts",
-    from: "campaignChecks > 0 ||",
-    to: "!active ||",
+    file: "raft/Resignation.ts",
+    from: "?.reporters.has(successor) === true",
+    to: "?.active === false",
     test: slowNodes
   },
   {

@@ -17,8 +17,8 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a new leader is deposed before its first responses arrive",
-    file: "raft/Leadership.ts",
-    from: "isNew && state.commitIndex < role.opening",
+    file: "raft/QuorumCheck.ts",
+    from: "isNew(state) && commitIndex < role.opening",
     to: "false",
     symptom: "does not bootstrap",
     drive: "core-liveness"
@@ -26,9 +26,49 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
   {
     name: "a leader that cannot commit blocks a healthy majority",
     file: "raft/Leadership.ts",
-    from: "!isNew && blocksQuorum",
-    to: "false && blocksQuorum",
-    symptom: "no stable leader",
+    from: "QuorumCheck.isNew(state) ? null",
+    to: "true ? null",
+    symptom: "nothing is committed",
+    drive: "core-liveness"
+  },
+  {
+    name: "a blocked leader ignores the voters that it has not reached in its term",
+    file: "raft/Resignation.ts",
+    from: "storeIdOf(state, nodeId) ?? storeId",
+    to: "storeIdOf(state, nodeId)",
+    symptom: "nothing is committed",
+    drive: "core-liveness"
+  },
+  {
+    name: "a leader resigns for a campaign that its successor has not reported",
+    file: "raft/Resignation.ts",
+    from: "?.reporters.has(successor) === true",
+    to: "?.reporters.size > 0",
+    symptom: "a leader that can commit is replaced",
+    drive: "core-liveness"
+  },
+  {
+    name: "a leader resigns for the campaign of a node whose disk is as slow as its quorum",
+    file: "raft/Resignation.ts",
+    from: "syncMillis < electionMillisMin ||",
+    to: "true ||",
+    symptom: "a leader that can commit is replaced",
+    drive: "core-liveness"
+  },
+  {
+    name: "one retransmission deposes a leader",
+    file: "raft/QuorumCheck.ts",
+    from: "respondedAt + twoPeriods",
+    to: "respondedAt",
+    symptom: "a leader that can commit is replaced",
+    drive: "core-liveness"
+  },
+  {
+    name: "each node breaks the first tie by its own list of peers",
+    file: "raft/Election.ts",
+    from: "ids : ids.toSorted()",
+    to: "ids : ids",
+    symptom: "the bootstrap took",
     drive: "core-liveness"
   },
   {

@@ -7,7 +7,7 @@ export const membershipMutants: ReadonlyArray<Mutant> = [
   {
     name: "a mere majority of the listed nodes bootstraps a cluster",
     file: "raft/Election.ts",
-    from: " || Bootstrap.awaited(state, role.votes).length > 0",
+    from: " && Bootstrap.awaited(state, votes).length === 0",
     to: ""
   },
   {
