@@ -6,6 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { generatedPages } from "../scripts/manual/pages.ts"
+import { routesOf } from "../scripts/manual/routes.ts"
 
 const root = join(import.meta.dirname, "..")
 const read = (path: string) => readFileSync(join(root, path), "utf8")
@@ -153,4 +154,15 @@ const missingTestFiles = (text: string): ReadonlyArray<string> =>
 
 it.each(Object.entries(generatedPages))("%s matches the output of `npm run docs:reference`", async (path, generate) => {
   assert.strictEqual(read(path), await generate(root), "regenerate it with: npm run docs:reference")
+})
+
+it("the table of routes marks a field as optional unless every variant of the body requires it", () => {
+  const schemas = { Named: { properties: { name: {}, session: {} }, required: ["name", "session"] } }
+  const implicit = { properties: { name: {}, ttlMs: {} }, required: ["name"] }
+  const schema = { anyOf: [{ $ref: "#/components/schemas/Named" }, implicit] }
+  const parameters = [{ name: "id", in: "path", required: true }, { name: "now", in: "query" }]
+  const post = { summary: "Acquire", parameters, requestBody: { content: { "application/json": { schema } } } }
+  assert.deepStrictEqual(routesOf({ paths: { "/a/{id}": { post } }, components: { schemas } }), [
+    ["`POST /a/{id}`", "Acquire", "`now?`, `name`, `session?`, `ttlMs?`"]
+  ])
 })

@@ -24,8 +24,8 @@ const documented = [...others.join("\n").matchAll(/^\| (`.+?`) \|/gm)]
   .flatMap(([, cell = ""]) => cell.slice(1, -1).split("`, `"))
 
 describe("docs/reference/messages.md", () => {
-  it.each(Object.entries(problems))("lists the problem %s correctly", (slug, { status, title }) => {
-    assert.include(problemSection, `| \`${slug}\` | ${status} | ${title} |`)
+  it.each(Object.entries(problems))("lists the problem %s under its status", (slug, { status }) => {
+    assert.match(problemSection, new RegExp(`^\\| ${status} \\| .*\`${slug}\``, "m"))
   })
 
   it("has no row for a message that is no longer printed", () => {
