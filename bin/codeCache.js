@@ -4,7 +4,8 @@
  * A failed or skipped run compiles fewer functions, so its cache is provisional: the first successful run replaces it.
  *
  * A cache file has a CRC-32 of its data, and then the data. Its name has a CRC-32 of the source, because V8 checks
- * neither. A file that is missing, corrupt or rejected is replaced.
+ * neither. A file that is missing, corrupt or rejected is replaced. Old files are removed whenever a cache is written,
+ * and otherwise about once a month.
  */
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"

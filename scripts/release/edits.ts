@@ -127,7 +127,7 @@ const gettingStarted = ({ goModule, mavenGroup, version }: Coordinates): Readonl
   replace("README.md", /npm ci && npm start +/, "npm install holdfast && npx holdfast dev    "),
   replace("README.md", / +# uses the same ports as npm start.*/, ""),
   replace("README.md", /npm start/g, "holdfast dev"),
-  replace("README.md", /^npm run (?=node\d)/gm, "npx holdfast start --profile "),
+  replace("README.md", /npm run (?=node\d)/g, "npx holdfast start --profile "),
   replace("README.md", /^To run the checks [^]*?^```\n\n/m, ""),
   replace(quickstart, /Install it from a clone/, "Install it"),
   replace(quickstart, /^npm ci && .*/m, "npm install --global holdfast"),

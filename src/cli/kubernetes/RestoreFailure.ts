@@ -1,6 +1,7 @@
 /**
  * Ends a restore that failed or was interrupted: restarts the old cluster if that is safe, and describes the state of
- * the installation and how to continue.
+ * the installation and how to continue. After Ctrl-C the nodes stay stopped, and pods that a controller has scaled up
+ * keep running.
  */
 import { Effect } from "effect"
 import type { Claim, Installation, Step } from "./Installation.ts"

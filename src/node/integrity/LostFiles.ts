@@ -2,7 +2,8 @@
  * Handles a log that another program has deleted or replaced. The log writer holds its current batch until the log and
  * the snapshot are rewritten from memory, so the node neither acknowledges nor votes (figure 2).
  *
- * If only the snapshot is deleted, it is rewritten like a corrupt one, and writes continue.
+ * If only the snapshot is deleted, it is rewritten like a corrupt one, and writes continue. Before a graceful stop, the
+ * node repeats both checks, and makes one attempt at a repair.
  *
  * The node never exits for this reason. Its memory may have the last copy of the data, and nodes that all restart on
  * empty directories would form a new cluster, whose tokens start at 1.

@@ -1,6 +1,7 @@
 /**
  * The fiber that periodically rereads the log and the snapshot from the disk, and repairs them from memory. A repair
- * forgets nothing and needs no peer, so it is safe on all nodes at once.
+ * forgets nothing and needs no peer, so it is safe on all nodes at once. The reads bypass the page cache where the file
+ * system allows that.
  */
 import { Effect } from "effect"
 import type { LogStore } from "../../storage/LogStore.ts"

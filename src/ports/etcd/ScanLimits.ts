@@ -1,5 +1,9 @@
 /**
  * Limits the transactions in progress that scan a range, because every node evaluates a batch without yielding.
+ *
+ * Scans for one key, as in the lock recipes, have many slots, half of them reserved for the first scan of each
+ * connection. Few of them may scan a large range. Listings have the fewest slots, and at most one per connection.
+ * Further transactions wait. `Backend.ts` has the numbers.
  */
 import { Effect } from "effect"
 import type { KeyTxn } from "../../lock/keys/EtcdTxnSchemas.ts"

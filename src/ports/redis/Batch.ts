@@ -4,6 +4,13 @@
  * Each command runs on the result of the read, updated with the planned changes of the commands before it. Its reads
  * and changes become one step of a log command, and the state machine stops at the first step whose reads are no longer
  * valid. A reply is used only if its step was applied, so a wrong plan costs a retry and never gives a wrong reply.
+ *
+ * A batch ends early at:
+ *
+ * - a command that changes the connection's state, such as `SELECT` or `WATCH`;
+ * - a lock that another client has changed since the batch read it;
+ * - a script that reads the token of a lock that an earlier command of the batch acquires;
+ * - in some cases, a script that accesses a lock which is not in its `KEYS`.
  */
 import { Effect } from "effect"
 import { Rejection } from "./Errors.ts"

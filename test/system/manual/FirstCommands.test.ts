@@ -44,7 +44,7 @@ const scenarios: ReadonlyArray<Scenario> = [
     steps: [
       ["start/quickstart", blockOf("start/quickstart", 1).replace("sleep 10", "sleep 0"), /^token 1$/m],
       step("../README", /"token":\d+[^]*"LEADER"/, "", 1),
-      step("start/learn", /<!doctype html/i, "head -c 100 raft.html"),
+      step("concepts/sessions", /<!doctype html/i, "head -c 100 raft.html"),
       step("develop/locks", /^reported$/m),
       step("reference/cli", /^reported --all$/m),
       step("reference/http", /"token":\d+/),
