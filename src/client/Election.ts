@@ -4,7 +4,7 @@
  * A leader is notified that it has lost the lock before another client can be elected. Only a paused process can learn
  * of the loss too late, and the fencing token protects resources in that case.
  */
-import { Effect, type Exit, Schedule, type Scope, Stream } from "effect"
+import { Cause, Effect, type Exit, Schedule, type Scope, Stream } from "effect"
 import type { WatchEvent } from "../api/Events.ts"
 import type { Holder } from "../api/Problems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "./ClientErrors.ts"
@@ -53,10 +53,11 @@ export const lead = <A, E, R>(
     const work = runWork(client, [block], Effect.provideService(effect, CurrentLock, lockOf(client, held, block)))
     // Other failures are wrapped in an `Exit`, so that another lock's `LockLost` does not start a new campaign.
     return Effect.flatMap(Effect.exit(work), (exit) => {
-      const loss = exit._tag === "Failure" && held.isKnownLost ? held.unexpectedLoss : null
-      if (loss === null) return Effect.succeed(exit)
+      // After a process pause, the work may fail before a timer has detected the loss.
+      if (exit._tag === "Success" || held.unexpectedLoss === null) return Effect.succeed(exit)
+      if (!Cause.hasInterruptsOnly(exit.cause)) held.workFailed(Cause.squash(exit.cause))
       held.logWorkFailure()
-      return Effect.fail(loss)
+      return Effect.fail(held.unexpectedLoss)
     })
   }))
   type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<Exclude<R, CurrentLock>, Scope.Scope>>

@@ -186,6 +186,14 @@ describe("A lock", () => {
     assert.deepStrictEqual(ended, ["ttl", "hold"])
   })
 
+  clusterTest("lead campaigns again if its work fails after a system suspend, before any timer fires", function*() {
+    const { client, faults } = yield* makeClientCluster()
+    const one = yield* client({ ttl: "5 seconds" })
+    const suspend = Effect.map(Effect.sleep(10), () => faults.asleepMillis += 6000)
+    const terms = [Effect.andThen(suspend, Effect.fail("stale token")), Effect.succeed("second term")]
+    assert.strictEqual(yield* during(one.elect("a").lead(Effect.suspend(() => terms.shift()!))), "second term")
+  })
+
   clusterTest("a lock in jeopardy returns to the held state if a node responds in time", function*() {
     const { client, cluster, endLinks, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "9 seconds" })
