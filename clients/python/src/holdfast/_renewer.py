@@ -115,7 +115,7 @@ class Renewer:
                     scan_at = min(scan_at, session.expires_at)
                 else:
                     self._remove(session)
-                    if loss is LossReason.CLOSED and session.has_block:
+                    if loss is LossReason.CLOSED and session.has_block and session.ending.value is None:
                         warn(_CLOSED_UNDER_WORK, session.name)
             elif session.pending_renewals:
                 scan_at = min(scan_at, session.deadline)
