@@ -19,7 +19,7 @@ const withProcesses = ["test/scenarios/{e2e,examples}/**/*.test.ts", "test/**/*.
 const smoke = ["test/scenarios/e2e/Cluster.test.ts"]
 
 /** The long suites that need no `holdfast` command. */
-const simulations = ["test/system/{explorer,mutants,mutation,sim}/*.test.ts"]
+const simulations = ["test/system/{explorer,load,mutants,mutation,sim}/*.test.ts"]
 
 /** These suites mostly wait, so their tests, and the checks of the client packages, run concurrently. */
 const clients = [

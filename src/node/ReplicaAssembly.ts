@@ -119,7 +119,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
   const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
-  const { admissionControl, renewalPace, requests } = makeRequests(options, health, leaderTracker, () => applier.time)
+  const { admissionControl, renewalPace, requests } = makeRequests(options, healthExchange, leaderTracker)
   const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
   const applier: Applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
@@ -169,9 +169,8 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
 
 const makeRequests = (
   options: ReplicaOptions,
-  health: ClusterHealth,
-  leaderTracker: LeaderTracker,
-  replicatedTime: () => number
+  health: HealthExchange,
+  leaderTracker: LeaderTracker
 ) => {
   const { busyMillis = () => 0, env: { config, now }, lockStore, memoryLimit, windowSize = defaultWindowSize } = options
   const admissionControl = new AdmissionControl({
@@ -182,7 +181,6 @@ const makeRequests = (
     lockStore,
     now,
     queueBytesMax: queueBytesFor(memoryLimit),
-    replicatedTime,
     size: windowSize,
     unread: options.unreadRequests ?? new Map()
   })

@@ -28,11 +28,8 @@ const stepsPerClockRead = sliceSteps / 16
 
 type Waiters = Array<() => void>
 
-/**
- * Work that waits for a time slice resumes in the FIFO order of its lane. `quiet` alternates with `normal`, so that it
- * does not wait for every client with a backlog, and `bulk` yields to both.
- */
-type Lane = "quiet" | "normal" | "bulk"
+/** Work that waits for a time slice resumes in the FIFO order of its lane. `bulk` yields to `normal`. */
+type Lane = "normal" | "bulk"
 
 export class Pacer {
   /** `scale` multiplies the length of a time slice. */
@@ -46,7 +43,7 @@ export class Pacer {
   readonly now: () => number
   readonly #takeTurn: FairScheduler.TakeTurn
   readonly #scale: number
-  readonly #waiting: Record<Lane, Waiters> = { quiet: [], normal: [], bulk: [] }
+  readonly #waiting: Record<Lane, Waiters> = { normal: [], bulk: [] }
   #slice = 0
   #spent = 0
   #spentAtClockRead = 0
@@ -96,8 +93,8 @@ export class Pacer {
   }
 
   #schedule(): void {
-    const { bulk, normal, quiet } = this.#waiting
-    if (this.#isScheduled || quiet.length + normal.length + bulk.length === 0) return
+    const { bulk, normal } = this.#waiting
+    if (this.#isScheduled || normal.length + bulk.length === 0) return
     this.#isScheduled = true
     this.#takeTurn(() => {
       this.#slice += 1
@@ -110,13 +107,10 @@ export class Pacer {
   }
 
   #resumeWaiters(): void {
-    const { bulk, normal, quiet } = this.#waiting
+    const { bulk, normal } = this.#waiting
     // Work that waits again belongs to the next slice.
-    const [quietCount, normalCount, bulkCount] = [quiet.length, normal.length, bulk.length]
-    for (let at = 0; at < Math.max(quietCount, normalCount) && !this.isExhausted; at++) {
-      if (at < quietCount) quiet.shift()!()
-      if (at < normalCount) normal.shift()!()
-    }
+    const [normalCount, bulkCount] = [normal.length, bulk.length]
+    for (let at = 0; at < normalCount && !this.isExhausted; at++) normal.shift()!()
     for (let at = 0; at < bulkCount && (at === 0 || !this.isExhausted); at++) bulk.shift()!()
   }
 }
@@ -150,7 +144,7 @@ export class StreamPace {
   /** `count` is the approximate number of requests that the stream is about to start. */
   wait(count: number): Effect.Effect<void> {
     const [flow, pacer, since] = [this.#flow, this.#pacer, this.#pacer.now()]
-    const lane = this.#startedInSlice + count > lightRequestsMax ? "bulk" : flow.isQuiet(since) ? "quiet" : "normal"
+    const lane = this.#startedInSlice + count > lightRequestsMax ? "bulk" : "normal"
     return Effect.map(pacer.nextSlice(lane), () => {
       const now = pacer.now()
       if (now - since >= lateReadMillis) flow.readLateAtMillis = now

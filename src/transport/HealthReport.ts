@@ -19,6 +19,8 @@ export const HealthReport = Schema.Struct({
   lagMillis: Schema.Natural,
   /** Whether the process uses enough CPU time for its own work to explain the lag. */
   isBusy: Schema.Boolean,
+  /** Present while the event loop has no capacity left. */
+  isSaturated: Schema.optionalKey(Schema.Literal(true)),
   leader: Schema.NullOr(NodeId),
   /** The links to all other members. The round trip excludes event loop lag, and is null until it is measured. */
   links: Schema.Array(Schema.Struct({

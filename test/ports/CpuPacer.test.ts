@@ -68,19 +68,6 @@ it("On a slow machine, a burst from many streams is read in short slices, and a 
   assert.deepStrictEqual(slices, ["a,b,c", "single,d,e,f", "g,h"])
 })
 
-it("Quiet streams alternate with the streams of a backlog that have waited longer", () => {
-  const turns: Array<() => void> = []
-  const started: Array<string> = []
-  const pacer = new Pacer((resume) => turns.push(resume))
-  for (const name of ["a", "b", "c", "quiet 1", "quiet 2"]) {
-    const flow = new Flow()
-    if (!name.startsWith("quiet")) flow.backloggedAtMillis = 0
-    Effect.runFork(Effect.map(new StreamPace(pacer, flow).wait(1), () => started.push(name)))
-  }
-  turns.shift()!()
-  assert.deepStrictEqual(started, ["quiet 1", "a", "quiet 2", "b", "c"])
-})
-
 it.each([[lateReadMillis - 1, [0, 0]], [lateReadMillis, [1, 0]]])(
   "After a stream has waited %d ms for a time slice, an immediate and a later ping report the backlogs %j",
   (millis, expected) => {

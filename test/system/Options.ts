@@ -15,6 +15,7 @@ export const suites = {
   identity: {},
   java: {},
   kubernetes: {},
+  load: { seeds: text, from: text },
   manual: {},
   mutants: {},
   mutation: { area: { ...text, multiple: true }, seed: text, sample: text },

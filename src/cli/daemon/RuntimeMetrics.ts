@@ -4,8 +4,7 @@
 import { Effect, Layer, type Scope } from "effect"
 import { monitorEventLoopDelay, performance } from "node:perf_hooks"
 import { getHeapStatistics } from "node:v8"
-import { BusyMillis } from "../../node/admission/SessionRejection.ts"
-import { CpuMillis } from "../../node/health/Measurements.ts"
+import { BusyMillis, CpuMillis } from "../../node/health/Measurements.ts"
 import { RuntimeProbe } from "../../server/metrics/RuntimeProbe.ts"
 
 const makeProbe = Effect.gen(function*() {

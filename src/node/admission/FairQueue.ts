@@ -10,8 +10,6 @@ export interface Item<T> extends Linked<T> {
   readonly flow: Flow
   readonly priority: Priority
   readonly weight: number
-  /** Whether the item is one request of a quiet flow, which has few others in the queue. */
-  readonly hasPrecedence: boolean
 }
 
 /**
@@ -25,22 +23,16 @@ const cycleWeightMax = 512
 class Lane<T extends Item<T>> extends IntrusiveList<T> implements Linked<Lane<T>> {
   older: Lane<T> | undefined = undefined
   newer: Lane<T> | undefined = undefined
-  isBacklogged = false
   /** The part of the quantum that the lane has used. */
   admittedWeight = 0
 }
 
-/**
- * The lanes of one priority. As in FQ-CoDel (RFC 8290), a quiet flow joins a list of new lanes, so that a single
- * request does not wait for a turn of every flow that has a backlog. The two lists alternate.
- */
+/** The lanes of one priority. */
 class Level<T extends Item<T>> {
   readonly lanes = new Map<Flow, Lane<T>>()
   readonly share: number
   credit = 0
-  readonly #new = new IntrusiveList<Lane<T>>()
-  readonly #backlogged = new IntrusiveList<Lane<T>>()
-  #prefersNew = true
+  readonly #cycle = new IntrusiveList<Lane<T>>()
 
   constructor(share: number) {
     this.share = share
@@ -50,8 +42,7 @@ class Level<T extends Item<T>> {
     let lane = this.lanes.get(item.flow)
     if (lane === undefined) {
       this.lanes.set(item.flow, lane = new Lane())
-      lane.isBacklogged = !item.hasPrecedence
-      this.#listOf(lane).add(lane)
+      this.#cycle.add(lane)
     }
     lane.add(item)
   }
@@ -61,30 +52,23 @@ class Level<T extends Item<T>> {
     lane.remove(item)
     if (lane.first !== undefined) return
     this.lanes.delete(item.flow)
-    this.#listOf(lane).remove(lane)
+    this.#cycle.remove(lane)
   }
 
   takeTurn(): Lane<T> {
-    const lane = (this.#prefersNew ? this.#new.first : undefined) ?? this.#backlogged.first ?? this.#new.first!
-    this.#prefersNew = lane.isBacklogged
+    const lane = this.#cycle.first!
     this.credit -= lane.first!.weight
     lane.admittedWeight += lane.first!.weight
-    if (lane.isBacklogged && lane.admittedWeight < this.#quantumOf(lane.first!)) return lane
-    this.#listOf(lane).remove(lane)
-    // A lane with one item stays new, because its turn may go to a request on which that item depends.
-    lane.isBacklogged ||= lane.first !== lane.last
+    if (lane.admittedWeight < this.#quantumOf(lane.first!)) return lane
+    this.#cycle.remove(lane)
     lane.admittedWeight = 0
-    this.#listOf(lane).add(lane)
+    this.#cycle.add(lane)
     return lane
   }
 
   /** A renewal must not wait for a longer cycle, and no request follows it. */
   #quantumOf({ priority }: T): number {
     return priority === "renewal" ? 1 : Math.min(quantumMax, Math.floor(cycleWeightMax / this.lanes.size))
-  }
-
-  #listOf({ isBacklogged }: Lane<T>): IntrusiveList<Lane<T>> {
-    return isBacklogged ? this.#backlogged : this.#new
   }
 }
 

@@ -8,6 +8,9 @@ export const backlogMemoryMillis = 5_000
 /** A read is late after this delay, and then counts as a backlog for the same time. */
 export const lateReadMillis = 100
 
+/** A rejected session counts as a backlog until its client has retried, which it does after a second. */
+export const rejectionMemoryMillis = 2_000
+
 export class Flow {
   /** Whether the client resends a request that stays unanswered, and retries after `overloaded`. */
   readonly resends: boolean
@@ -22,12 +25,13 @@ export class Flow {
   queuedAcquires = 0
   /** The total number of requests that the queue has rejected. */
   rejected = 0
-  /** The number of sessions that the current `SessionRejection` has rejected; 0 outside of one. */
-  rejectedSessions = 0
   /** When the flow last had several acquires or opens in the queue. */
   backloggedAtMillis = -Infinity
   /** When its input was last read late. */
   readLateAtMillis = -Infinity
+  /** The sessions that `SessionRejection` has recently rejected, and when it last did so. */
+  #rejectedSessions = 0
+  #sessionRejectedAtMillis = -Infinity
 
   constructor({ resends } = { resends: false }) {
     this.resends = resends
@@ -39,16 +43,25 @@ export class Flow {
    */
   reportedBacklog(nowMillis: number): number {
     const isReadLate = nowMillis - this.readLateAtMillis < lateReadMillis
-    return Math.max(this.queuedAcquires + this.rejectedSessions, isReadLate ? 1 : 0)
+    return Math.max(this.queuedAcquires + this.#rejectedSessionsAt(nowMillis), isReadLate ? 1 : 0)
   }
 
-  /** Whether the flow has had no recent backlog. */
+  sessionRejected(nowMillis: number): void {
+    this.#rejectedSessions = this.#rejectedSessionsAt(nowMillis) + 1
+    this.#sessionRejectedAtMillis = nowMillis
+  }
+
+  /** Whether the flow has no acquire or open in the queue, and has had no recent backlog. */
   isQuiet(nowMillis: number): boolean {
-    return nowMillis - this.backloggedAtMillis >= backlogMemoryMillis
+    return this.queuedAcquires === 0 && nowMillis - this.backloggedAtMillis >= backlogMemoryMillis
   }
 
   close(state: "detached" | "gone"): void {
     this.state = state
+  }
+
+  #rejectedSessionsAt(nowMillis: number): number {
+    return nowMillis - this.#sessionRejectedAtMillis < rejectionMemoryMillis ? this.#rejectedSessions : 0
   }
 }
 

@@ -1,105 +1,91 @@
 /**
- * Rejects new sessions before renewals exceed the capacity, because each session adds lasting load. There are two
- * signals: renewals keep the event loop busy, or they are late in the queue. The first leaves a margin, without which
- * one slow moment would make all clients switch nodes and renew everything at once.
+ * Rejects new sessions before renewals exceed the capacity, because each session adds lasting load (ADR 21). The margin
+ * matters: without it, one slow moment would make all clients switch nodes and renew everything at once.
+ *
+ * A node rejects sessions while most of its requests are renewals and it is loaded most of the time, both in the latest
+ * sample and on average. A wave of renewals or a stall raises only some samples, and so rejects nothing.
  */
-import { Context } from "effect"
-import type { QueuedRequest } from "./Backlog.ts"
 import type { Flow } from "./Flow.ts"
-
-/** The total time for which the event loop has been busy. Only a node that owns its process can measure it. */
-export const BusyMillis = Context.Reference<() => number>("node/admission/BusyMillis", { defaultValue: () => () => 0 })
 
 export const sampleMillis = 1_000
 
-/** Renewals saturate a node in a sample that reaches all these values. Fewer renewals cannot be what keeps it busy. */
-const saturation = { utilization: 1 / 2, shareOfRequests: 3 / 4, renewals: 2_000 }
+/** Together, the samples cover the renewal period of the default TTL. */
+export const samplesKept = 5
 
-/** A saturated node still opens sessions for a flow that has fewer renewals in a sample. */
-const heavyFlowRenewalsMin = 10
+/** What "most" means above. */
+const threshold = 3 / 4
 
-/**
- * The delay of a renewal from which new sessions are rejected: for its own flow, and for all flows. The latter is
- * longer under a mixed load, because the start of a burst delays renewals only briefly.
- */
-export const lateRenewalMillis = { flow: 250, node: 1_000, mixed: 2_500 }
+/** Fewer renewals in a sample than this many initial windows cannot be what keeps an event loop busy. */
+const busyWindowsMin = 8
+
+interface Dependencies {
+  /** The total times for which the event loop has been busy, and for which requests have been queued. */
+  readonly busyMillis: () => number
+  readonly backlogMillis: (nowMillis: number) => number
+  readonly size: { readonly initial: number }
+}
+
+class Sample {
+  readonly renewalsByFlow = new Map<Flow, number>()
+  renewals = 0
+  requests = 0
+  readonly startedAtMillis: number
+  readonly busyMillis: number
+  readonly backlogMillis: number
+
+  constructor({ backlogMillis, busyMillis }: Dependencies, nowMillis: number) {
+    this.startedAtMillis = nowMillis
+    this.busyMillis = busyMillis()
+    this.backlogMillis = backlogMillis(nowMillis)
+  }
+}
 
 export class SessionRejection {
-  readonly #busyMillis: () => number
-  #sample = newSample(-Infinity, 0)
-  #previousSample = { renewals: 0, requests: 0 }
-  /** When the rejection of each flow ends. */
-  readonly #flows = new Map<Flow, number>()
-  #allUntilMillis = -Infinity
+  readonly #deps: Dependencies
+  /** The fraction of each recent sample in which the node was loaded. */
+  readonly #loads = Array<number>(samplesKept).fill(0)
+  #sample: Sample
+  /** The previous sample, if it calls for rejections. */
+  #saturated: Sample | null = null
 
-  constructor(busyMillis: () => number) {
-    this.#busyMillis = busyMillis
+  constructor(deps: Dependencies, nowMillis: number) {
+    this.#deps = deps
+    this.#sample = new Sample(deps, nowMillis)
   }
 
-  get isActive(): boolean {
-    return this.#flows.size > 0
-  }
-
-  /** Counts a request other than an open. */
-  received(flow: Flow, isRenewal: boolean, nowMillis: number): void {
-    if (nowMillis >= this.#sample.startedAtMillis + sampleMillis) this.#endSample(nowMillis)
-    const sample = this.#sample
+  admitted(flow: Flow, isRenewal: boolean, nowMillis: number): void {
+    const sample = this.#sampleAt(nowMillis)
     sample.requests += 1
     if (!isRenewal) return
     sample.renewals += 1
     sample.renewalsByFlow.set(flow, (sample.renewalsByFlow.get(flow) ?? 0) + 1)
   }
 
-  /** The rejection lasts as long as the delay, so waves of renewals make it continuous once they take half the time. */
-  renewalAdmitted({ flow, wasAlone }: QueuedRequest, delayMillis: number, nowMillis: number): void {
-    if (delayMillis < lateRenewalMillis.flow) return
-    const untilMillis = nowMillis + delayMillis
-    // The renewals of a flow with a backlog may have waited only for each other. A single one has waited for others.
-    const isNodeLate = wasAlone && delayMillis >= lateRenewalMillis[this.#isMostlyRenewals ? "node" : "mixed"]
-    if (isNodeLate) this.#allUntilMillis = untilMillis
-    else if (!wasAlone || !flow.isQuiet(nowMillis)) this.#reject(flow, untilMillis)
-  }
-
-  /** Returns whether a new session of the flow is rejected, and counts it if so. */
+  /**
+   * A flow is exempt if, with one more renewal, it has less than half the mean. For example, beside a gateway with
+   * thousands of sessions, a client with a few is exempt. In a fleet with one session each, no client is.
+   */
   rejects(flow: Flow, nowMillis: number): boolean {
-    const untilMillis = Math.max(this.#allUntilMillis, this.#flows.get(flow) ?? -Infinity)
-    if (nowMillis >= untilMillis) return false
-    this.#flows.set(flow, untilMillis)
-    flow.rejectedSessions += 1
-    return true
+    this.#sampleAt(nowMillis)
+    if (this.#saturated === null) return false
+    const { renewals, renewalsByFlow } = this.#saturated
+    return (renewalsByFlow.get(flow) ?? 0) + 1 >= renewals / renewalsByFlow.size / 2
   }
 
-  expire(nowMillis: number): void {
-    for (const [flow, untilMillis] of this.#flows) {
-      if (untilMillis > nowMillis) continue
-      this.#flows.delete(flow)
-      flow.rejectedSessions = 0
-    }
-  }
-
-  get #isMostlyRenewals(): boolean {
-    const [previous, current] = [this.#previousSample, this.#sample]
-    return previous.renewals + current.renewals >= saturation.shareOfRequests * (previous.requests + current.requests)
-  }
-
-  #reject(flow: Flow, untilMillis: number): void {
-    this.#flows.set(flow, Math.max(untilMillis, this.#flows.get(flow) ?? 0))
-  }
-
-  #endSample(nowMillis: number): void {
-    const { busyMillis, renewals, renewalsByFlow, requests, startedAtMillis } = this.#sample
-    this.#previousSample = { renewals, requests }
-    this.#sample = newSample(nowMillis, this.#busyMillis())
-    const isSaturated = renewals >= Math.max(saturation.renewals, saturation.shareOfRequests * requests) &&
-      this.#sample.busyMillis - busyMillis >= saturation.utilization * (nowMillis - startedAtMillis)
-    if (!isSaturated) return
-    for (const [flow, count] of renewalsByFlow) {
-      // The rejection overlaps the next sample, which may extend it.
-      if (count >= heavyFlowRenewalsMin) this.#reject(flow, nowMillis + 1.5 * sampleMillis)
-    }
+  #sampleAt(nowMillis: number): Sample {
+    const ended = this.#sample
+    const millis = nowMillis - ended.startedAtMillis
+    if (millis < sampleMillis) return ended
+    const next = this.#sample = new Sample(this.#deps, nowMillis)
+    const hasManyRenewals = ended.renewals >= busyWindowsMin * this.#deps.size.initial
+    const busyMillis = hasManyRenewals ? next.busyMillis - ended.busyMillis : 0
+    // A backlog from which nothing was admitted is due to a stall.
+    const backlogMillis = ended.requests > 0 ? next.backlogMillis - ended.backlogMillis : 0
+    const load = Math.max(busyMillis, backlogMillis) / millis
+    this.#loads.shift()
+    this.#loads.push(load)
+    const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept
+    this.#saturated = Math.min(load, meanLoad, ended.renewals / ended.requests) >= threshold ? ended : null
+    return next
   }
 }
-
-const newSample = (startedAtMillis: number, busyMillis: number) => (
-  { startedAtMillis, busyMillis, requests: 0, renewals: 0, renewalsByFlow: new Map<Flow, number>() }
-)

@@ -19,7 +19,7 @@ export class ClusterHealth {
   readonly #sick = new Hysteresis(2)
   #diagnoses: ReadonlyArray<Diagnosis> = []
   #isOverloaded = false
-  #leader: Vitals | undefined
+  #saturatedChecksLeft = 0
 
   /** The current diagnoses of all members. */
   get diagnoses(): ReadonlyArray<Diagnosis> {
@@ -36,16 +36,11 @@ export class ClusterHealth {
   }
 
   /**
-   * Whether this node has recently queued or rejected requests, or the leader's own work causes lag. Busy clients
-   * connect to the leader, so its followers may be idle. This takes effect at once.
+   * Whether this node has recently queued or rejected requests, or its leader was saturated. Busy clients connect to
+   * the leader, so its followers may be idle. This takes effect at once.
    */
   get isOverloaded(): boolean {
-    return this.#isOverloaded || (this.#leader?.isBusy === true && this.leaderLagMillis >= saturatedLagMillis)
-  }
-
-  /** The event loop lag that the leader has last reported; 0 on the leader itself. */
-  get leaderLagMillis(): number {
-    return this.#leader?.lagMillis ?? 0
+    return this.#isOverloaded || this.#saturatedChecksLeft > 0
   }
 
   /** Records one check. `local` are diagnoses that the reports do not cover. */
@@ -54,7 +49,7 @@ export class ClusterHealth {
     this.#sick.check(shouldDelayCandidacy(survey))
     const found = new Map([...diagnose(survey), ...local].map((diagnosis) => [keyOf(diagnosis), diagnosis]))
     for (const [key, diagnosis] of found) {
-      this.#findings.set(key, { diagnosis, state: this.#findings.get(key)?.state ?? new Hysteresis(3) })
+      this.#findings.set(key, { diagnosis, state: this.#findings.get(key)?.state ?? new Hysteresis(findingChecks) })
     }
     const [began, ended, current]: [Array<Diagnosis>, Array<Diagnosis>, Array<Diagnosis>] = [[], [], []]
     for (const [key, { diagnosis, state }] of this.#findings) {
@@ -65,12 +60,12 @@ export class ClusterHealth {
     }
     this.#diagnoses = current
     this.#isOverloaded = [...this.#findings.values()].some(({ diagnosis }) => diagnosis.cause === "overload")
-    this.#leader = otherLeaderOf(survey)
+    this.#saturatedChecksLeft = otherLeaderOf(survey)?.isSaturated ? findingChecks : this.#saturatedChecksLeft - 1
     return { began, ended }
   }
 }
 
-const saturatedLagMillis = 8
+const findingChecks = 3
 
 const otherLeaderOf = ({ reports, self }: Survey): Vitals | undefined => {
   const leader = reports.get(self)?.leader ?? self

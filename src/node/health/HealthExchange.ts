@@ -100,6 +100,12 @@ export class HealthExchange {
     return this.#known(peer)?.report.syncMillis ?? null
   }
 
+  /** Whether the event loop of this node is saturated, or that of the leader according to its latest report. */
+  get isCpuSaturated(): boolean {
+    const leader = leaderOf(this.#deps.state())
+    return this.vitals.isSaturated || (leader !== null && this.#known(leader)?.report.isSaturated === true)
+  }
+
   /** The cluster's latest leadership transfer that this node knows of, whether or not it succeeded. */
   get lastTransfer(): PastTransfer | null {
     if (this.#transfer === null) return null

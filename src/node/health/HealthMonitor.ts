@@ -13,7 +13,7 @@ import type { Replica } from "../ReplicaAssembly.ts"
 import type { Changes } from "./ClusterHealth.ts"
 import { type Diagnosis, expiringCertificate, overload } from "./Diagnosis.ts"
 import { Hysteresis } from "./Hysteresis.ts"
-import { CpuMillis } from "./Measurements.ts"
+import { BusyMillis, CpuMillis } from "./Measurements.ts"
 import { bestMove, impairmentsIn, isPostponed, type Move } from "./Placement.ts"
 import type { Survey } from "./Survey.ts"
 
@@ -23,14 +23,18 @@ const checkMillis = 1_000
 export const run = Effect.fnUntraced(
   function*(replica: Replica): Effect.fn.Return<never, never, CpuMillis | FileStates> {
     const { comparison, env: { config, now, wallNow }, health, healthExchange, logWriter, repair } = replica
-    const [cpuMillis, files] = [yield* CpuMillis, yield* FileStates]
+    const [busyMillis, cpuMillis, files] = [yield* BusyMillis, yield* CpuMillis, yield* FileStates]
     const place = makePlacer(replica)
     let checked = { atMillis: now(), cpuMillis: cpuMillis() }
     while (true) {
-      const pauseMillis = CoalescedTimers.pauseMillis(now(), sampleMillis)
-      const dueMillis = now() + pauseMillis
+      const [startMillis, busyBefore] = [now(), busyMillis()]
+      const pauseMillis = CoalescedTimers.pauseMillis(startMillis, sampleMillis)
       yield* Effect.sleep(pauseMillis)
-      healthExchange.vitals.sample(Math.max(0, now() - dueMillis), logWriter.syncMillis)
+      const elapsedMillis = now() - startMillis
+      healthExchange.vitals.sample(Math.max(0, elapsedMillis - pauseMillis), logWriter.syncMillis)
+      const hasChanged = healthExchange.vitals.sampleUtilization((busyMillis() - busyBefore) / elapsedMillis)
+      // The admission windows of the followers should not wait for the next check.
+      if (hasChanged && isLeading(replica.state)) healthExchange.exchange()
       if (now() - checked.atMillis < checkMillis - sampleMillis / 2) continue
       const previous = checked
       checked = { atMillis: now(), cpuMillis: cpuMillis() }

@@ -8,12 +8,22 @@ import type { HealthReport } from "../../transport/HealthReport.ts"
 /** The CPU time of this process in milliseconds. An embedded node does not own its process, and reports none. */
 export class CpuMillis extends Context.Service<CpuMillis, () => number>()("node/health/CpuMillis") {}
 
-export type Vitals = Pick<HealthReport, "isBusy" | "lagMillis" | "syncMillis">
+/** The total time for which the event loop has been busy. Only a node that owns its process can measure it. */
+export const BusyMillis = Context.Reference<() => number>("node/health/BusyMillis", { defaultValue: () => () => 0 })
+
+export type Vitals = Pick<HealthReport, "isBusy" | "isSaturated" | "lagMillis" | "syncMillis">
 
 export class OwnVitals {
   readonly #lags: Array<number> = []
   readonly #syncs: Array<number> = []
   readonly #cpuShares: Array<number> = []
+  readonly #utilizations = [0, 0]
+  #isSaturated = false
+
+  /** Whether the event loop has had almost no idle time in the last two samples. */
+  get isSaturated(): boolean {
+    return this.#isSaturated
+  }
 
   /** Records how late a timer fired, and the log's current sync time. */
   sample(lagMillis: number, syncMillis: number): void {
@@ -21,6 +31,16 @@ export class OwnVitals {
     // A paused process takes no samples, so long pauses would otherwise take the longest to be noticed.
     if (lagMillis >= longPauseMillis) keep(this.#lags, lagMillis, 16)
     keep(this.#syncs, syncMillis, 8)
+  }
+
+  /** Records the busy fraction of the event loop after a `sample`. Returns whether `isSaturated` has changed. */
+  sampleUtilization(utilization: number): boolean {
+    keep(this.#utilizations, utilization, 2)
+    const wasSaturated = this.#isSaturated
+    // Without lag, an event loop that is always busy still has capacity, because its batches are small.
+    this.#isSaturated = Math.min(...this.#utilizations) >= saturatedUtilization &&
+      (wasSaturated || Math.max(...this.#lags.slice(-2)) >= saturatedLagMillis)
+    return this.#isSaturated !== wasSaturated
   }
 
   /** Records the fraction of one core that the process has used since the previous call. */
@@ -33,12 +53,15 @@ export class OwnVitals {
     return {
       lagMillis: Math.round(lagMillis),
       syncMillis: withoutLag(nthLargest(this.#syncs, 4) ?? 0, lagMillis),
-      isBusy: this.#cpuShares.some((share) => share >= busyShare)
+      isBusy: this.#cpuShares.some((share) => share >= busyShare),
+      ...this.#isSaturated && { isSaturated: true }
     }
   }
 }
 
 const busyShare = 0.25
+const saturatedUtilization = 0.9
+const saturatedLagMillis = 8
 const longPauseMillis = 1_000
 
 /** The round trips of one link. A lost connection counts as a slow round trip, so that a flapping link is slow. */

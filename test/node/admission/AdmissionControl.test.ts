@@ -7,14 +7,13 @@ import {
   queueMillisMax,
   requestsPerFlowMin,
   resendingQueueMillisMax,
-  sweepMillis,
-  waitQueueMillisMin
+  sweepMillis
 } from "../../../src/node/admission/AdmissionControl.ts"
 import { requestBytes } from "../../../src/node/admission/Backlog.ts"
 import { backlogMemoryMillis, Flow } from "../../../src/node/admission/Flow.ts"
 import { shares } from "../../../src/node/admission/Priority.ts"
-import { lateRenewalMillis } from "../../../src/node/admission/SessionRejection.ts"
-import { reserveShare } from "../../../src/node/admission/Window.ts"
+import { sampleMillis, samplesKept } from "../../../src/node/admission/SessionRejection.ts"
+import { targetMillis } from "../../../src/node/admission/WindowEstimator.ts"
 import type { Command, Query } from "../../../src/node/Command.ts"
 import { makePending, type Outcome, type Pending, waitMillisOf } from "../../../src/node/requests/PendingRequests.ts"
 import { monotonicMillis } from "../../../src/time/Timer.ts"
@@ -26,14 +25,14 @@ const leaderWaitMillis = 3_000
  * The window starts full. The session `resumed` has a claim, `renewed` is being renewed through another node, and every
  * session has acknowledged `seq` 1.
  */
-const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
+const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
   const clock = yield* Clock.Clock
   const now = () => monotonicMillis(clock)
   const leaderTracker = { leaderlessSince: null as number | null }
   const unread = new Map<object, number>()
   const control = new AdmissionControl({
     busyMillis: () => 0,
-    health: { leaderLagMillis: 0 },
+    health: { isCpuSaturated: false },
     leaderTracker,
     leaderWaitMillis,
     lockStore: {
@@ -43,8 +42,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
     },
     now,
     queueBytesMax: requestsMax * requestBytes,
-    replicatedTime: () => 0,
-    size: { initial: 1, max: 1, reserve },
+    size: { min: 1, initial: 1, max: 1 },
     unread
   })
   const inProgress: Array<Pending> = []
@@ -53,7 +51,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000, reserve = 0) {
     control.started(pending)
     inProgress.push(pending)
   }
-  const defaultFlow = new Flow()
+  const defaultFlow = busyFlow()
   const offer = (sent: Command | Query, flow = defaultFlow, mayProceed = () => true) => {
     const [request, operation] = "request" in sent
       ? [sent.request, { command: sent }]
@@ -98,55 +96,36 @@ const oneOfEach = (at = 0) => [
   renew("s", "renewal")
 ]
 
-/** Opens share the default flow with the reads, because the open of an idle flow has a higher priority. */
-const flowOf = ({ _tag }: Command | Query) => _tag === "Lock" || _tag === "OpenSession" ? undefined : new Flow()
+/** A flow that has just had a backlog, and so is not quiet. */
+const busyFlow = (options?: { resends: boolean }) => Object.assign(new Flow(options), { backloggedAtMillis: 0 })
 
 describe("The order of admission", () => {
   it.effect("requests that keep or free a lock precede acquires, reads and opens", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
-      for (const sent of oneOfEach()) offer(sent, flowOf(sent))
+      for (const sent of oneOfEach()) offer(sent, busyFlow())
       assert.deepStrictEqual(yield* drain(), ["renewal", "resumption", "release", "acquire", "Lock", "open"])
     }))
 
   it.effect("every priority gets its share while all have a backlog", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
-      for (let at = 0; at < 100; at++) for (const sent of oneOfEach(at)) offer(sent, flowOf(sent))
+      for (let at = 0; at < 300; at++) {
+        for (const sent of oneOfEach(at)) offer(sent, busyFlow())
+        offer(acquire("quiet", `q${at}`), new Flow())
+      }
       const admitted = yield* drain(2 * Object.values(shares).reduce((sum, share) => sum + share, 0))
       const counts = Object.values(Arr.groupBy(admitted, String)).map(({ length }) => length / 2)
       assert.deepStrictEqual(counts, Object.values(shares))
     }))
 
-  it.effect("a single request precedes the flows with a backlog, even within a quantum", () =>
+  it.effect("the acquires of a flow keep their order, although its first one is behind other quiet flows", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
-      for (const session of ["a", "b", "c"]) {
-        const flow = new Flow()
-        for (let at = 0; at < 3; at++) offer(acquire(session + at, session, { lock: `l${at}` }), flow)
-      }
-      const admitted = yield* drain(6)
-      offer(acquire("single", "d"), new Flow())
-      admitted.push(...yield* drain())
-      assert.deepStrictEqual(admitted, ["a0", "a1", "b0", "a2", "c0", "b1", "single", "b2", "c1", "c2"])
-    }))
-
-  it.effect("the single request of a quiet flow precedes that of a flow with a recent backlog", () =>
-    Effect.gen(function*() {
-      const { drain, offer } = yield* setUp()
-      for (const session of ["a", "b"]) offer(acquire(session, session))
-      yield* drain(2)
-      offer(acquire("recent", "c"))
-      offer(acquire("quiet", "d"), new Flow())
-      assert.deepStrictEqual(yield* drain(), ["quiet", "recent"])
-    }))
-
-  it.effect("the open of an idle flow does not wait for the share of opens", () =>
-    Effect.gen(function*() {
-      const { drain, offer } = yield* setUp()
-      for (let at = 0; at < 2 * shares.acquire; at++) offer(acquire("backlog", `s${at}`))
-      offer(open("t", 1_000, "open"), new Flow())
-      assert.strictEqual((yield* drain()).indexOf("open"), 2)
+      for (let at = 0; at < 3 * shares.quiet; at++) offer(acquire("unrelated", `t${at}`), new Flow())
+      const flow = new Flow()
+      for (const session of ["a", "b"]) offer(acquire(session, session), flow)
+      assert.deepStrictEqual((yield* drain()).filter((request) => request !== "unrelated"), ["a", "b"])
     }))
 
   it.effect("queries and changes of accounts bypass a full window", () =>
@@ -167,7 +146,7 @@ describe("The order of admission", () => {
       const { drain, offer } = yield* setUp()
       offer(acquire("unrelated", "t"))
       offer(earlier)
-      offer(later, new Flow())
+      offer(later, busyFlow())
       assert.deepStrictEqual(yield* drain(), ["earlier", "later", "unrelated"])
     }))
 
@@ -204,7 +183,15 @@ describe("The order of admission", () => {
       assert.include(flow, { queued: 0, queuedAcquires: 0 })
     }))
 
-  it.effect.each([[99, ["a", "b", "c"]], [100, ["a", "c", "b"]]] as const)(
+  it.effect("a resent acquire does not take the place of an attempt that precedes a release", () =>
+    Effect.gen(function*() {
+      const { drain, offer, outcomes } = yield* setUp()
+      const flow = busyFlow({ resends: true })
+      for (const command of [queue("old", "s"), release("release", "s", 1), queue("new", "s")]) offer(command, flow)
+      assert.deepStrictEqual([yield* drain(), outcomes], [["old", "release", "new"], {}])
+    }))
+
+  it.effect.each([[99, ["a", "b", "c"]], [100, ["c", "b", "a"]]] as const)(
     "opens that have waited %d ms are admitted in the order %j",
     ([millis, expected]) =>
       Effect.gen(function*() {
@@ -229,6 +216,7 @@ describe("A request whose caller has left", () => {
     ["a new TTL without a seq", "detached", false, renew("s", "r", 1_000)],
     ["a new TTL of a Redis key", "detached", false, redis("Update")],
     ["the end of a session", "gone", true, end("s", "r")],
+    ["a withdrawal", "gone", true, abandon("r")],
     ["a Redis acquire", "detached", false, redis("Take")],
     ["a Redis pipeline with a release", "gone", true, redis("Take", "Release")]
   ] as const
@@ -257,7 +245,7 @@ describe("A request whose caller has left", () => {
       const { drain, offer, outcomes } = yield* setUp()
       for (const session of ["renewed", "s"]) offer(renew(session, session), new Flow({ resends: true }))
       offer(renew("renewed", "http"))
-      yield* TestClock.adjust(lateRenewalMillis.flow)
+      yield* TestClock.adjust(targetMillis.min)
       assert.deepStrictEqual([yield* drain(), outcomes], [["s", "http"], { renewed: "overloaded" }])
     }))
 
@@ -284,8 +272,9 @@ describe("A quiet flow behind the backlogs of other flows", () => {
         for (let at = 0; at < 50; at++) offer(end(`e${name}/${at}`), flow)
       }
       yield* drain(200)
-      const own = [...earlier, acquire("single", "t")].map((command) => offer(command).request)
-      assert.deepStrictEqual((yield* drain(40)).filter((request) => own.includes(request)), own)
+      const quiet = new Flow()
+      const own = [...earlier, acquire("single", "t")].map((command) => offer(command, quiet).request)
+      assert.includeMembers(yield* drain(40), own)
     }))
 
   it.effect("its acquire does not wait for acquires that follow long backlogs of releases", () =>
@@ -295,99 +284,54 @@ describe("A quiet flow behind the backlogs of other flows", () => {
         for (let at = 0; at < 50; at++) offer(end(`e${name}/${at}`), flow)
         offer(acquire(`a${name}`, `s${name}`), flow)
       }
-      offer(acquire("single", "t"))
+      offer(acquire("single", "t"), new Flow())
       assert.include(yield* drain(40), "single")
     }))
 })
 
-describe("The reserve of the window", () => {
-  it.effect.each([acquire("a", "s"), open("s", 1_000, "o")])(
-    "a quiet flow's $_tag starts in a full window, until the reserve is used up",
-    (sent) =>
-      Effect.gen(function*() {
-        const { inProgress, offer } = yield* setUp(undefined, 2)
-        const offered = Arr.makeBy(3, () => offer(sent, new Flow()))
-        assert.deepStrictEqual(offered.map((pending) => inProgress.includes(pending)), [true, true, false])
-      })
+describe("A flow is quiet", () => {
+  /** Whether the request precedes the acquires of another flow. */
+  const isFirst = Effect.fnUntraced(
+    function*({ drain, offer }: Effect.Success<ReturnType<typeof setUp>>, sent: Command, flow: Flow) {
+      for (const session of ["x", "y"]) {
+        offer(acquire("other", session), Object.assign(new Flow(), { backloggedAtMillis: Infinity }))
+      }
+      const { request } = offer(sent, flow)
+      return (yield* drain())[0] === request
+    }
   )
 
   it.effect.each(
     [
-      ["a release of its lock on another connection", false, release("r", "s", 1), false],
-      ["the end of a session on its connection", false, end("t"), true],
-      ["a renewal on its connection", true, renew("s"), true],
-      ["an unrelated release", true, release("r", "t", 1), false]
+      ["an acquire", true, acquire("a", "s")],
+      ["an open", true, open("s", 1_000, "o")],
+      ["a short Redis pipeline", true, redis(...Arr.replicate("Take", requestsPerFlowMin))],
+      ["a long Redis pipeline", false, redis(...Arr.replicate("Take", requestsPerFlowMin + 1))]
     ] as const
-  )("an acquire overtakes %s: %s", ([, overtakes, earlier, isSameFlow]) =>
+  )("for %s: %s", ([, expected, sent]) =>
     Effect.gen(function*() {
-      const { inProgress, offer } = yield* setUp(undefined, 1)
-      offer(earlier, isSameFlow ? undefined : new Flow())
-      assert.strictEqual(inProgress.includes(offer(acquire("a", "s"))), overtakes)
+      assert.strictEqual(yield* isFirst(yield* setUp(), sent, new Flow()), expected)
     }))
 
   it.effect.each([[backlogMemoryMillis - 1, false], [backlogMemoryMillis, true]] as const)(
-    "%d ms after its backlog, a flow may use the reserve: %s",
-    ([millis, starts]) =>
+    "%d ms after its backlog: %s",
+    ([millis, expected]) =>
       Effect.gen(function*() {
-        const { drain, inProgress, offer } = yield* setUp(undefined, 1)
-        for (let at = 0; at < 1 / reserveShare; at++) offer(acquire(`a${at}`, `s${at}`))
-        yield* drain()
+        const [queued, flow] = [yield* setUp(), new Flow()]
+        for (const session of ["a", "b"]) queued.offer(acquire(session, session), flow)
+        yield* queued.drain(2)
         yield* TestClock.adjust(millis)
-        offer(renew("s"))
-        assert.strictEqual(inProgress.includes(offer(acquire("a", "s"))), starts)
+        assert.strictEqual(yield* isFirst(queued, acquire("a", "s"), flow), expected)
       })
   )
-
-  it.effect("the burst of a quiet flow leaves the reserve to other flows", () =>
-    Effect.gen(function*() {
-      const { control, inProgress, offer } = yield* setUp(undefined, 4)
-      for (let at = 0; at < 10; at++) offer(acquire(`a${at}`, `s${at}`))
-      assert.strictEqual(control.readings.queued, 9)
-      assert.include(inProgress, offer(acquire("b", "t"), new Flow()))
-    }))
-
-  it.effect("a flow may use the reserve again after a request has finished", () =>
-    Effect.gen(function*() {
-      const { control, inProgress, offer } = yield* setUp(undefined, 4)
-      control.finished(offer(acquire("a", "s")), true)
-      assert.isTrue(control.isFull())
-      assert.include(inProgress, offer(acquire("b", "s")))
-    }))
-
-  it.effect("only a short Redis pipeline uses the reserve, and the next command does not overtake a long one", () =>
-    Effect.gen(function*() {
-      const { control, inProgress, offer } = yield* setUp(undefined, 32)
-      assert.include(inProgress, offer(redis("Take", "Take"), new Flow()))
-      offer(redis("Take", "Take", "Take", "Take", "Take"))
-      offer(redis("Take"))
-      assert.strictEqual(control.readings.queued, 2)
-    }))
-
-  it.effect("a short Redis pipeline that exceeds the remaining reserve is queued", () =>
-    Effect.gen(function*() {
-      const { control, offer } = yield* setUp(undefined, 1)
-      offer(redis("Take", "Take"))
-      assert.strictEqual(control.readings.queued, 1)
-    }))
-
-  it.effect("if quiet flows keep arriving, only their share overtakes the queue", () =>
-    Effect.gen(function*() {
-      const { drain, inProgress, offer } = yield* setUp(undefined, 1)
-      for (let at = 0; at < 100; at++) offer(renew("s"))
-      let overtaking = 0
-      for (let at = 0; at < 70; at++) {
-        if (inProgress.includes(offer(acquire(`a${at}`, `s${at}`), new Flow()))) overtaking += 1
-        yield* drain(1)
-      }
-      assert.strictEqual(overtaking / (overtaking + 70), reserveShare)
-    }))
 })
 
 describe("The limits of the queue", () => {
   it.effect.each(
     [
       ["a wait", 20_000, 20_000, true],
-      ["a short wait", waitQueueMillisMin, 1, true],
+      ["a short wait on a stream", resendingQueueMillisMax, 1, true],
+      ["any other short wait", queueMillisMax, 1, false],
       ["a request on a stream", resendingQueueMillisMax, 0, true],
       ["any other request", queueMillisMax, 0, false]
     ] as const
@@ -422,6 +366,16 @@ describe("The limits of the queue", () => {
       assert.deepStrictEqual(all.map(({ operation }) => waitMillisOf(operation)), [700, 1, 0])
     }))
 
+  it.effect("the time in the queue extends the timeout, except for the part that shortens a wait", () =>
+    Effect.gen(function*() {
+      const { drain, offer } = yield* setUp()
+      const sent = [release("r", "t", 1), acquire("a", "u", { waitMs: 100 }), acquire("b", "v", { waitMs: 1_000 })]
+      const all = sent.map((command) => offer(command))
+      yield* TestClock.adjust(300)
+      yield* drain()
+      assert.deepStrictEqual(all.map(({ deadlineMillis }) => deadlineMillis), [300, 200, 0])
+    }))
+
   it.effect("without a leader, a queued request fails with no-leader instead of overloaded", () =>
     Effect.gen(function*() {
       const { leaderTracker, offer, outcomes } = yield* setUp()
@@ -447,37 +401,21 @@ describe("The limits of the queue", () => {
       )
     }))
 
-  it.effect.each(
-    [
-      [1, 0, lateRenewalMillis.flow - 1, []],
-      [1, 0, lateRenewalMillis.flow, ["own", "implicit"]],
-      [1, 0, lateRenewalMillis.mixed, ["own", "implicit"]],
-      [0, 0, lateRenewalMillis.node - 1, []],
-      [0, 0, lateRenewalMillis.node, ["own", "implicit", "other"]],
-      [0, 1, lateRenewalMillis.mixed - 1, []],
-      [0, 1, lateRenewalMillis.mixed, ["own", "implicit", "other"]]
-    ] as const
-  )(
-    "a renewal behind %d requests of its flow and %d of another, queued for %d ms, stops the sessions %j as long",
-    ([own, others, millis, rejected]) =>
-      Effect.gen(function*() {
-        const { drain, offer, outcomes } = yield* setUp()
-        const flow = new Flow()
-        if (own > 0) offer(end("t"), flow)
-        if (others > 0) offer(end("u"))
-        offer(renew("s"), flow)
-        yield* TestClock.adjust(millis)
-        yield* drain()
-        yield* TestClock.adjust(millis - 1)
-        for (const sent of [open("a", 1_000, "own"), acquireImplicit("implicit", "b"), acquire("existing", "s")]) {
-          offer(sent, flow)
-        }
-        offer(open("c", 1_000, "other"), new Flow())
-        yield* TestClock.adjust(1)
-        offer(open("d", 1_000, "later"), flow)
-        yield* drain()
-        yield* TestClock.adjust(sweepMillis)
-        assert.deepStrictEqual([Object.keys(outcomes), flow.rejectedSessions], [[...rejected], 0])
-      })
-  )
+  it.effect("while renewals stay queued, their flow's new sessions are rejected, and its pongs report them", () =>
+    Effect.gen(function*() {
+      const { drain, offer, outcomes } = yield* setUp()
+      const flow = new Flow()
+      for (let at = 0; at < 100; at++) offer(renew("s"), flow)
+      for (let sample = 0; sample < samplesKept; sample++) {
+        yield* drain(10)
+        yield* TestClock.adjust(sampleMillis)
+      }
+      for (const sent of [open("a", 1_000, "open"), acquireImplicit("implicit", "b"), acquire("existing", "s")]) {
+        offer(sent, flow)
+      }
+      offer(open("c", 1_000, "other"), new Flow())
+      yield* drain()
+      const reported = flow.reportedBacklog(samplesKept * sampleMillis)
+      assert.deepStrictEqual([outcomes, reported], [{ open: "overloaded", implicit: "overloaded" }, 2])
+    }))
 })

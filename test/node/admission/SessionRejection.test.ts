@@ -1,24 +1,49 @@
-/** Tests session rejection on a node that renewals keep busy. `AdmissionControl.test.ts` covers late renewals. */
 import { assert, it } from "@effect/vitest"
-import { Flow } from "../../../src/node/admission/Flow.ts"
+import { Array as Arr } from "effect"
+import { Flow, rejectionMemoryMillis } from "../../../src/node/admission/Flow.ts"
 import { sampleMillis, SessionRejection } from "../../../src/node/admission/SessionRejection.ts"
+import { defaultWindowSize } from "../../../src/node/admission/Window.ts"
 
-it.each([
-  [0.7, 3_000, 900, true],
-  [0.45, 3_000, 900, false],
-  [0.7, 3_000, 1_100, false],
-  [1, 1_900, 0, false]
-])(
-  "at a utilization of %d with %d renewals and %d other requests, their sender is briefly rejected: %s",
-  (utilization, renewals, others, isRejected) => {
-    let now = 0
-    const rejection = new SessionRejection(() => utilization * now)
-    const [heavy, light] = [new Flow(), new Flow()]
-    for (let at = 0; at < renewals + others; at++) rejection.received(at === 0 ? light : heavy, at < renewals, now)
-    rejection.received(light, false, now += sampleMillis)
-    assert.deepStrictEqual(
-      [rejection.rejects(heavy, now + sampleMillis), rejection.rejects(light, now), rejection.rejects(heavy, 3 * now)],
-      [isRejected, false, false]
-    )
-  }
-)
+/** `busy` and `backlog` are fractions of the sample. */
+const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900 }
+type Sample = Partial<typeof saturated>
+
+/** Returns, for the end of each sample, whether the first sender and a new client are rejected. */
+const run = (samples: ReadonlyArray<Sample>, senders = 1) => {
+  let [now, busyMillis, backlogMillis] = [0, 0, 0]
+  const deps = { busyMillis: () => busyMillis, backlogMillis: () => backlogMillis, size: defaultWindowSize }
+  const [rejection, flows] = [new SessionRejection(deps, now), Arr.makeBy(senders, () => new Flow())]
+  return samples.map((sample) => {
+    const { backlog, busy, others, renewals } = { ...saturated, ...sample }
+    for (let at = 0; at < renewals + others; at++) rejection.admitted(flows[at % senders]!, at < renewals, now)
+    now += sampleMillis
+    busyMillis += busy * sampleMillis
+    backlogMillis += backlog * sampleMillis
+    return { sender: rejection.rejects(flows[0], now), newcomer: rejection.rejects(new Flow(), now) }
+  })
+}
+const lasting = (sample: Sample) => Arr.replicate(sample, 5)
+const idle = { busy: 0, renewals: 10, others: 0 }
+
+it.each<[string, ReadonlyArray<Sample>, string]>([
+  ["renewals that keep the event loop busy", [...lasting({}), idle], "----x-"],
+  ["renewals that stay queued", lasting({ busy: 0, backlog: 1, renewals: 100, others: 0 }), "---xx"],
+  ["a utilization of 70%", lasting({ busy: 0.7 }), "-----"],
+  ["a mixed load", lasting({ busy: 1, others: 1_100 }), "-----"],
+  ["few renewals on a busy node", lasting({ busy: 1, renewals: 2_000, others: 0 }), "-----"],
+  ["waves of renewals", [1, 1, 1, 0, 0, 1, 1, 1].map((busy) => ({ busy })), "--------"],
+  ["a stall", [...lasting({ busy: 0, backlog: 1, renewals: 0, others: 0 }), { busy: 1 }], "------"]
+])("with %s, the sender's sessions are rejected only after the marked samples", (_, samples, expected) => {
+  assert.strictEqual(run(samples).map(({ sender }) => sender ? "x" : "-").join(""), expected)
+})
+
+it.each([[10, false], [3_000, true]])("if %d clients saturate a node, a new client is rejected: %s", (senders, is) => {
+  assert.deepStrictEqual(run(lasting({}), senders).at(-1), { sender: true, newcomer: is })
+})
+
+it("a flow reports its rejected sessions as a backlog until its client has retried", () => {
+  const flow = new Flow()
+  for (const millis of [0, 100]) flow.sessionRejected(millis)
+  const reported = [99, 100].map((millis) => flow.reportedBacklog(rejectionMemoryMillis + millis))
+  assert.deepStrictEqual(reported, [2, 0])
+})

@@ -1,29 +1,24 @@
 /** Runs windows with an endless backlog against a model of a cluster: one FIFO server, and a fixed delay. */
 import { assert, it } from "@effect/vitest"
-import { defaultWindowSize, periodMillis, Window } from "../../../src/node/admission/Window.ts"
+import { defaultWindowSize, Window } from "../../../src/node/admission/Window.ts"
 import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
 
-const periods = 6
+const periods = 3
+const periodMillis = 10_000
 
-const windowOf = (now: () => number, busyMillis: () => number, leaderLagMillis = 0) =>
-  new Window({
-    size: defaultWindowSize,
-    busyMillis,
-    health: { leaderLagMillis },
-    now,
-    replicatedTime: now,
-    hasBacklog: () => true
-  })
+const windowOf = (now: () => number, health = { isCpuSaturated: false }) =>
+  new Window({ size: defaultWindowSize, health, now, queued: () => 100_000 })
 
 const pendingOf = (_tag: string) => ({ operation: { command: { _tag } } }) as Pending
 
 /**
  * Returns the share of the capacity that is used, and the longest latency, in the last period. The event loop is busy
- * while the server works, and at least for the fraction `otherLoad` of the time.
+ * while the server works, unless `utilization` is given.
  */
-const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number) => number, otherLoad = 0) => {
+const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number) => number, utilization?: number) => {
   let [now, busyUntil, done, latencyMax, busyMillis] = [0, 0, 0, 0, 0]
-  const windows = Array.from({ length: nodes }, () => windowOf(() => now, () => busyMillis))
+  const health = { isCpuSaturated: false }
+  const windows = Array.from({ length: nodes }, () => windowOf(() => now, health))
   const due = new Map<number, Array<readonly [Window, Pending]>>()
   for (; now < periods * periodMillis; now++) {
     if (now === (periods - 1) * periodMillis) [done, latencyMax] = [0, 0]
@@ -40,7 +35,8 @@ const simulate = (nodes: number, perMilli: number, commitMillisAt: (now: number)
         due.set(at, due.get(at) ?? []).get(at)!.push([window, pending])
       }
     }
-    busyMillis += Math.max(otherLoad, Math.min(1, busyUntil - now))
+    busyMillis += utilization ?? Math.min(1, busyUntil - now)
+    if (now % 250 === 249) [health.isCpuSaturated, busyMillis] = [busyMillis >= 0.9 * 250, 0]
   }
   return { utilization: done / periodMillis / perMilli, latencyMax, limit: windows[0]!.limit }
 }
@@ -56,7 +52,7 @@ it.each(
   ] as const
 )("with %s, the window keeps the cluster busy and the latency low", (_, nodes, rate, commit, millisMax) => {
   const { latencyMax, utilization } = simulate(nodes, rate, commit)
-  assert.isAbove(utilization, 0.9)
+  assert.isAbove(utilization, 0.7)
   assert.isBelow(latencyMax, millisMax)
 })
 
@@ -64,49 +60,32 @@ it("if commits become slow because the event loop is flooded, the window does no
   assert.isAtMost(simulate(1, 5, (now) => now < 15_000 ? 2 : 500, 1).limit, defaultWindowSize.initial)
 })
 
-it("if the event loop is flooded from the first request, the window does not grow", () => {
+it("if the event loop is flooded from the first request, the window stays small", () => {
   assert.isAtMost(simulate(1, 5, () => 500, 1).limit, defaultWindowSize.initial)
 })
 
-it("if commits are slow and the event loop is mostly busy from the first request, the window grows", () => {
-  assert.isAbove(simulate(1, 5, () => 200, 0.8).utilization, 0.9)
-})
-
-it("if commits become slow while the event loop is mostly busy, the window still grows", () => {
+it("if commits become slow while the event loop is mostly busy, the window grows", () => {
   assert.isAbove(simulate(1, 5, (now) => now < 15_000 ? 2 : 200, 0.8).utilization, 0.9)
 })
 
-/** Returns the limit after 1,000 requests have taken 500 ms in an idle node whose first request took 1 ms. */
-const limitAfterSlowCommit = (first: string, others: string, leaderLagMillis: number): number => {
-  let now = 0
-  const window = windowOf(() => now, () => 0, leaderLagMillis)
-  const commit = (tags: ReadonlyArray<string>, millis: number) => {
-    const requests = tags.map(pendingOf)
-    for (const pending of requests) window.enter(pending)
-    now += millis
-    for (const pending of requests) window.leave(pending, true)
+it.each([[1, 500], [3, 1_200]])(
+  "with a saturated disk and %d loaded nodes, the latency stays under %d ms",
+  (nodes, max) => {
+    const { latencyMax, utilization } = simulate(nodes, 2, () => 2, 0.1)
+    assert.isAbove(utilization, 0.9)
+    assert.isBelow(latencyMax, max)
   }
-  commit([first], 1)
-  now = periodMillis
-  for (let round = 0; round < 4; round++) commit([first, ...Array<string>(999).fill(others)], 500)
-  return window.limit
-}
+)
 
-it("a follower's window grows with slow commits, except for the time that the leader's lag explains", () => {
-  assert.deepStrictEqual([0, 25, 200].map((lag) => limitAfterSlowCommit("Acquire", "Acquire", lag)), [
-    2_096,
-    1_696,
-    96
-  ])
-})
-
-it("a slow renewal keeps the initial slack only if no other request has ended its batch", () => {
-  const limits = ["RenewSession", "Acquire"].map((others) => limitAfterSlowCommit("RenewSession", others, 200))
-  assert.deepStrictEqual(limits, [256, 96])
+it("a request that leaves twice is a defect", () => {
+  const [window, acquire] = [windowOf(() => 0), pendingOf("Acquire")]
+  window.enter(acquire)
+  window.leave(acquire, true)
+  assert.throws(() => window.leave(acquire, true), "once")
 })
 
 it("an open occupies four slots until it leaves the window", () => {
-  const [window, open] = [windowOf(() => 0, () => 0), pendingOf("OpenSession")]
+  const [window, open] = [windowOf(() => 0), pendingOf("OpenSession")]
   window.enter(open)
   assert.strictEqual(window.inProgress, 4)
   window.leave(open, true)

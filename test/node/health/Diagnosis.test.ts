@@ -101,13 +101,15 @@ describe("ClusterHealth", () => {
 })
 
 it.each([
-  ["n2", { lagMillis: 40 }, 40],
-  ["n2", null, 0],
-  ["n1", { lagMillis: 40 }, 0]
-])("on %s, if the leader n1 reports %j, the leader's lag is %d ms", (self, n1, expected) => {
+  ["n2", [true, true, true, false]],
+  ["n1", [false, false, false, false]]
+])("after one report of saturation from the leader n1, %s counts as overloaded at the checks %j", (self, expected) => {
   const health = new ClusterHealth()
-  health.check(surveyOf({ self, nodes: { n1 } }), [])
-  assert.strictEqual(health.leaderLagMillis, expected)
+  const found = expected.map((_, check) => {
+    health.check(surveyOf({ self, nodes: check === 0 ? { n1: { isSaturated: true } } : {} }), [])
+    return health.isOverloaded
+  })
+  assert.deepStrictEqual(found, expected)
 })
 
 it.each([

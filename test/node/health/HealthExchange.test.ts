@@ -4,6 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { HealthExchange } from "../../../src/node/health/HealthExchange.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
+import { followerOf } from "../../../src/raft/RaftState.ts"
 import { oldestWithHealth } from "../../../src/transport/ProtocolVersions.ts"
 import { surveyOf } from "./surveys.ts"
 
@@ -52,6 +53,15 @@ it("A silent peer's report leaves the survey after five seconds, and its next re
   assert.deepStrictEqual([4_999, 5_000].map(isSurveyedAt), [true, false])
   receive()
   assert.deepStrictEqual([9_999, 10_000].map(isSurveyedAt), [true, false])
+})
+
+it("A saturated peer counts only while it is the leader", () => {
+  const { exchange, state } = setUp(() => 0)
+  const report = { ...reports.get(peer)!, isSaturated: true } as const
+  exchange.receive(peer, { _tag: "Health", report, sentAt: 0, echo: null, transfer: null })
+  assert.isFalse(exchange.isCpuSaturated)
+  Object.assign(state, { role: followerOf(peer) })
+  assert.isTrue(exchange.isCpuSaturated)
 })
 
 it("A node reports a full disk, a divergence and a lost link only while each lasts", () => {

@@ -26,6 +26,20 @@ describe("OwnVitals", () => {
     assert.deepInclude(estimateOf(16, (at) => [at % 2 * 80, 150]), { lagMillis: 80, syncMillis: 0 })
   })
 
+  it.each([
+    [[1, 1, 0.9, 0.89], [0, 8, 0, 0], [false, true, true, false]],
+    [[1, 1, 1], [7, 7, 7], [false, false, false]],
+    [[0.7, 0.7, 0.7], [50, 50, 50], [false, false, false]]
+  ])("with the utilizations %j and the lags %j, the event loop is saturated: %j", (utilizations, lags, expected) => {
+    const vitals = new OwnVitals()
+    const reported = utilizations.map((utilization, at) => {
+      vitals.sample(lags[at]!, 0)
+      vitals.sampleUtilization(utilization)
+      return vitals.estimate.isSaturated === true
+    })
+    assert.deepStrictEqual(reported, expected)
+  })
+
   it("a process is busy until it has used less than a quarter of a core for four samples", () => {
     const vitals = new OwnVitals()
     const states = [0.1, 0.9, 0.1, 0.1, 0.1, 0.1].map((share) => {

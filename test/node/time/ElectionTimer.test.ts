@@ -57,8 +57,8 @@ it.effect.each(
   [
     ["is overloaded", 900, [true], "n2", "timeout"],
     ["is no longer overloaded", 300, [true, false], "n2", "timeout"],
-    ["has a saturated leader", 900, [false], "n2", "timeout", { isBusy: true, lagMillis: 8 }],
-    ["has a busy leader without lag", 300, [false], "n2", "timeout", { isBusy: true, lagMillis: 7 }],
+    ["has a saturated leader", 900, [false], "n2", "timeout", { isSaturated: true }],
+    ["has a merely busy leader", 300, [false], "n2", "timeout", { isBusy: true, lagMillis: 20 }],
     ["has an idle leader with lag", 300, [false], "n2", "timeout", { isBusy: false, lagMillis: 100 }],
     ["is overloaded and has no leader", 300, [true], null, "timeout"],
     ["is overloaded and loses the connection to its leader", 5, [true], "n2", "lost-leader"]

@@ -51,14 +51,14 @@ describe("A burst of several seconds of work", () => {
   })
 
   clusterTest("control: without a limit on the window, both wait behind the burst", function*() {
-    const { bystanders } = yield* burst({ initial: Infinity, max: Infinity, reserve: 0 })
+    const { bystanders } = yield* burst({ min: Infinity, initial: Infinity, max: Infinity })
     assert.deepStrictEqual(bystanders, { renewal: false, acquire: false })
   })
 })
 
 describe("The window", () => {
   clusterTest("the waiters of a lock do not occupy the window of a follower", function*() {
-    const { cluster, leader } = yield* start({ initial: 2, max: 2, reserve: 1 })
+    const { cluster, leader } = yield* start({ min: 2, initial: 2, max: 2 })
     const { locks, node } = cluster.at(cluster.others(leader)[0]!)
     yield* Effect.forkChild(concurrently(10, () => locks.acquire("door", { ...lasting, waitMs: 60_000 })))
     yield* pass(500)
@@ -67,10 +67,23 @@ describe("The window", () => {
   })
 })
 
+describe("A wait that runs out in the queue", () => {
+  for (const [name, expected] of [["free", "done"], ["held", "WaitTimeout"]] as const) {
+    clusterTest(`the result for a ${name} lock is ${expected}`, function*() {
+      const { cluster, locks } = yield* start({ min: 1, initial: 1, max: 1 })
+      yield* during(locks.acquire("held", lasting))
+      for (const id of cluster.ids) cluster.disk(id).syncTakes(100)
+      yield* Effect.forkChild(concurrently(10, (at) => locks.acquire(`early/${at}`, lasting)))
+      yield* pass(1)
+      assert.strictEqual(yield* during(tagOf(locks.acquire(name, { ...lasting, waitMs: 50 }))), expected)
+    })
+  }
+})
+
 describe("A queued acquire", () => {
   /** A leader whose queue holds 200 ms of work. */
   const congested = Effect.gen(function*() {
-    const { cluster, locks, node } = yield* start({ initial: 1, max: 1, reserve: 0 })
+    const { cluster, locks, node } = yield* start({ min: 1, initial: 1, max: 1 })
     const onLeader = Effect.provideService(RaftNode, node)
     yield* during(onLeader(accountWith("worker", "admin")))
     const guarded = yield* portsOf({ locks, node })
@@ -109,7 +122,7 @@ describe("A request that is queued while its account changes", () => {
       may: ReadonlyArray<string> | null,
       request: (locks: Locks["Service"]) => Effect.Effect<unknown, { readonly _tag: string }>
     ) {
-      const { cluster, locks, node } = yield* start({ initial: 1, max: 1, reserve: 0 })
+      const { cluster, locks, node } = yield* start({ min: 1, initial: 1, max: 1 })
       const onLeader = Effect.provideService(RaftNode, node)
       yield* during(onLeader(accountWith("worker", "admin")))
       const guarded = yield* portsOf({ locks, node })

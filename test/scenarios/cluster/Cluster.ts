@@ -205,7 +205,7 @@ export interface Settings {
   readonly tracing?: (id: NodeId) => Tracing | null
 }
 
-const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], settings: Settings) =>
+export const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], settings: Settings) =>
   NodeConfig.of({
     nodeId,
     host: "127.0.0.1",

@@ -39,14 +39,14 @@ describe("A request that fails with no-leader", () => {
 
 describe("A request that fails with overloaded", () => {
   clusterTest("a request that failed with Overloaded is not executed later", function*() {
-    const cluster = yield* makeCluster(1).pipe(Effect.provideService(WindowSize, { initial: 1, max: 1, reserve: 0 }))
+    const cluster = yield* makeCluster(1).pipe(Effect.provideService(WindowSize, { min: 1, initial: 1, max: 1 }))
     const leader = yield* cluster.elect
     const { locks } = cluster.at(leader)
     cluster.disk(leader).syncTakes(100)
-    for (let at = 0; at < 10; at++) yield* Effect.forkChild(locks.acquire(`early/${at}`, wanted))
+    for (let at = 0; at < 110; at++) yield* Effect.forkChild(locks.acquire(`early/${at}`, wanted))
     yield* pass(1)
     const late = locks.acquire("late", { ...wanted, ttlMs: 60_000, waitMs: 500 })
-    assert.strictEqual((yield* during(Effect.flip(late)))._tag, "Overloaded")
+    assert.strictEqual((yield* during(Effect.flip(late), 11_000))._tag, "Overloaded")
     yield* TestClock.adjust(3000)
     assert.deepStrictEqual(yield* holdersOf(cluster, "late"), [])
   })

@@ -249,7 +249,7 @@ describe("Resumptions that race with the withdrawal", () => {
 
 describe("A ping", () => {
   clusterTest("a ping reports the acquires that wait for admission, and not the waiters of a lock", function*() {
-    const cluster = yield* Effect.provideService(makeCluster(3), WindowSize, { initial: 1, max: 1, reserve: 0 })
+    const cluster = yield* Effect.provideService(makeCluster(3), WindowSize, { min: 1, initial: 1, max: 1 })
     const client = yield* connect(cluster.at(yield* cluster.elect))
     const acquires = yield* Effect.all(Array.from({ length: 5 }, () => client.prepare("door")))
     for (const id of cluster.ids) cluster.disk(id).syncTakes(20)

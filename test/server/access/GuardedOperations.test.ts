@@ -2,12 +2,14 @@
 import { assert, describe, expect, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { Permissions } from "../../../src/access/Permissions.ts"
 import type { LockPage } from "../../../src/api/LockEndpoints.ts"
 import { Deadlock, NoLeader, Overloaded } from "../../../src/api/Problems.ts"
 import { ClientMemory, CurrentClientMemory } from "../../../src/net/ClientMemory.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
+import type { SessionContext } from "../../../src/server/locks/SessionOperations.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { stub } from "../../support/Stub.ts"
 import { denial, makeGuard } from "./ScriptedGuard.ts"
@@ -39,6 +41,27 @@ const queued = { isWaiting: () => Effect.succeed(true) }
 const stepOf = (...changes: ReadonlyArray<string>) => ({
   changes: changes.map((change) => change.split(" ")).map(([_tag, lock]) => ({ _tag, lock }))
 })
+
+it.effect.each(
+  [
+    [{ _tag: "Transact", ...stepOf("Take a") }, "Overloaded"],
+    [{ _tag: "TransactBatch", steps: [stepOf("Take a")] }, "Overloaded"],
+    [{ _tag: "KeyTxn" }, "Overloaded"],
+    [{ ...acquire, takeBackMs: 1_000 }, "Overloaded"],
+    [acquire, undefined]
+  ] as const
+)(
+  "if the permissions change while %j is queued, its second check fails with %s",
+  ([operation, expected]) =>
+    Effect.gen(function*() {
+      const { guard, perform, start } = yield* setUp(["acquire:*"])
+      start(operation)
+      const { reauthorize } = perform.mock.lastCall![1] as Required<SessionContext>
+      assert.isNull(reauthorize())
+      guard.permissionsOf.mockReturnValue(new Permissions(["acquire:b"]))
+      assert.strictEqual(reauthorize()?._tag, expected)
+    })
+)
 
 describe("An operation on a node with an unconfirmed access table", () => {
   const unconfirmed = Effect.map(setUp(), (context) => {

@@ -301,7 +301,7 @@ export class NodeHost implements ObservedNode {
         turnObserver.layer(this, transport),
         Layer.succeed(RaftSettings, scenario.settings),
         Layer.succeed(MemoryLimit, scenario.memoryBytesMax),
-        Layer.succeed(WindowSize, scenario.hasTinyWindow ? { initial: 2, max: 2, reserve: 1 } : defaultWindowSize),
+        Layer.succeed(WindowSize, scenario.hasTinyWindow ? { min: 2, initial: 2, max: 2 } : defaultWindowSize),
         Layer.succeed(CpuMillis, () => this.cpuMillis),
         Layer.succeed(RenewalPace.UnpacedMax, scenario.unpacedMax)
       ]),

@@ -1,0 +1,56 @@
+import { assert, describe, it } from "@effect/vitest"
+import { type Round, WindowEstimator } from "../../../src/node/admission/WindowEstimator.ts"
+
+const size = { min: 96, initial: 256, max: 8_192 }
+const light: Round = { latencyMillis: 5, demand: 0, throughput: 7.5, isCpuSaturated: false }
+
+/** Returns the limit after each round. The cluster has already finished 7.5 requests per ms, for a limit of 3,000. */
+const limitsAfter = (...rounds: ReadonlyArray<Partial<Round>>): ReadonlyArray<number> => {
+  const estimator = new WindowEstimator(size)
+  estimator.observe(light)
+  return rounds.map((round) => {
+    estimator.observe({ ...light, ...round })
+    return estimator.limit
+  })
+}
+const times = (count: number, round: Partial<Round>) => Array<Partial<Round>>(count).fill(round)
+
+describe("The delay limit", () => {
+  it.each([
+    ["an idle period", { throughput: 0 }, [3_000, 3_000]],
+    ["a stall", { latencyMillis: 8_000, throughput: 0.3 }, [3_000, 3_000]],
+    ["a slow commit behind few requests", { latencyMillis: 300, demand: 750 }, [6_750, 6_750]],
+    ["a full window that meets the target", { latencyMillis: 400, demand: 3_000, throughput: 1 }, [3_000, 3_000]],
+    ["a full window that misses the target", { latencyMillis: 401, demand: 3_000, throughput: 3 }, [1_500, 1_200]]
+  ])("after %s (%j), the limits are %j", (_, round, expected) => {
+    assert.deepStrictEqual(limitsAfter(round, round), expected)
+  })
+
+  it("if commits become slow during a backlog, the limit recovers from its floor", () => {
+    const estimator = new WindowEstimator(size)
+    for (let round = 0; round < 5; round++) {
+      estimator.observe({ ...light, latencyMillis: 450, demand: 100_000, throughput: estimator.limit / 450 })
+    }
+    assert.isAbove(estimator.limit, size.initial)
+  })
+
+  it("a stall raises the target to at most a second", () => {
+    assert.deepStrictEqual(limitsAfter({ latencyMillis: 8_000, throughput: 4 }), [4_000])
+  })
+})
+
+describe("The CPU limit", () => {
+  it("while an event loop is saturated, it shrinks by a quarter in each round, down to its floor", () => {
+    const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1 }))
+    assert.deepStrictEqual([limits.slice(0, 2), limits.slice(-3)], [[2_250, 1_688], [127, 96, 96]])
+  })
+
+  it("a fast machine keeps 30 ms of work in progress", () => {
+    assert.strictEqual(limitsAfter(...times(10, { isCpuSaturated: true, throughput: 30 })).at(-1), 900)
+  })
+
+  it("after the saturation, it returns to the earlier delay limit", () => {
+    const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, { throughput: 0 })]
+    assert.deepStrictEqual(limitsAfter(...rounds), [2_250, 1_688, 2_250, 3_000, 3_000])
+  })
+})

@@ -1,0 +1,63 @@
+/**
+ * The properties of admission control (`docs/adr/0021-admission-control.md`):
+ *
+ * 1. Below 70% of the capacity, it is invisible. Compared with an unlimited window, no further call fails, and the p99
+ *    is within a quarter. From a second after a stall has drained, nothing is rejected.
+ * 2. Above the capacity, no bystander loses a lock or its place, no election occurs, and the backlog drains.
+ * 3. When a node is idle, its counters are zero.
+ */
+import { Effect, Record } from "effect"
+import { defaultWindowSize, type WindowSize } from "../../../src/node/admission/Window.ts"
+import { type Call, type Observations, runLoad } from "./LoadRun.ts"
+import { isOverload, type LoadScenario, scale, warmUpMillis } from "./LoadScenario.ts"
+
+export const scaled: WindowSize = Record.map({ ...defaultWindowSize }, (size) => size / scale)
+export const unlimited: WindowSize = Record.map(scaled, () => Infinity)
+
+/** Returns a description of each violation. */
+export const violationsOf = Effect.fnUntraced(function*(scenario: LoadScenario, size: WindowSize = scaled) {
+  const run = yield* runLoad(scenario, size)
+  const checks = isOverload(scenario)
+    ? protection(scenario, run)
+    : invisibility(scenario, run, run.hasQueued ? yield* runLoad(scenario, unlimited) : run)
+  const idle = { [`an idle node has the counters ${run.counters.join()}`]: run.counters.every((count) => count === 0) }
+  return Object.entries({ ...checks, ...idle }).flatMap(([violation, holds]) => holds ? [] : violation)
+})
+
+/** The start of a load and its first wave enlarge the window. Those calls may be slow, but must not fail. */
+const warmCalls = ({ load, renewalMillis }: LoadScenario, { calls }: Observations) =>
+  calls.filter(({ atMillis }) => atMillis >= warmUpMillis + (load === "waves" ? 2 * renewalMillis : 1_500))
+
+const invisibility = (scenario: LoadScenario, run: Observations, control: Observations) => {
+  const { latency } = scenario
+  const stallEndsAt = latency.atMillis + latency.stallMillis
+  const queuedInStall = run.calls.filter(({ atMillis }) => atMillis < stallEndsAt)
+  const drainedAt = Math.max(stallEndsAt, ...queuedInStall.map(({ atMillis, millis }) => atMillis + millis))
+  const rejections = run.rejections.filter((at) => latency.kind !== "stalled" || at >= drainedAt + 1_000).length
+  const [failed, failedAnyway] = [failuresIn(run.calls).length, failuresIn(control.calls).length]
+  const [p99, unlimitedP99] = [p99Of(warmCalls(scenario, run)), p99Of(warmCalls(scenario, control))]
+  return {
+    [`${rejections} requests were rejected`]: rejections === 0,
+    [`${failed} calls failed, against ${failedAnyway}`]: failed <= failedAnyway,
+    [`the p99 is ${p99} ms, against ${unlimitedP99} ms`]: p99 <= 1.25 * unlimitedP99
+  }
+}
+
+const protection = ({ load, loadMillis, utilization }: LoadScenario, run: Observations) => {
+  const failures = failuresIn(run.bystanderCalls)
+  // Sessions that are opened this fast overshoot the capacity before the node rejects them.
+  const mayExpire = load === "sessions" && utilization > 2
+  const lost = failuresIn(run.calls).filter((tag) => tag !== "Overloaded" && !(mayExpire && tag === "SessionExpired"))
+  const drainMillis = run.drainedAtMillis - warmUpMillis
+  return {
+    [`bystanders failed with ${failures.join()}`]: failures.length === 0,
+    [`${lost.length} calls of the load failed with ${lost[0]}`]: lost.length === 0,
+    [`${run.elections} elections occurred`]: run.elections === 0,
+    [`the backlog took ${drainMillis} ms to drain`]: drainMillis <= utilization * loadMillis / 0.4
+  }
+}
+
+const failuresIn = (calls: ReadonlyArray<Call>) => calls.flatMap(({ failure }) => failure ?? [])
+
+const p99Of = (calls: ReadonlyArray<Call>): number =>
+  calls.map(({ millis }) => millis).toSorted((a, b) => a - b)[Math.floor(0.99 * calls.length)]!
