@@ -125,8 +125,12 @@ const burst: Scenario = {
 const inGo: Scenario = { ...burst, clientNames: ["go"] }
 const besideEtcd: Scenario = { ...burst, clientNames: [...burst.clientNames, "etcd"] }
 
-const contended = { locks: 10, holdMs: 0 }
-const pairs = { pairs: true }
+const withCalls = (call: Partial<Batch>, clientNames = burst.clientNames): Scenario => ({
+  ...burst,
+  clientNames,
+  call,
+  run: burstOf(burstCalls, call)
+})
 
 export const scenarios = {
   "burst": { ...burst, clientNames: Record.keys(clients) },
@@ -136,8 +140,8 @@ export const scenarios = {
   "tls": { ...inGo, setup: "secure" },
   "pause": { ...besideEtcd, targets: targets.pause, steadyShare: 0.5, run: pause },
   "overload": { ...besideEtcd, targets: targets.overload, run: overload },
-  "contended": { ...burst, call: contended, run: burstOf(burstCalls, contended) },
-  "pairs": { ...burst, clientNames: ["go", "typescript", "java"], call: pairs, run: burstOf(burstCalls, pairs) },
+  "contended": withCalls({ locks: 10, holdMs: 0 }),
+  "pairs": withCalls({ pairs: true }, ["go", "typescript", "java"]),
   "uneven-disk": { ...burst, targets: targets.belowCapacity, setup: "slow-disk", run: unevenDisk },
   "killed-leader": { ...burst, run: killLeader },
   // The sessions of the killed program expire together.
