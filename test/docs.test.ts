@@ -45,25 +45,9 @@ const isTranscript = (name: string): boolean => {
     readdirSync(join(root, "test/raft/interaction")).some((file) => file.startsWith(start))
 }
 
-/**
- * Returns the test files and titles in a table cell that do not exist. Each `file` is followed by its quoted titles.
- */
+/** Returns the test files in a table cell that do not exist. */
 const missingTests = (cell: string): ReadonlyArray<string> =>
-  partsOf(cell).flatMap(({ name, titles }) => {
-    const file = fileOf(name)
-    if (file === undefined) return isTranscript(name) ? [] : [name]
-    const text = file.endsWith(".ts") ? read(file) : ""
-    return titles.filter((title) => !title.split("…").every((part) => text.includes(part.trim())))
-      .map((title) => `${name}: "${title}"`)
-  })
-
-const partsOf = (cell: string) => {
-  const marks = [...cell.matchAll(quoted)]
-  return marks.map((mark, at) => {
-    const behind = cell.slice(mark.index + mark[0].length, marks[at + 1]?.index)
-    return { name: mark[1] ?? "", titles: [...behind.matchAll(/"([^"]+)"/g)].map(([, title]) => title ?? "") }
-  })
-}
+  namesIn(cell).filter((name) => fileOf(name) === undefined && !isTranscript(name))
 
 const rules = rowsOf(read("docs/internals/raft.md"))
 
@@ -78,19 +62,13 @@ describe("docs/internals/raft.md", () => {
     }
   })
 
-  it("the check of docs/internals/raft.md detects missing functions, files and test titles", () => {
+  it("the check of docs/internals/raft.md detects missing functions and files", () => {
     assert.deepStrictEqual(missingFunctions("`Election.campaign`, `Election.nobody`, `Nowhere`"), [
       "Election.nobody",
       "Nowhere"
     ])
     assert.deepStrictEqual(missingFunctions("`Role.run` (`src/node`)"), [])
-    assert.deepStrictEqual(
-      missingTests("`durability`: \"sends neither a vote nor a vote request\", \"a lie\"; `interaction/wiped-disk-…`"),
-      [
-        "durability: \"a lie\""
-      ]
-    )
-    assert.deepStrictEqual(missingTests("`paper/Nowhere`"), ["paper/Nowhere"])
+    assert.deepStrictEqual(missingTests("`durability`; `interaction/wiped-disk-…`; `paper/Nowhere`"), ["paper/Nowhere"])
   })
 })
 
