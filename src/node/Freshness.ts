@@ -11,6 +11,30 @@
  *   probe that is incomplete after half a second. Otherwise, a decision needs the leader's confirmation.
  * - The state is *stale* once the fault has outlasted an ordinary election or lag. Requests that wait for the state to
  *   change then end, so that their clients retry on another node.
+ *
+ * While a probe is incomplete, waits continue and renewals need no confirmation. After any interruption of the
+ * heartbeats, authorization requires a prompt round trip to the leader. An isolated leader counts as current until its
+ * quorum check fails, but commits nothing meanwhile. A leader of a release before 0.5.0 is not probed.
+ *
+ * Every reader of local state needs a rule in this list:
+ *
+ * - Authorization, and the recheck of open requests and connections, confirm the access table with the leader unless
+ *   the state is current (`AccessConfirmation.ts`).
+ * - The lookup of a new key or identity, account listings and `accounts apply` use the leader's copy of the table if it
+ *   is newer (`LatestAccessTable.ts`). The copy must fit in one 16 MiB frame.
+ * - Queued acquires, long polls and their renewals, retries after a leader change, event streams, and etcd's watches,
+ *   `Lock`, `Campaign` and `Observe` end when the state is stale.
+ * - The removal of a waiter that has lost its permission queries the leader when the state is stale.
+ * - A node that is behind rejects backups, and requests to enable authentication.
+ * - Stale reads, the status, metrics and the revision in etcd's lease responses are served as they are.
+ * - A node that is behind subtracts the age from the time until grants resume after a restore. The leader enforces that
+ *   delay.
+ * - The hash of a session, the first guess of a Redis command, the Redlock warning and the exemption of a resumed wait
+ *   from the rate limit are hints, which decide no result.
+ * - A delayed read of an etcd waiter's predecessor is used only if it is newer than the call's linearizable read.
+ * - The grace period for the acquires of a closed WebSocket pauses while the node has no leader. The log decides what
+ *   their withdrawal ends.
+ * - A pushed revocation notice may be late, because the response to the next renewal also carries it.
  */
 import { Deferred, Effect } from "effect"
 import type { LogIndex, Term } from "../raft/Entry.ts"
