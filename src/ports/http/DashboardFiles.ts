@@ -55,6 +55,6 @@ export const readFiles = (): Promise<DashboardFiles> =>
       if (errors.length > 0) throw new AggregateError(errors, `Cannot compile the dashboard's ${file}`)
       return [file.replace(/\.ts$/, ".js"), code]
     }
-    const own = readdirSync(directory).filter((file) => file !== pageFile).map(assetOf)
+    const own = readdirSync(directory).filter((file) => file !== pageFile && file !== "README.md").map(assetOf)
     return { page: read(pageFile), own: Object.fromEntries(own), libraries: readLibraries() }
   }))

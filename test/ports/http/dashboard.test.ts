@@ -7,7 +7,8 @@ import { join } from "node:path"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { json, post, send } from "./RawHttp.ts"
 
-const sources = readdirSync(join(import.meta.dirname, "../../../src/dashboard")).filter((file) => file !== "index.html")
+const sources = readdirSync(join(import.meta.dirname, "../../../src/dashboard"))
+  .filter((file) => file !== "index.html" && file !== "README.md")
   .map((file) => file.replace(/\.ts$/, ".js"))
 
 layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (it) => {
@@ -42,6 +43,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       for (
         const path of [
           "/ui/index.html",
+          "/ui/README.md",
           "/ui/..%2Fapi%2FApi.ts",
           "/ui/vendor/package.json",
           "/ui/",
