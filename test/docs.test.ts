@@ -79,7 +79,7 @@ describe("docs/develop/http-client.md", () => {
 })
 
 describe("Every document", () => {
-  const patterns = ["*.md", "docs/**/*.md", "{bench,clients,deploy,examples,scripts,src}/**/README.md"]
+  const patterns = ["*.md", "docs/**/*.md", "{bench,clients,deploy,examples,scripts,src,test/sim}/**/README.md"]
   const documents = globSync(patterns, { cwd: root }).filter((document) => !document.includes("/."))
 
   it.each(documents)("%s links only to files that exist", (document) => {

@@ -1,5 +1,8 @@
 /**
  * Compares the lock table with the specification: for the same history, replies and views match after every entry.
+ *
+ * Deadlines are compared too, and the comparison must detect each bug in `support/injectedBugs.ts`. A failing history
+ * is shrunk, and the test prints how to reproduce it.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect, Schema } from "effect"

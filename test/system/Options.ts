@@ -1,36 +1,83 @@
 /** The options of the system tests. `main.ts` parses them, and a plain `vitest` run uses the defaults. */
-import type { ParseArgsOptionsConfig } from "node:util"
+import type { ParseArgsOptionDescriptor } from "node:util"
 
-const [text, toggle] = [{ type: "string" }, { type: "boolean" }] as const
+export interface Option extends ParseArgsOptionDescriptor {
+  readonly description: string
+}
 
-/** The options of each suite, besides `--only` and `--short`. */
+const text = (description: string): Option => ({ type: "string", description })
+const toggle = (description: string): Option => ({ type: "boolean", description })
+
+const client = text("A comma-separated list of typescript, python, asyncio, go and java (default all)")
+const release = text("The release of the nodes: current (default), previous, or a version such as 0.3.0")
+const seed = text("The first seed (default 1)")
+const sequences = text("The number of sequences in the differential test (default 10000)")
+const sweep = { seeds: text("The number of seeds (default 500)"), from: seed }
+
+/** The options of every suite. */
+export const common = {
+  only: { type: "string", multiple: true, description: "Run only the tests whose titles contain this text" },
+  short: toggle("Omit the tests that run only in the nightly tier")
+} as const
+
+/** The further options of each suite. */
 export const suites = {
-  budgets: { inputs: text, "pause-max": text },
-  chaos: { minutes: text, seed: text, nodes: text, gauges: toggle, history: text, release: text },
+  budgets: {
+    inputs: text("A regular expression that selects inputs by name"),
+    "pause-max": text("The CPU milliseconds for which an input may block a node (default 150)")
+  },
+  chaos: {
+    minutes: text("The duration of the faults (default 10)"),
+    seed: text("The seed of the faults (default: from the time)"),
+    nodes: text("The number of nodes, from 3 (default) to 7"),
+    gauges: toggle("Also check the nodes for leaks"),
+    history: text("Save the history to this file, even if the run passes"),
+    release
+  },
   clients: {},
-  conformance: { client: text, transport: text, release: text, waiters: text },
+  conformance: {
+    client,
+    transport: text("stream (default), which uses HTTP only in the scenarios that are specific to it, or http"),
+    release,
+    waiters: text("The number of waiters that must share three connections (default 200)")
+  },
   deploy: {},
-  etcd: { sequences: text, seed: text },
+  etcd: { sequences, seed },
   explorer: {},
   identity: {},
   java: {},
   kubernetes: {},
-  load: { seeds: text, from: text },
+  load: sweep,
   manual: {},
   mutants: {},
-  mutation: { area: { ...text, multiple: true }, seed: text, sample: text },
-  package: { node: text },
-  power: { cuts: text, seed: text },
-  quota: { minutes: text, heap: text },
-  random: { client: text, transport: text, seed: text, seeds: text, seconds: text, nodes: text, "tiny-window": toggle },
+  mutation: {
+    area: { ...text("Mutate only this area; repeatable. An unknown name lists the areas"), multiple: true },
+    seed: text("Test another sample than the fixed one, and only report its score"),
+    sample: text("The number of mutants of each area (default 10)")
+  },
+  package: { node: text("The Node binary that runs the package (default: this one)") },
+  power: { cuts: text("The number of power cuts for each cluster (default 3)"), seed },
+  quota: {
+    minutes: text("The minimum duration (default 10). With 0, the result does not depend on timing"),
+    heap: text("The node's heap in megabytes (default 400)")
+  },
+  random: {
+    client,
+    transport: text("stream or http (default both)"),
+    seed,
+    seeds: text("The number of seeds (default 1)"),
+    seconds: text("The minimum duration of each run (default 40)"),
+    nodes: text("The number of nodes, up to 3. By default, the proxy presents one node as three, which needs less CPU"),
+    "tiny-window": toggle("Let each node admit only two requests at a time")
+  },
   recipes: {},
-  redis: { sequences: text, seed: text, newest: toggle },
+  redis: { sequences, seed, newest: toggle("Install the latest releases of the npm lock libraries") },
   release: {},
   security: {},
-  sim: { seeds: text, from: text, harness: text },
+  sim: { ...sweep, harness: text("The harness (default core). An unknown name lists the harnesses") },
   systemd: {},
   upgrade: {}
-} satisfies Readonly<Record<string, ParseArgsOptionsConfig>>
+} satisfies Readonly<Record<string, Readonly<Record<string, Option>>>>
 
 export type Suite = keyof typeof suites
 

@@ -3,20 +3,21 @@
  * `TEXT` or `--only TEXT` selects the tests whose titles contain the text. The exit code is 77 if no test ran.
  */
 import { RegExp } from "effect"
-import type { ParseArgsOptionsConfig } from "node:util"
 import { startVitest } from "vitest/node"
 import { optionsOf, usageError } from "../../scripts/CommandLine.ts"
-import { optionsVariable, type Suite, suites } from "./Options.ts"
+import { common, type Option, optionsVariable, type Suite, suites } from "./Options.ts"
 
 const [suite = "", ...args] = process.argv.slice(2)
 if (!Object.hasOwn(suites, suite)) usageError(`node test/system/main.ts ${Object.keys(suites).join("|")} …`)
 
-const options: ParseArgsOptionsConfig = { ...suites[suite as Suite], short: { type: "boolean" } }
-const flags = Object.entries(options).map(([name, { type }]) => `[--${name}${type === "string" ? " VALUE" : ""}]`)
-const { positionals, values } = optionsOf([`npm run check -- ${suite} [--only TEXT]`, ...flags].join(" "), {
+const options: Readonly<Record<string, Option>> = suites[suite as Suite]
+const flags = Object.entries({ ...options, ...common }).map(([name, { description, type }]) =>
+  `  --${name}${type === "string" ? " VALUE" : ""}`.padEnd(22) + description
+)
+const { positionals, values } = optionsOf([`npm run check -- ${suite} [OPTION…]`, ...flags].join("\n"), {
   args,
   allowPositionals: true,
-  options: { ...options, only: { type: "string", multiple: true } }
+  options: { ...options, ...common }
 })
 process.env[optionsVariable] = JSON.stringify(values)
 

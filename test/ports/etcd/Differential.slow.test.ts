@@ -1,4 +1,12 @@
-/** A short seeded run of the differential test. `npm run check -- etcd` runs it at length, on three nodes. */
+/**
+ * A short seeded run of the differential test. `npm run check -- etcd` runs it at length, on three nodes.
+ *
+ * A generator sends the same sequences to Holdfast and to the real server. Responses, events and the final state must
+ * be equal, apart from explicit rejections, listed differences and the numbering of revisions. Histories of four racing
+ * clients must be linearizable on both servers.
+ *
+ * In the long run, half of the 10,000 sequences are compared with Debian's etcd 3.4, and half with etcd 3.7.
+ */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"

@@ -1,6 +1,13 @@
 /**
  * A short run of the differential test against one node. `npm run check -- redis` runs 10,000 sequences against three
  * nodes, and also compares rejections with an earlier release.
+ *
+ * A generator sends the same sequences to Holdfast and to the real server. Responses and the final state must be equal,
+ * apart from explicit rejections and listed differences. Histories of four racing clients must be linearizable on both
+ * servers.
+ *
+ * In the long run, half of the sequences are compared with Debian's Redis 7.0, and half with Redis 8.8, or with the
+ * `redis-server` binary that `REDIS_8` names.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"

@@ -1,6 +1,23 @@
 /**
  * One chaos run. Clients contend for locks while faults are injected into the cluster. When the time is up, the faults
  * are healed, every lock is acquired once more, and the history is checked for linearizability.
+ *
+ * Clients use HTTP, the Redis and etcd ports, and each library on the stream and over HTTP. Some disconnect at random,
+ * or stall past their lease and then continue as if it were valid. The seed determines the faults in `nemesis/`, but
+ * not how the operating system schedules the processes. Network faults require root on Linux, and disk faults Linux
+ * 5.19 and a C compiler; the report says if either kind was not injected.
+ *
+ * A run must meet these conditions, and otherwise prints where it saved the history, the findings and the logs:
+ *
+ * - The history of all requests is linearizable, and tokens increase.
+ * - No session expired within its TTL of its last successful renewal.
+ * - Every response is one that the API description allows.
+ * - No node exited by itself.
+ * - Enough locks were granted to make these checks meaningful, including some to each kind of client.
+ * - Each attempted operation succeeded at least once. An operation that was always rejected is retried up to ten times
+ *   after the faults end.
+ * - In a run of ten minutes or more, every fault and operation occurred, a sync was delayed, and a corrupt file was
+ *   repaired.
  */
 import { Console, Effect, Fiber, Number, Random } from "effect"
 import * as Adapter from "../../support/adapters/Adapter.ts"

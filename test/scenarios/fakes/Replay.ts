@@ -1,6 +1,19 @@
 /**
  * Records seeded request sequences, and compares the responses of another node with the recording. The recording uses
  * the in-memory node, which is fast. `Replay.slow.test.ts` checks that a real node responds alike.
+ *
+ * Each client package ships an in-memory node for its users' tests, and its own lease tests use the same node. `npm run
+ * check -- clients --only fake` compares those of Python and Go, and `npm run check -- java --only fake` that of Java.
+ * Each response must arrive in the same step, with the same outcome, tokens, notices and holders, and its remaining
+ * times must agree within 3 ms. A failure prints the sequence up to the first difference, and `HOLDFAST_TEST_SEED` sets
+ * the first seed.
+ *
+ * Events, and the times of listed holders and of 202 responses, are not compared. The sequences omit what the Python,
+ * Go and Java nodes do not model: lock delays, invalid requests, the withdrawal of an acquire whose connection closes,
+ * and the extension of a grace period to the rest of the TTL.
+ *
+ * Do not test a lease rule with the scripted nodes of the transport tests, which return fixed responses and have no
+ * leases, or under the manual clock of Go's `harness`, where no session expires.
  */
 import { Effect, Layer, Predicate } from "effect"
 import { SecureRandom } from "effect/crypto"

@@ -4,6 +4,10 @@
  *
  * No input has to occur, which covers message loss. A state is therefore skipped if an earlier one had the same nodes,
  * the same history and at least the same pending inputs. States are compared exactly, not by a hash.
+ *
+ * The results hold only within the bounds in `Scenarios.ts`. The explorer does not check liveness or reads. It does not
+ * duplicate messages, process several events in one turn, or let a write take long enough to count as stalled. A
+ * follower never withholds its vote because of recent contact with a leader.
  */
 import type { Entry } from "../../../src/raft/Entry.ts"
 import type { NodeId } from "../../../src/raft/Membership.ts"

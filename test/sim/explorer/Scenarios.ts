@@ -1,6 +1,9 @@
 /**
  * The explorer's scenarios for the departures from Raft that affect safety. A scenario prepares a state, and
  * lists the events that may then occur. Each event occurs at most once, so every search is finite.
+ *
+ * Each scenario must detect an injected bug in its rule. `npm test` runs the `small` search, and the nightly tier runs
+ * the `full` ones. On a slow disk, each sync is a separate step; other disks sync immediately.
  */
 import { snapshotAt } from "../../../src/raft/Compaction.ts"
 import { Event } from "../../../src/raft/Event.ts"

@@ -4,6 +4,21 @@
  *
  * On failure, it reports the conflicting operations. A history with few grants proves nothing, so the verdict counts
  * them.
+ *
+ * `Operation.ts` defines the format of a history. The checker assumes:
+ *
+ * - Locks are exclusive, with no lock-delay or `maxHoldMs`.
+ * - A lease never ends early. A lock that is granted or renewed at time t does not expire before t + `leaseMs`, but may
+ *   expire later. Before that time, only a release can end the grant, and only a renewal with `ttlMs` can shorten the
+ *   lease.
+ * - An acquire with an unknown outcome may be granted once, at any later time. Such a grant may also end at any time,
+ *   because a node cancels the acquire of a disconnected client. A release or a TTL change with an unknown outcome may
+ *   take effect at any later time. All other requests with an unknown outcome are ignored.
+ * - If a wait ended without a grant, the lock was held at both the start and the end of the wait.
+ * - Tokens increase with each grant of a lock, and are unique across locks. If acquire A completed before acquire B was
+ *   sent, B has the higher token.
+ *
+ * A history cannot show whether the queue was FIFO, or that a lease lasted too long.
  */
 import { type Core, coreOf } from "./MinimalConflict.ts"
 import type { Operation } from "./Operation.ts"

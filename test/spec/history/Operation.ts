@@ -2,7 +2,9 @@
  * One operation of a recorded history: a client's request, its response, and their times on one monotonic clock.
  *
  * A history is a JSON Lines file that needs no knowledge of the service. A malformed or impossible line is rejected
- * with its line number and the reason.
+ * with its line number and the reason. Each line is an `Operation`, such as:
+ *
+ *     {"client":"c1","op":"acquire","name":"a","owner":"c1/7","token":12,"result":"ok","start":4411214,"end":4425365}
  */
 
 /** The kind of request. An acquire has its own owner, and may be retried until it gets a response. */
@@ -28,7 +30,10 @@ export interface Operation {
   /** The start and end in nanoseconds: from before the request was sent until after the response was read. */
   readonly start: number
   readonly end: number
-  /** For a successful acquire or renewal: the lease in the response, in milliseconds. */
+  /**
+   * For a successful acquire or renewal: the lease in the response, in milliseconds. The default is the value of
+   * `--lease-ms`, or unlimited without that flag.
+   */
   readonly leaseMs?: number
   /** For an acquire that was sent once: how long it would wait, in milliseconds. */
   readonly waitMs?: number

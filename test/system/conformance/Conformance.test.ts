@@ -1,6 +1,11 @@
 /**
  * Runs every conformance scenario against every client library, on one real cluster. `--transport http` disables the
  * stream in the clients, and `--release` runs the nodes of an earlier release.
+ *
+ * A gateway applies each fault to HTTP requests and to the requests of a stream alike, and the nodes' metrics must show
+ * the expected transport. Against a release without the streaming API, clients must use HTTP. `--short` omits the
+ * copies of the clients with injected bugs. CI runs the default transport as part of `npm run check -- clients`, and
+ * the nightly tier runs the other variants.
  */
 import { describe, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"

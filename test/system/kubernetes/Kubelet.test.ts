@@ -1,4 +1,17 @@
-/** The Helm chart on a real kubelet. Each suite has its own cluster. */
+/**
+ * The Helm chart on a real kubelet. Each suite has its own cluster.
+ *
+ * - `features`: an install, a rollout, a backup and a restore, while programs in all four languages hold locks; the
+ *   Services; alerts in a real Prometheus. `.ci/run` omits the alerts.
+ * - `operations`: an upgrade from the chart of 0.2.0 and scaling, with the same programs; larger volumes; a reinstall.
+ * - `restore`: restores with failures, retries and lost volumes.
+ *
+ * The last two run only in the nightly tier, and `rendering` is in `Chart.test.ts`. The steps of a scenario build on
+ * each other, so select a whole scenario, as in `npm run check -- kubernetes restore`.
+ *
+ * The cluster needs root, but has its own namespaces and no route out, and changes no sysctl of the machine. The tests
+ * are verified with cgroup v1. With cgroup v2, `/sys/fs/cgroup` must enable its controllers for child groups.
+ */
 import { describe } from "vitest"
 import * as Browser from "../../support/Browser.ts"
 import { has } from "../../support/Prerequisite.ts"

@@ -1,6 +1,10 @@
 /**
  * `npm run test:mutants [-- WORD]` injects each bug of the catalog, or those with the word in their name or file. The
  * simulator must detect each within two minutes, or ten if it needs complete nodes.
+ *
+ * The detecting seed must pass without the bug. A few bugs need conditions so rare that a unit test detects them
+ * instead. `npm test` injects two of the bugs, and checks that every entry of `test/sim/mutants/catalogue` still
+ * matches the source.
  */
 import { assert, it, vi } from "@effect/vitest"
 import { Effect } from "effect"

@@ -2,6 +2,13 @@
  * `npm run check -- mutation [--area NAME]… [--seed N] [--sample N]` runs the unit tests of each area against a sample
  * of generated mutants. No mutant of the fixed sample may survive. `--seed` selects another sample and only reports its
  * score, which varies by chance.
+ *
+ * A mutant is a small generated change, such as an inverted condition or a removed call. The tests must pass without
+ * one. A mutant is detected if a test fails or times out (`Area.ts`), and survives if no test reaches it. A mutant that
+ * does not compile is not counted.
+ *
+ * `TypeScript.ts`, `Go.ts`, `Python.ts` and `Java.ts` define the areas, and install their tools on first use. A
+ * TypeScript area takes up to three minutes. The others take several minutes each, and need their language's toolchain.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"

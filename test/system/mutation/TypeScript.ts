@@ -1,6 +1,9 @@
 /**
  * The areas of the server and of the TypeScript client: the files that Stryker mutates, and their unit tests. Cluster
  * tests are omitted, because each surviving mutant would run all of them.
+ *
+ * Stryker's instrumenter generates the mutants, and one Vitest process switches between them. They are not
+ * type-checked, so the score includes mutants that the type checker would also reject.
  */
 import type { Area } from "./Area.ts"
 import { equivalents } from "./equivalents/TypeScript.ts"

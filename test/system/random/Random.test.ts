@@ -1,4 +1,18 @@
-/** Runs the random test for all client libraries on one real cluster, as many at once as the machine can serve. */
+/**
+ * Runs the random test for all client libraries on one real cluster, as many at once as the machine can serve.
+ *
+ * The workers of one long-lived client with default settings acquire, wait, hold, cancel and release, while another
+ * client contends and an operator revokes locks. A proxy delays, reorders, splits and rejects requests and responses,
+ * and resets, stalls and silences connections. The client's process is also paused. `Checker.ts` in
+ * `test/scenarios/conformance/random` lists the invariants.
+ *
+ * A run continues until it has enough samples and results (`RandomRun.ts`), and fails without them. The default suite
+ * takes up to about 25 minutes on a machine that runs one client at a time. A seed does not determine the interleaving,
+ * so a failure may need several replays. It prints the requests, responses and faults of the affected call.
+ *
+ * The test does not cover client RPC, TLS, elections, watches or faults of the nodes. With a TTL under six seconds, it
+ * detects a missing renewal only if the lease expires late in a long calm phase without pauses.
+ */
 import { assert, describe, layer } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Layer } from "effect"
 import * as RandomRun from "../../scenarios/conformance/random/RandomRun.ts"

@@ -3,6 +3,16 @@
  *
  * The safety checks compare a lower bound of one time with an upper bound of another, so they hold at any speed. The
  * liveness checks count only [healthy time](./Disruptions.ts).
+ *
+ * - Leases: a lock that the client reports as held is held in the cluster with that token, unless the operator has
+ *   ended it. The client's remaining lease, less the duration of the sample, is shorter than the cluster's by the
+ *   margin for clock drift.
+ * - Losses: a loss is permanent and is reported. Only the operator ends a lease early. An expiry needs an option of the
+ *   lock, or a fault or measured pause in the preceding TTL and reaction time.
+ * - Results: each error is possible for the options of its call. No wait or minimum hold ends early.
+ * - Progress: renewals, grants, revocations, cancellations and releases take at most the reaction time. On a stream, a
+ *   revocation does not wait for the next renewal, even after a reconnect. Cancellations do not keep timing out.
+ * - Cleanup: after the last call, and before the client closes, nothing stays held or queued.
  */
 import type { Holder } from "../../../../src/api/Holder.ts"
 import type { LockView } from "../../../../src/api/LockEndpoints.ts"
