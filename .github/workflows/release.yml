@@ -1,5 +1,5 @@
 # Pushing a tag such as v0.2.0 builds that version, and uploads it to each registry that the owner has set up.
-# "The first release" in CONTRIBUTING.md has the steps. Rerunning a failed upload job also updates the release notes.
+# "The first release" in scripts/release/README.md has the steps. Rerunning a failed upload job also updates the release notes.
 name: Release
 
 on:
