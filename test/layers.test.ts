@@ -38,6 +38,8 @@ const forbiddenImports: ReadonlyArray<ForbiddenImport> = [
   { rule: "separate-ports", from: "src/ports/redis/Sibling.ts", source: `import "../http/Target.ts"` },
   { rule: "separate-ports", from: "src/ports/etcd/Bypass.ts", source: `import "../../node/RaftNode.ts"` },
   { rule: "layer-time", from: "src/time/Up.ts", source: `import "../node/Target.ts"` },
+  { rule: "layer-limiters", from: "src/limiters/Up.ts", source: `import "../node/Target.ts"` },
+  { rule: "layer-assembly", from: "src/assembly/Up.ts", source: `import "../cli/Target.ts"` },
   { rule: "layer-config", from: "src/config/Up.ts", source: `import "../node/Target.ts"` },
   { rule: "layer-storage", from: "src/storage/Up.ts", source: `import "../node/Target.ts"` },
   { rule: "layer-transport", from: "src/transport/Up.ts", source: `import "../node/Target.ts"` },

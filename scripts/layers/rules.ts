@@ -12,9 +12,9 @@ interface Layer {
 }
 
 /** What a command needs to run a node in its own process. */
-const assemblies = "^src/(ports/(ProductionNode|DevNode|AutomaticRejoin)|server/metrics/RuntimeProbe)\\.ts$"
+const assemblies = "^src/(assembly/\\w+|server/metrics/RuntimeProbe)\\.ts$"
 
-const belowNode = "data|net|time|config|transport|storage|raft|lock|access"
+const belowNode = "data|net|time|limiters|config|transport|storage|raft|lock|access"
 
 const protocols = ["http", "rpc", "redis", "etcd"]
 
@@ -22,6 +22,7 @@ const layers: ReadonlyArray<Layer> = [
   { name: "data", may: [], why: "byte codecs and data structures are generic" },
   { name: "net", may: ["^src/(data|time)/"], why: "sockets, TLS and framing are independent of any protocol" },
   { name: "time", may: [], why: "timers depend only on the clock service" },
+  { name: "limiters", may: ["^src/(data|time)/"], why: "budgets, semaphores and schedulers are generic" },
   { name: "raft", may: [], why: "consensus is independent of locks and I/O" },
   { name: "lock", may: ["^src/data/"], why: "the lock state machine is independent of consensus and I/O" },
   { name: "spec", may: [], why: "the specification is compared with the product, so it shares no code with it" },
@@ -60,6 +61,11 @@ const layers: ReadonlyArray<Layer> = [
   },
   { name: "server", may: [`^src/(${belowNode}|api|node)/`], why: "the services are independent of any port" },
   { name: "ports", may: [`^src/(${belowNode}|api|node|server)/`], why: "ports translate protocols into service calls" },
+  {
+    name: "assembly",
+    may: [`^src/(${belowNode}|api|node|server|ports)/`],
+    why: "the composition root combines the layers of a node"
+  },
   {
     name: "testing",
     may: ["^src/(data|client|server|api|node|lock|access|ports/rpc|transport/keys)/", "^src/net/ClientMemory\\.ts$"],

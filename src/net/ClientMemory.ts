@@ -7,7 +7,7 @@
  */
 import { Context } from "effect"
 import type { Socket } from "node:net"
-import { Budget } from "./Budget.ts"
+import { Budget } from "../limiters/Budget.ts"
 
 const bufferShareMin = 0.25
 

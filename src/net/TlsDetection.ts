@@ -6,11 +6,11 @@
  */
 import { Effect } from "effect"
 import type { Socket } from "node:net"
+import { TimeShare } from "../limiters/TimeShare.ts"
 import { endsDuring } from "./AbandonedConnections.ts"
 import type { ClusterKey } from "./ClusterKeyFile.ts"
 import type { IdleConnections, Negotiate } from "./ConnectionLimiter.ts"
 import { contextOf, type SecureContext } from "./SecureContexts.ts"
-import { TimeShare } from "./TimeShare.ts"
 import { accept, type TLSSocket } from "./Tls.ts"
 import { isHoldfastClient, keyForServerName } from "./TlsClientHelloHints.ts"
 import { plainHost, recordOperator } from "./TlsIdentity.ts"

@@ -8,8 +8,8 @@ import type { ClusterId, Member, NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../raft/RaftState.ts"
 import type { Diagnosis } from "./health/Diagnosis.ts"
 import type { MemoryUsage } from "./MemoryQuota.ts"
-import { confirmedClusterId } from "./peers/Admission.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
+import { confirmedClusterId } from "./peers/PeerAdmission.ts"
 import type { Replica } from "./ReplicaAssembly.ts"
 
 export interface MemberStatus {

@@ -50,9 +50,9 @@ import { type Readings, readingsOf } from "./metrics/MetricsSample.ts"
 import { NodeMetrics } from "./metrics/NodeMetrics.ts"
 import { type NodeRefused, RequestFailed, type SnapshotRefused } from "./NodeErrors.ts"
 import { compatPortsOf, type MemberPorts, type NodeStatus, statusOf } from "./NodeStatus.ts"
-import { isAdmitted } from "./peers/Admission.ts"
 import * as KeyHolders from "./peers/MembersRequiringClusterKey.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
+import { isAdmitted } from "./peers/PeerAdmission.ts"
 import * as ReplicaAssembly from "./ReplicaAssembly.ts"
 import type { Outcome } from "./requests/PendingRequests.ts"
 import { UnpacedMax } from "./requests/RenewalPace.ts"
@@ -325,7 +325,7 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
 
 const openTransport = Effect.fnUntraced(
   function*(replica: ReplicaAssembly.Replica, needsKey: () => boolean, processId: string) {
-    const { admission, env: { config }, inbox } = replica
+    const { peerAdmission, env: { config }, inbox } = replica
     const { nodeId: self, peers } = config
     const transport = yield* Transport
     return yield* transport.open({
@@ -333,7 +333,7 @@ const openTransport = Effect.fnUntraced(
       peers: replica.dialedPeers.addresses,
       timeouts: timeoutsFor(config.timings.electionMillisMax),
       hello: Effect.sync(() => ({
-        ...admission.describeSelf(replica.state),
+        ...peerAdmission.describeSelf(replica.state),
         boots: replica.logStore.recovered.boots,
         raft: formatAddress(peers.get(self) ?? { host: config.host, port: config.raftPort }),
         ...ownAddresses(config),
@@ -343,7 +343,7 @@ const openTransport = Effect.fnUntraced(
         memoryLimit: replica.memoryLimit,
         processId
       })),
-      admit: (hello) => Effect.sync(() => admission.check(replica.state, hello)),
+      admit: (hello) => Effect.sync(() => peerAdmission.check(replica.state, hello)),
       needsKey,
       deliver: (event) => Effect.asVoid(Queue.offer(inbox, { _tag: "Transport", event }))
     })

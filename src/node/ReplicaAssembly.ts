@@ -27,10 +27,10 @@ import { LeaderTracker } from "./LeaderTracker.ts"
 import type { LockStore } from "./LockStore.ts"
 import { LogWriter } from "./LogWriter.ts"
 import { MemoryQuota } from "./MemoryQuota.ts"
-import { Admission, wantsToJoin } from "./peers/Admission.ts"
 import { DialedPeers } from "./peers/DialedPeers.ts"
 import { MemberVersions } from "./peers/MemberVersions.ts"
 import { Outbox } from "./peers/Outbox.ts"
+import { PeerAdmission, wantsToJoin } from "./peers/PeerAdmission.ts"
 import { Peers } from "./peers/Peers.ts"
 import { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
 import { Proposer } from "./Proposer.ts"
@@ -70,7 +70,7 @@ export interface Replica extends ReplicaOptions {
 
   readonly peers: Peers
   readonly outbox: Outbox
-  readonly admission: Admission
+  readonly peerAdmission: PeerAdmission
   readonly dialedPeers: DialedPeers
   readonly staleStores: StaleStoreDetector
   readonly memberVersions: MemberVersions
@@ -114,8 +114,13 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const memberVersions = new MemberVersions({ outbox, peers, staleStores, state, versionStore })
   const corruptions = new Corruptions(env, options.startupCorruption ?? null)
   const hasCorruptLog = corruptions.isRejoining
-  const admission = new Admission({ hasCorruptLog, peers, staleStores, wantsToJoin: wantsToJoin(env.config, initial) })
-  const dialedPeers = new DialedPeers({ admission, config: env.config, outbox, peers })
+  const peerAdmission = new PeerAdmission({
+    hasCorruptLog,
+    peers,
+    staleStores,
+    wantsToJoin: wantsToJoin(env.config, initial)
+  })
+  const dialedPeers = new DialedPeers({ peerAdmission, config: env.config, outbox, peers })
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
   const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
@@ -141,7 +146,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     ...forWriter,
     state: initial,
     startedAtMillis: env.now(),
-    admission,
+    peerAdmission,
     memberVersions,
     healthExchange,
     health,

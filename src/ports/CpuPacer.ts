@@ -3,7 +3,7 @@
  * CPU steps, each about a fifth of a microsecond.
  */
 import { Clock, Effect } from "effect"
-import * as FairScheduler from "../net/FairScheduler.ts"
+import * as FairScheduler from "../limiters/FairScheduler.ts"
 import { type Flow, lateReadMillis } from "../node/admission/Flow.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 

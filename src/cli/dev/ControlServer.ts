@@ -5,7 +5,7 @@
 import { Context, Effect, Exit, Scope } from "effect"
 import { randomBytes, timingSafeEqual } from "node:crypto"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
-import type { DevControl } from "../../ports/DevNode.ts"
+import type { DevControl } from "../../assembly/DevNode.ts"
 
 export type Action = "stop" | "kill" | "freeze" | "resume" | "start"
 

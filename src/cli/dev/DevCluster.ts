@@ -4,11 +4,11 @@
  */
 import { Console, Effect, Schedule } from "effect"
 import { createServer } from "node:net"
+import type { DevControl } from "../../assembly/DevNode.ts"
 import { statusOf } from "../../client/AdminClient.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
 import { makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { formatAddress } from "../../config/PeerList.ts"
-import type { DevControl } from "../../ports/DevNode.ts"
 import * as DataDirectory from "../../storage/log/DataDirectory.ts"
 import * as LogOutput from "../output/LogOutput.ts"
 import { plain, styleFor } from "../output/Style.ts"

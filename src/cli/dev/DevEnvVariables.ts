@@ -1,7 +1,7 @@
 /**
  * The internal environment variables through which a node detects that `holdfast dev` started it.
  */
-import type { DevControl } from "../../ports/DevNode.ts"
+import type { DevControl } from "../../assembly/DevNode.ts"
 
 const variable = "HOLDFAST_DEV_CONTROL"
 

@@ -8,12 +8,12 @@ import { parseAddress } from "../../config/PeerList.ts"
 import type { Member, NodeId } from "../../raft/Membership.ts"
 import { type Config, configAt, isLeading, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Address } from "../../transport/Transport.ts"
-import { type Admission, membershipStatus } from "./Admission.ts"
 import type { Outbox } from "./Outbox.ts"
+import { membershipStatus, type PeerAdmission } from "./PeerAdmission.ts"
 import type { Peers } from "./Peers.ts"
 
 interface Dependencies {
-  readonly admission: Pick<Admission, "mayBeAhead">
+  readonly peerAdmission: Pick<PeerAdmission, "mayBeAhead">
   readonly config: Pick<NodeConfig["Service"], "nodeId" | "peers">
   readonly outbox: Pick<Outbox, "links">
   readonly peers: Pick<Peers, "all" | "connectedHello">
@@ -49,7 +49,7 @@ export class DialedPeers {
   }
 
   #select(state: RaftState): ReadonlyMap<NodeId, Address> {
-    const { admission, config, peers } = this.#deps
+    const { peerAdmission, config, peers } = this.#deps
     const selected = new Map<NodeId, Address>()
     const add = (id: NodeId, address: Address | undefined) => {
       if (id !== state.self && address) selected.set(id, address)
@@ -66,7 +66,7 @@ export class DialedPeers {
     // Keep a connected non-member while it may be ahead of this node.
     for (const [id, { hello, isConnected }] of peers.all()) {
       if (!isConnected || !hello || hello.joins || memberOf(state, id)) continue
-      if (admission.mayBeAhead(state, hello)) add(id, this.#parse(hello.raft))
+      if (peerAdmission.mayBeAhead(state, hello)) add(id, this.#parse(hello.raft))
     }
     // Keep a removed follower until it has learned of its removal.
     if (isLeading(state)) {
@@ -87,7 +87,7 @@ export class DialedPeers {
     const hello = this.#deps.peers.connectedHello(id)
     if (!hello || hello.joins || !memberOf(state, state.self)) return false
     const status = membershipStatus(state, hello)
-    return (status === "removed" || status === "unknown") && !this.#deps.admission.mayBeAhead(state, hello)
+    return (status === "removed" || status === "unknown") && !this.#deps.peerAdmission.mayBeAhead(state, hello)
   }
 
   #parse(text: string): Address | undefined {

@@ -9,12 +9,12 @@ import type { NodeId } from "../../raft/Membership.ts"
 import { leaderOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import type { Environment } from "../Environment.ts"
-import type { Admission } from "./Admission.ts"
 import type { DialedPeers } from "./DialedPeers.ts"
+import type { PeerAdmission } from "./PeerAdmission.ts"
 import type { Peers } from "./Peers.ts"
 
 interface Dependencies {
-  readonly admission: Pick<Admission, "wantsToJoin">
+  readonly peerAdmission: Pick<PeerAdmission, "wantsToJoin">
   readonly dialedPeers: Pick<DialedPeers, "addresses">
   readonly env: Pick<Environment, "config">
   readonly peers: Pick<Peers, "activeRejection" | "get">
@@ -23,7 +23,7 @@ interface Dependencies {
 /** Explains why the node has no leader. Returns null if there is a leader or an election can proceed. */
 export const describe = (deps: Dependencies, state: RaftState): string | null => {
   if (leaderOf(state) !== null) return null
-  if (state.log.lastIndex === 0 && deps.admission.wantsToJoin) return describeJoin(state)
+  if (state.log.lastIndex === 0 && deps.peerAdmission.wantsToJoin) return describeJoin(state)
   const awaited = Bootstrap.awaited(state, new Map())
   if (state.log.lastIndex > 0) {
     if (awaited.length === 0) return describeQuorum(deps, state)

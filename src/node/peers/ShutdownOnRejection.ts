@@ -1,6 +1,6 @@
 /**
- * Stops this node when enough peers reject it (see `AdmissionRules.ts`), or when its data directory turns out to be an
- * outdated copy.
+ * Stops this node when enough peers reject it (see `PeerAdmissionRules.ts`), or when its data directory turns out to be
+ * an outdated copy.
  */
 import { Effect } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -8,7 +8,7 @@ import { memberOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftSt
 import type { Refusal } from "../../transport/Transport.ts"
 import type { Environment } from "../Environment.ts"
 import { NodeRefused } from "../NodeErrors.ts"
-import { type OwnFacts, peersToStop } from "./AdmissionRules.ts"
+import { type OwnFacts, peersToStop } from "./PeerAdmissionRules.ts"
 import { type Peers, rejectionWindowMillis } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
 

@@ -5,7 +5,7 @@
 import { Effect, FiberSet, Layer } from "effect"
 import { createServer, type Http2Server, type Http2Session, type ServerHttp2Stream } from "node:http2"
 import type { Socket } from "node:net"
-import { Budget } from "../../net/Budget.ts"
+import { Budget } from "../../limiters/Budget.ts"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
 import { Flow } from "../../node/admission/Flow.ts"

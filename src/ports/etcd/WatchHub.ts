@@ -5,8 +5,8 @@
  * behind until its position is compacted. After each applied batch, the hub wakes only watchers whose keys changed.
  */
 import { Data, Effect } from "effect"
+import * as FairScheduler from "../../limiters/FairScheduler.ts"
 import type { KeyEvent, KeyRange } from "../../lock/keys/EtcdTxnSchemas.ts"
-import * as FairScheduler from "../../net/FairScheduler.ts"
 import { type Backend, type Client, queryLocal } from "./Backend.ts"
 import { hiddenLock, validate } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"

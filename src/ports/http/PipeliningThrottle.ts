@@ -8,7 +8,7 @@
 import { Buffer } from "node:buffer"
 import type { IncomingMessage, Server, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
-import type { TakeTurn } from "../../net/FairScheduler.ts"
+import type { TakeTurn } from "../../limiters/FairScheduler.ts"
 import type { PacedConnection, RequestPacer } from "./RequestPacer.ts"
 
 /** The maximum number of requests queued behind the current response. Further requests are left unread. */

@@ -4,7 +4,7 @@
  */
 import type { Buffer } from "node:buffer"
 import { keyHeader } from "../../api/Authentication.ts"
-import type { TakeTurn } from "../../net/FairScheduler.ts"
+import type { TakeTurn } from "../../limiters/FairScheduler.ts"
 import type { UnreadRequests } from "../../node/admission/UnreadRequests.ts"
 import { Pacer, stepsPerMilli } from "../CpuPacer.ts"
 

@@ -2,7 +2,7 @@
  * Sizes the batches of pipelined commands for all connections of the Redis port. A batch is admitted as a whole, so its
  * size determines how far it can overfill the admission window, and delay the requests of other clients.
  */
-import { Budget } from "../../net/Budget.ts"
+import { Budget } from "../../limiters/Budget.ts"
 
 /** The plan of a command takes a few KiB. Plans are not client memory, because the node chooses their number. */
 export const batchedCommandsMax = 16_384

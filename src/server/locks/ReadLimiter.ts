@@ -7,8 +7,8 @@
 import { Effect } from "effect"
 import { overloaded } from "../../api/OverloadLimits.ts"
 import type { Unreadable } from "../../api/Problems.ts"
-import { FifoSemaphore } from "../../net/FifoSemaphore.ts"
-import { TimeShare } from "../../net/TimeShare.ts"
+import { FifoSemaphore } from "../../limiters/FifoSemaphore.ts"
+import { TimeShare } from "../../limiters/TimeShare.ts"
 
 /** Sizes are those of `ReadSize.ts`: roughly the number of records in the result. */
 export const smallReadMax = 32

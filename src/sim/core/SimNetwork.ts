@@ -6,7 +6,7 @@
  * earlier connections. It keeps one guarantee of the real transport: once a node has connected with a new disk,
  * messages that it sent with its old disk are dropped.
  */
-import { isVoter } from "../../node/peers/Admission.ts"
+import { isVoter } from "../../node/peers/PeerAdmission.ts"
 import { Event } from "../../raft/Event.ts"
 import type { Membership, NodeId, StoreId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"

@@ -3,11 +3,11 @@
  */
 import { NodeFileSystem } from "@effect/platform-node"
 import { Context, Effect, Layer, Logger } from "effect"
+import { ProductionNode } from "../../../src/assembly/ProductionNode.ts"
 import { flags } from "../../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { ProductionNode } from "../../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../support/FreePorts.ts"
 import { processDefaults } from "../../support/ProcessDefaults.ts"
 import { tempDir } from "../../support/TempDir.ts"

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
 import { PassThrough } from "node:stream"
-import { Budget } from "../../../src/net/Budget.ts"
+import { Budget } from "../../../src/limiters/Budget.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
 import { Call, framed, unreadBytesMax } from "../../../src/ports/etcd/grpc/Call.ts"
 

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { TestClock } from "effect/testing"
-import { Budget } from "../../../src/net/Budget.ts"
+import { Budget } from "../../../src/limiters/Budget.ts"
 import type { Staleness } from "../../../src/node/Freshness.ts"
 import { makeBackend } from "../../../src/ports/etcd/Backend.ts"
 import { toKeyTxn } from "../../../src/ports/etcd/KvRequestTranslation.ts"

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import * as FairScheduler from "../../../src/net/FairScheduler.ts"
+import * as FairScheduler from "../../../src/limiters/FairScheduler.ts"
 import type { Decoded, Encodable } from "../../../src/ports/etcd/grpc/Protobuf.ts"
 import { WatchRequest, type WatchResponse } from "../../../src/ports/etcd/Messages.ts"
 import { serveWatches } from "../../../src/ports/etcd/Watch.ts"

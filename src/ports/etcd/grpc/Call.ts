@@ -5,8 +5,8 @@
  */
 import { Array as Arr, Cause, Effect, Pull, Result, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
-import { Budget } from "../../../net/Budget.ts"
-import { FifoSemaphore } from "../../../net/FifoSemaphore.ts"
+import { Budget } from "../../../limiters/Budget.ts"
+import { FifoSemaphore } from "../../../limiters/FifoSemaphore.ts"
 import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } from "../../../net/Framing.ts"
 import { type Pacer, parseSteps, requestSteps } from "../../CpuPacer.ts"
 import { GrpcError, statuses } from "./GrpcError.ts"

@@ -5,7 +5,7 @@
 import { Effect, Latch } from "effect"
 import type { Socket } from "node:net"
 import { Duplex } from "node:stream"
-import { Budget } from "../../../net/Budget.ts"
+import { Budget } from "../../../limiters/Budget.ts"
 import { readSocket } from "../../../net/SocketReader.ts"
 import { type Pacer, requestSteps } from "../../CpuPacer.ts"
 import { InputQueue, sliceBytes } from "./InputQueue.ts"

@@ -5,8 +5,8 @@
  */
 import { Effect } from "effect"
 import type { Socket } from "node:net"
+import { TimeShare } from "../../../limiters/TimeShare.ts"
 import type { ConnectionLimiter } from "../../../net/ConnectionLimiter.ts"
-import { TimeShare } from "../../../net/TimeShare.ts"
 
 /** A larger batch would delay heartbeats. */
 export const disconnectsPerBatch = 32

@@ -2,7 +2,7 @@
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults } from "../../../../src/api/Limits.ts"
-import * as FairScheduler from "../../../../src/net/FairScheduler.ts"
+import * as FairScheduler from "../../../../src/limiters/FairScheduler.ts"
 import { type Client, makeBackend } from "../../../../src/ports/etcd/Backend.ts"
 import type { Encodable } from "../../../../src/ports/etcd/grpc/Protobuf.ts"
 import * as Kv from "../../../../src/ports/etcd/Kv.ts"

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { pauseMillisMax } from "../../../../src/net/TimeShare.ts"
+import { pauseMillisMax } from "../../../../src/limiters/TimeShare.ts"
 import {
   deferralMillisMax,
   Disconnects,

@@ -1,6 +1,6 @@
 /** Nested budgets. */
 import { expect, it } from "@effect/vitest"
-import { Budget } from "../../src/net/Budget.ts"
+import { Budget } from "../../src/limiters/Budget.ts"
 
 it("a take that exceeds either the budget or its parent retains nothing", () => {
   const port = new Budget(10)

@@ -10,7 +10,7 @@ import {
   type PeerFacts,
   peersToStop,
   type Reason
-} from "../../../src/node/peers/AdmissionRules.ts"
+} from "../../../src/node/peers/PeerAdmissionRules.ts"
 
 const statuses: ReadonlyArray<MembershipStatus> = ["member", "member on another disk", "removed", "unknown"]
 const claims: ReadonlyArray<Claim> = ["asks to join", "may be ahead", "none"]

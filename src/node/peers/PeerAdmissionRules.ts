@@ -1,6 +1,6 @@
 /**
  * The two decision tables of peer admission: whether a node admits a peer, and how many peers must reject a node before
- * it stops. `Admission.ts` and `ShutdownOnRejection.ts` collect the facts; every decision is made here.
+ * it stops. `PeerAdmission.ts` and `ShutdownOnRejection.ts` collect the facts; every decision is made here.
  */
 import type { Refusal } from "../../transport/Transport.ts"
 

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Array, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { delayMillisTarget, pauseMillisMax, TimeShare } from "../../src/net/TimeShare.ts"
+import { delayMillisTarget, pauseMillisMax, TimeShare } from "../../src/limiters/TimeShare.ts"
 import { makeBusyClock } from "../support/BusyClock.ts"
 
 const settle = Effect.replicateEffect(Effect.yieldNow, 10)

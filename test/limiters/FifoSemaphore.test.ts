@@ -1,8 +1,8 @@
 /** The order, the accounting and the cost of the semaphore. */
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Array, Effect, Fiber } from "effect"
-import { FifoSemaphore } from "../../src/net/FifoSemaphore.ts"
-import { WaitQueue } from "../../src/net/WaitQueue.ts"
+import { FifoSemaphore } from "../../src/limiters/FifoSemaphore.ts"
+import { WaitQueue } from "../../src/limiters/WaitQueue.ts"
 
 const settle = Effect.replicateEffect(Effect.yieldNow, 3)
 

@@ -2,9 +2,9 @@
 import { NodeFileSystem } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import * as AutomaticRejoin from "../../src/assembly/AutomaticRejoin.ts"
 import { flags } from "../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
-import * as AutomaticRejoin from "../../src/ports/AutomaticRejoin.ts"
 import { corruptionAdvice, failure } from "../../src/storage/log/LogErrors.ts"
 import { corruptFile } from "../../src/storage/snapshots/SnapshotErrors.ts"
 

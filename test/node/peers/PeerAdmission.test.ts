@@ -2,7 +2,7 @@
  * Tests which peers a node admits, given the peer's hello and the node's own log.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Admission } from "../../../src/node/peers/Admission.ts"
+import { PeerAdmission } from "../../../src/node/peers/PeerAdmission.ts"
 import { Peers } from "../../../src/node/peers/Peers.ts"
 import { StaleStoreDetector } from "../../../src/node/peers/StaleStoreDetector.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
@@ -46,7 +46,7 @@ const hello = (id: string, overrides: HelloOverrides = {}): Hello => ({
 })
 
 const admissionOf = (wantsToJoin = false, peers = new Peers(() => 0)) =>
-  new Admission({ peers, staleStores: new StaleStoreDetector({ boots: 1, peers: new Map() }), wantsToJoin })
+  new PeerAdmission({ peers, staleStores: new StaleStoreDetector({ boots: 1, peers: new Map() }), wantsToJoin })
 
 const reasonOf = (state: RaftState, peer: Hello, wantsToJoin = false) =>
   admissionOf(wantsToJoin).check(state, peer)?.reason ?? "admitted"
