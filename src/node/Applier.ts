@@ -110,7 +110,7 @@ export class Applier {
   #announceCommit(term: Term): void {
     const { env, inbox, lockStore } = this.#deps
     if (!this.#announcer.isDue(lockStore.latestKeyChanges(), env.now)) return
-    Queue.offerUnsafe(inbox, Event.HeartbeatDue({ term }))
+    Queue.offerUnsafe(inbox, Event.AnnouncementDue({ term }))
   }
 
   /** Called when an installed snapshot has replaced the state of the lock store. Only a repair can move backward. */
@@ -165,7 +165,7 @@ export class Applier {
     const { inbox } = this.#deps
     this.#term = appliedTerm
     Queue.offerUnsafe(inbox, { _tag: "RetryDue" })
-    if (role._tag === "Leader" && appliedTerm === term) Queue.offerUnsafe(inbox, Event.HeartbeatDue({ term }))
+    if (role._tag === "Leader" && appliedTerm === term) Queue.offerUnsafe(inbox, Event.AnnouncementDue({ term }))
   }
 }
 

@@ -22,7 +22,10 @@ export type Event = Data.TaggedEnum<{
    * that waits for its disk does not campaign.
    */
   ElectionTimedOut: { readonly arming: number; readonly waitsForDisk?: boolean }
+  /** Fires once per heartbeat interval, and at no other time, because the quorum check measures time by it. */
   HeartbeatDue: { readonly term: Term }
+  /** The leader must send an extra heartbeat, so that the followers learn of a commit without delay. */
+  AnnouncementDue: { readonly term: Term }
   /** The leader must check that a quorum still responds. Fires once per election timeout (dissertation §6.2). */
   QuorumCheckDue: { readonly term: Term }
   /** A batch of commands to append as one entry, with the time of the replicated clock. */

@@ -2,8 +2,8 @@
  * A leader steps down if it has lost contact with its quorum (dissertation §6.2).
  *
  * The check is due once per minimum election timeout. On a long link, one lost packet can silence a follower for a
- * whole period, so a connected quorum may be silent for two. That time is measured in heartbeats: waiting for the next
- * check would let a partitioned leader use its outdated access table for a third period.
+ * whole period, so a connected quorum may be silent for two. That time is measured in periodic heartbeats: waiting for
+ * the next check would let a partitioned leader use its outdated access table for a third period.
  */
 import type { NodeId } from "./Membership.ts"
 import * as Progress from "./Progress.ts"

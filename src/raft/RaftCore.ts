@@ -32,6 +32,8 @@ export const step = (state: RaftState, event: Event): Step => {
       return event.arming === state.arming ? Election.leaderSilent(state) : nothing(state)
     case "HeartbeatDue":
       return event.term === state.term ? Leadership.heartbeatDue(state) : nothing(state)
+    case "AnnouncementDue":
+      return event.term === state.term ? Leadership.heartbeat(state) : nothing(state)
     case "QuorumCheckDue":
       return event.term === state.term ? Leadership.checkQuorum(state) : nothing(state)
     case "Proposed":

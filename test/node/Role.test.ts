@@ -177,6 +177,22 @@ describe("A leader (§5.2, dissertation §6.2)", () => {
       assert.strictEqual((yield* node.status).role, "Follower")
     }).pipe(Effect.provide(fixed)))
 
+  it.effect("a leader's extra heartbeat does not extend its wait for a silent quorum", () =>
+    Effect.gen(function*() {
+      const wire = yield* lead
+      const node = yield* RaftNode
+      const response = RaftMessage.cases.Appended.make({ term: Term.make(2), matchIndex: LogIndex.make(2), round: 0 })
+      // The first response commits the term's first entry, which the leader announces with an extra heartbeat.
+      yield* wire.receive(two, response)
+      yield* TestClock.adjust(3 * timings.heartbeatMillis)
+      yield* wire.receive(two, response)
+      // The leader steps down at the last heartbeat before the two timeouts end.
+      yield* TestClock.adjust(2 * electionMillis - timings.heartbeatMillis - 1)
+      assert.strictEqual((yield* node.status).role, "Leader")
+      yield* TestClock.adjust(1)
+      assert.strictEqual((yield* node.status).role, "Follower")
+    }).pipe(Effect.provide(fixed)))
+
   it.effect("a leader sends no more heartbeats after it steps down", () =>
     Effect.gen(function*() {
       const wire = yield* lead
