@@ -16,7 +16,7 @@ export const defaultWindowSize: WindowSize = { min: 96, initial: 256, max: 8_192
 export const WindowSize = Context.Reference("node/admission/WindowSize", { defaultValue: () => defaultWindowSize })
 
 /** A round lasts at least this long, and until its first request has finished. */
-export const roundMillis = 100
+const roundMillis = 100
 
 /**
  * An open leads to an acquire, a release and the end of its session. Those may still be unread in their sockets, where

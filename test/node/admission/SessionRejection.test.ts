@@ -1,3 +1,4 @@
+/** Tests which sequences of samples reject new sessions, and whose. */
 import { assert, it } from "@effect/vitest"
 import { Array as Arr } from "effect"
 import { Flow, rejectionMemoryMillis } from "../../../src/node/admission/Flow.ts"

@@ -1,3 +1,4 @@
+/** Tests each state of the estimator on given rounds. `Window.test.ts` closes the loop. */
 import { assert, describe, it } from "@effect/vitest"
 import { type Round, WindowEstimator } from "../../../src/node/admission/WindowEstimator.ts"
 
