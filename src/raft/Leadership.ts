@@ -44,7 +44,7 @@ export const begin = (state: RaftState, votes: Votes): Step => {
       checkedIndexes: [],
       heartbeats: 0,
       checkedHeartbeats: [],
-      stepDownAtHeartbeat: Infinity,
+      silentHeartbeatsMax: Infinity,
       uncommittedBytes: 0
     }
   }

@@ -29,29 +29,29 @@ export const checked = (state: Leading): Leading => {
       progress: new Map([...role.progress].map(([id, follower]) => [id, Progress.checked(follower)])),
       checkedIndexes: [...role.checkedIndexes, log.lastIndex].slice(-responseChecksMax),
       checkedHeartbeats: [role.checkedHeartbeats.at(-1) ?? 0, role.heartbeats],
-      stepDownAtHeartbeat: deadlineOf(state)
+      silentHeartbeatsMax: silenceLimitOf(state)
     }
   }
 }
 
 /** Whether the leader must step down at a check. */
-export const fails = (state: Leading): boolean => state.role.heartbeats >= deadlineOf(state)
+export const fails = (state: Leading): boolean => isSilentFor(state, silenceLimitOf(state))
 
 /** Whether the leader must step down instead of sending a heartbeat. */
-export const isOverdue = (state: Leading): boolean =>
-  state.role.heartbeats >= state.role.stepDownAtHeartbeat && !hasResponded(state)
+export const isOverdue = (state: Leading): boolean => isSilentFor(state, state.role.silentHeartbeatsMax)
 
-const hasResponded = (state: Leading): boolean =>
-  majorityOf(state, (id) => id === state.self || state.role.progress.get(id)?.active ? 1 : 0) === 1
+/** The number of heartbeats in the last two periods, if no quorum has responded in the last one. */
+const silenceLimitOf = (state: Leading): number => {
+  const { commitIndex, role, self } = state
+  const hasResponded = majorityOf(state, (id) => id === self || role.progress.get(id)?.active ? 1 : 0) === 1
+  if (hasResponded || (isNew(state) && commitIndex < role.opening)) return Infinity
+  return role.heartbeats - (role.checkedHeartbeats[0] ?? 0)
+}
 
-/** The heartbeat at which the quorum will have been silent for too long. A disconnected voter is not waited for. */
-const deadlineOf = (state: Leading): number => {
-  const { commitIndex, links, role, self } = state
-  if (hasResponded(state) || (isNew(state) && commitIndex < role.opening)) return Infinity
-  const twoPeriods = role.heartbeats - (role.checkedHeartbeats[0] ?? 0)
-  const limitOf = (id: NodeId): number => {
-    const respondedAt = links.has(id) ? role.progress.get(id)?.respondedAtHeartbeat ?? null : null
-    return respondedAt === null ? 0 : respondedAt + twoPeriods
-  }
-  return majorityOf(state, (id) => id === self ? Infinity : limitOf(id))
+/** Whether no quorum of connected voters has responded within this many heartbeats. */
+const isSilentFor = (state: Leading, heartbeats: number): boolean => {
+  const { links, role, self } = state
+  const isRecent = (id: NodeId): boolean =>
+    links.has(id) && role.heartbeats - (role.progress.get(id)?.respondedAtHeartbeat ?? -Infinity) < heartbeats
+  return heartbeats < Infinity && majorityOf(state, (id) => id === self || isRecent(id) ? 1 : 0) === 0
 }

@@ -94,8 +94,8 @@ export interface Leader {
   /** The number of periodic heartbeats of this term: so far, and at the last two quorum checks. */
   readonly heartbeats: number
   readonly checkedHeartbeats: ReadonlyArray<number>
-  /** When the leader steps down, unless a quorum responds. Infinite if a quorum had responded at the latest check. */
-  readonly stepDownAtHeartbeat: number
+  /** For how long the quorum may be silent. Infinite if it had responded at the latest check. */
+  readonly silentHeartbeatsMax: number
   /** The total size of the uncommitted entries of this term. */
   readonly uncommittedBytes: number
 }

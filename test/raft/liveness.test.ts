@@ -143,11 +143,12 @@ const resignations = (played: Played) =>
 
 describe("A leader whose quorum falls silent", () => {
   const heartbeat = Event.HeartbeatDue({ term: Term.make(2) })
-  const response = acknowledges("n2", 2)
+  const [response, other] = [acknowledges("n2", 2), acknowledges("n3", 2)]
 
   /** Five heartbeats make a period. Returns the heartbeat at which the leader steps down, or null. */
-  const stepsDownAt = (events: Readonly<Record<number, ReadonlyArray<Event>>>) => {
-    let { state } = check(3, ...times(3, [...times(5, heartbeat), response]))
+  const stepsDownAt = (events: Readonly<Record<number, ReadonlyArray<Event>>>, voters = 3) => {
+    const quorum = voters === 3 ? [response] : [response, other]
+    let { state } = check(voters, ...times(3, [...times(5, heartbeat), ...quorum]))
     for (let count = 1; count <= 20; count++) {
       state = play(state, heartbeat, ...events[count] ?? [], ...count % 5 === 0 ? [quorumChecked(2)] : []).state
       if (!isLeading(state)) return count
@@ -161,6 +162,11 @@ describe("A leader whose quorum falls silent", () => {
 
   it("a leader remains if a retransmission delays the responses for more than a period", () =>
     assert.isNull(stepsDownAt({ 4: [response], 13: [response], 18: [response] })))
+
+  it("a leader remains if the two followers of its quorum are silent one after the other", () => {
+    const both = [response, other]
+    assert.isNull(stepsDownAt({ 4: both, 9: [other], 11: [response], 16: both }, 5))
+  })
 
   it("a leader that has also lost its connections steps down at the first check without a response", () =>
     assert.strictEqual(stepsDownAt({ 4: [response, disconnected("n2"), disconnected("n3")] }), 10))

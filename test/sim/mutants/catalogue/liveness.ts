@@ -58,8 +58,8 @@ export const livenessMutants: ReadonlyArray<Mutant> = [
   {
     name: "one retransmission deposes a leader",
     file: "raft/QuorumCheck.ts",
-    from: "respondedAt + twoPeriods",
-    to: "respondedAt",
+    from: "return role.heartbeats - (role.checkedHeartbeats[0] ?? 0)",
+    to: "return 0",
     symptom: "a leader that can commit is replaced",
     drive: "core-liveness"
   },
