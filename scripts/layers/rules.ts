@@ -20,7 +20,11 @@ const protocols = ["http", "rpc", "redis", "etcd"]
 
 const layers: ReadonlyArray<Layer> = [
   { name: "data", may: [], why: "byte codecs and data structures are generic" },
-  { name: "net", may: ["^src/(data|time)/"], why: "sockets, TLS and framing are independent of any protocol" },
+  {
+    name: "net",
+    may: ["^src/(data|time|limiters)/"],
+    why: "sockets, TLS and framing are independent of any protocol"
+  },
   { name: "time", may: [], why: "timers depend only on the clock service" },
   { name: "limiters", may: ["^src/(data|time)/"], why: "budgets, semaphores and schedulers are generic" },
   { name: "raft", may: [], why: "consensus is independent of locks and I/O" },

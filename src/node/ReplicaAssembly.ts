@@ -113,13 +113,8 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const staleStores = new StaleStoreDetector(logStore.recovered)
   const memberVersions = new MemberVersions({ outbox, peers, staleStores, state, versionStore })
   const corruptions = new Corruptions(env, options.startupCorruption ?? null)
-  const hasCorruptLog = corruptions.isRejoining
-  const peerAdmission = new PeerAdmission({
-    hasCorruptLog,
-    peers,
-    staleStores,
-    wantsToJoin: wantsToJoin(env.config, initial)
-  })
+  const joining = { hasCorruptLog: corruptions.isRejoining, wantsToJoin: wantsToJoin(env.config, initial) }
+  const peerAdmission = new PeerAdmission({ ...joining, peers, staleStores })
   const dialedPeers = new DialedPeers({ peerAdmission, config: env.config, outbox, peers })
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
