@@ -42,6 +42,12 @@ const cpuShares = { read: 0.2, leader: 0.8, follower: 0.4 }
 /** The approximate size of an acquire in the log. Other requests are smaller. */
 const requestBytes = 150
 
+/**
+ * At this scale, one full entry would occupy a link for longer than the election timeout. The next messages therefore
+ * take over its time beyond this limit.
+ */
+const messageMillisMax = 150
+
 const ids = ["node1", "node2", "node3"].map((id) => NodeId.make(id))
 const peers = new Map(ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }]))
 
@@ -142,9 +148,12 @@ export class LoadCluster {
     const time = this.#time
     const throttle = (open: OpenWire): OpenWire =>
       Effect.map(open, (wire) => {
-        let [freeAt, delayed] = [0, 0]
+        let [freeAt, delayed, owedMillis] = [0, 0, 0]
         const write = (bytes: Uint8Array) => {
-          freeAt = Math.max(freeAt, time.now()) + bytes.length / requestBytes * this.#millisOn("link")
+          owedMillis += bytes.length / requestBytes * this.#millisOn("link")
+          const millis = Math.min(owedMillis, messageMillisMax)
+          owedMillis -= millis
+          freeAt = Math.max(freeAt, time.now()) + millis
           if (delayed === 0 && freeAt < time.now() + 1) return wire.write(bytes)
           delayed += 1
           time.after(freeAt - time.now(), () => {
