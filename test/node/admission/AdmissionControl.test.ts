@@ -191,12 +191,12 @@ describe("The order of admission", () => {
       assert.deepStrictEqual([yield* drain(), outcomes], [["old", "release", "new"], {}])
     }))
 
-  it.effect.each([[99, ["a", "b", "c"]], [100, ["c", "b", "a"]]] as const)(
-    "opens that have waited %d ms are admitted in the order %j",
-    ([millis, expected]) =>
+  it.effect.each([[99, true, ["a", "b", "c"]], [100, true, ["c", "b", "a"]], [100, false, ["a", "b", "c"]]] as const)(
+    "opens that have waited %d ms, of a flow that resends (%s), are admitted in the order %j",
+    ([millis, resends, expected]) =>
       Effect.gen(function*() {
-        const { drain, offer } = yield* setUp()
-        for (const session of ["a", "b", "c"]) offer(open(session, 1_000, session))
+        const [{ drain, offer }, flow] = [yield* setUp(), busyFlow({ resends })]
+        for (const session of ["a", "b", "c"]) offer(open(session, 1_000, session), flow)
         yield* TestClock.adjust(millis)
         assert.deepStrictEqual(yield* drain(), [...expected])
       })

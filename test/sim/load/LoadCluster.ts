@@ -48,6 +48,9 @@ const requestBytes = 150
  */
 const messageMillisMax = 150
 
+/** A disk's throughput keeps rising with the size of its writes. Its capacity is that with writes of this duration. */
+const writeMillisAtCapacity = 200
+
 const ids = ["node1", "node2", "node3"].map((id) => NodeId.make(id))
 const peers = new Map(ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }]))
 
@@ -131,13 +134,14 @@ export class LoadCluster {
   }
 
   #logStore(nodeId: NodeId) {
+    const requestMillis = this.#millisOn("disk") * (1 - this.#scenario.latency.syncMillis / writeMillisAtCapacity)
     const slow = Effect.map(LogStore, (store): LogStore["Service"] => ({
       ...store,
       write: (batch) =>
         Effect.suspend(() => {
           const bytes = batch.entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
           const syncMillis = this.now() < 0 ? 1 : syncMillisAt(this.#scenario, this.now())
-          return Effect.delay(store.write(batch), syncMillis + bytes / requestBytes * this.#millisOn("disk"))
+          return Effect.delay(store.write(batch), syncMillis + bytes / requestBytes * requestMillis)
         })
     }))
     return Layer.provide(Layer.effect(LogStore, slow), LogStoreMemory.layer({ nodeId }))
