@@ -42,7 +42,7 @@ class Sample {
 
 export class SessionRejection {
   readonly #deps: Dependencies
-  /** The fraction of each recent sample in which the node was loaded. */
+  /** The fraction of each recent sample in which renewals kept the node loaded. */
   readonly #loads = Array<number>(samplesKept).fill(0)
   #sample: Sample
   /** The previous sample, if it calls for rejections. */
@@ -79,9 +79,9 @@ export class SessionRejection {
     const next = this.#sample = new Sample(this.#deps, nowMillis)
     const hasManyRenewals = ended.renewals >= busyWindowsMin * this.#deps.size.initial
     const busyMillis = hasManyRenewals ? next.busyMillis - ended.busyMillis : 0
-    // A backlog from which nothing was admitted is due to a stall.
-    const backlogMillis = ended.requests > 0 ? next.backlogMillis - ended.backlogMillis : 0
-    const load = Math.max(busyMillis, backlogMillis) / millis
+    // The load of other work does not count, nor does a stall, in which nothing is admitted.
+    const isByRenewals = ended.renewals > ended.requests / 2
+    const load = isByRenewals ? Math.max(busyMillis, next.backlogMillis - ended.backlogMillis) / millis : 0
     this.#loads.shift()
     this.#loads.push(load)
     const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept

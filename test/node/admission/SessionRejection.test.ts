@@ -33,6 +33,7 @@ it.each<[string, ReadonlyArray<Sample>, string]>([
   ["a mixed load", lasting({ busy: 1, others: 1_100 }), "-----"],
   ["few renewals on a busy node", lasting({ busy: 1, renewals: 2_000, others: 0 }), "-----"],
   ["waves of renewals", [1, 1, 1, 0, 0, 1, 1, 1].map((busy) => ({ busy })), "--------"],
+  ["a wave after other work", [...lasting({ busy: 1, others: 3_000 }), { busy: 1 }], "------"],
   ["a stall", [...lasting({ busy: 0, backlog: 1, renewals: 0, others: 0 }), { busy: 1 }], "------"]
 ])("with %s, the sender's sessions are rejected only after the marked samples", (_, samples, expected) => {
   assert.strictEqual(run(samples).map(({ sender }) => sender ? "x" : "-").join(""), expected)
