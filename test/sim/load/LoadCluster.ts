@@ -39,8 +39,9 @@ export interface LoadNode {
 /** How a request's CPU time is divided. The node that receives it reads it, and every node applies it. */
 const cpuShares = { read: 0.2, leader: 0.8, follower: 0.4 }
 
-/** The approximate size of an acquire in the log, and with its reply on a link. Other requests are smaller. */
-const requestBytes = { disk: 150, link: 220 }
+/** The approximate sizes of an acquire in the log, and of its reply to a follower. Other requests are smaller. */
+const requestBytes = 150
+const replyBytes = 70
 
 /**
  * At this scale, one full entry would occupy a link for longer than the election timeout. The next messages therefore
@@ -141,7 +142,7 @@ export class LoadCluster {
         Effect.suspend(() => {
           const bytes = batch.entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
           const syncMillis = this.now() < 0 ? 1 : syncMillisAt(this.#scenario, this.now())
-          return Effect.delay(store.write(batch), syncMillis + bytes / requestBytes.disk * requestMillis)
+          return Effect.delay(store.write(batch), syncMillis + bytes / requestBytes * requestMillis)
         })
     }))
     return Layer.provide(Layer.effect(LogStore, slow), LogStoreMemory.layer({ nodeId }))
@@ -150,11 +151,12 @@ export class LoadCluster {
   /** Limits the bandwidth of each connection. A machine reads its input only between its other tasks. */
   #throttled(network: MemoryNetwork["Service"]): MemoryNetwork["Service"] {
     const time = this.#time
+    const bytesPerRequest = requestBytes + (this.#scenario.isSpread ? replyBytes : 0)
     const throttle = (open: OpenWire): OpenWire =>
       Effect.map(open, (wire) => {
         let [freeAt, delayed, owedMillis] = [0, 0, 0]
         const write = (bytes: Uint8Array) => {
-          owedMillis += bytes.length / requestBytes.link * this.#millisOn("link")
+          owedMillis += bytes.length / bytesPerRequest * this.#millisOn("link")
           const millis = Math.min(owedMillis, messageMillisMax)
           owedMillis -= millis
           freeAt = Math.max(freeAt, time.now()) + millis
