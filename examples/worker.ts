@@ -8,7 +8,7 @@ import { setInterval } from "node:timers/promises"
 const name = process.argv[2] ?? "worker"
 const nodes = (process.env["HOLDFAST_NODES"] ?? "127.0.0.1:7081,127.0.0.1:7082,127.0.0.1:7083").split(",")
 
-const client = await createClient({ nodes, label: name, ttl: "2 seconds" })
+const client = await createClient({ nodes, label: name, ttl: "5 seconds" })
 
 const stop = new AbortController()
 process.once("SIGTERM", () => stop.abort())

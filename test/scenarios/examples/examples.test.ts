@@ -8,8 +8,10 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { runToEnd } from "../../support/Holdfast.ts"
+import { request } from "../../support/Http.ts"
+import { type Process, untilPrints } from "../../support/Process.ts"
 import { tempDir } from "../../support/TempDir.ts"
-import { until } from "../../support/Until.ts"
+import { until, untilResult } from "../../support/Until.ts"
 import { runExample, startExample } from "./runExample.ts"
 
 /** Allows for a busy machine. */
@@ -80,6 +82,53 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         yield* runToEnd(["free", "tfstate/prod"], { env: yield* env })
         yield* until("terraform has exited", Effect.map(first.ended, ({ code }) => code))
         assert.include(first.stdout(), "ends in order")
+      }),
+    slow
+  )
+
+  it.effect(
+    "pool.ts gives two clients different members, and a third the member that becomes free",
+    () =>
+      Effect.gen(function*() {
+        const { http } = yield* RealNode.RealNode
+        const client = Effect.flatMap(env, (nodes) => startExample("pool.ts", nodes, ["600"]))
+        const memberOf = (running: Process) => Effect.map(untilPrints(running, /gpu\d/), ([member]) => member)
+        const [first, second] = [yield* client, yield* client]
+        assert.sameMembers([yield* memberOf(first), yield* memberOf(second)], ["gpu0", "gpu1"])
+        const third = yield* client
+        yield* untilResult(request("GET", `http://${http}/v1/locks/gpus`), ({ body }) => body["queueLength"] === 1)
+        assert.strictEqual(third.stdout(), "")
+        yield* second.kill("SIGTERM")
+        assert.strictEqual(yield* memberOf(third), yield* memberOf(second))
+        assert.strictEqual((yield* second.ended).code, 1)
+      }),
+    slow
+  )
+
+  it.effect(
+    "release-elsewhere.ts holds a lock between two processes, and an old grant does not release a later holder",
+    () =>
+      Effect.gen(function*() {
+        const [{ http }, folder] = [yield* RealNode.RealNode, yield* tempDir]
+        const run = (step: string, file: string) =>
+          runExample("release-elsewhere.ts", { HOLDFAST_HTTP: `http://${http}` }, [step, join(folder, file)])
+        const steps = [
+          ["acquire", "first", 0, /^deploying with token \d+\n$/],
+          ["acquire", "second", 1, /lock-held/],
+          ["release", "first", 0, /^released\n$/],
+          ["acquire", "second", 0, /^deploying/],
+          ["release", "first", 0, /^released\n$/],
+          ["acquire", "third", 1, /lock-held/]
+        ] as const
+        for (const [step, file, expectedCode, output] of steps) {
+          const { code, stderr, stdout } = yield* run(step, file)
+          assert.match(stdout + stderr, output)
+          assert.strictEqual(code, expectedCode)
+        }
+        yield* request("POST", `http://${http}/v1/locks/staging/free`, { withinMs: 0 })
+        const late = yield* run("release", "second")
+        assert.strictEqual(late.code, 1)
+        assert.match(late.stderr, /not-holder/)
       }),
     slow
   )
