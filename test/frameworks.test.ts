@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { blocksOf } from "./system/manual/Pages.ts"
 
-const read = (path: string) => readFileSync(join(import.meta.dirname, "system/recipes/applications", path), "utf8")
+const read = (path: string) => readFileSync(join(import.meta.dirname, "../examples/frameworks", path), "utf8")
 
 /** The first line of a block names its file, and replaces the file's header. */
 const recipes = blocksOf("develop/frameworks", "ts").map((block) => ({

@@ -60,7 +60,7 @@ export const go = ({ goModule, version }: Coordinates): ReadonlyArray<Edit> => [
   replace("clients/go/kubernetes/go.mod", /holdfast v0\.0\.0/, `${goModule} v${version}`),
   replace("clients/go/kubernetes/go.mod", /\nreplace holdfast .*\n/, ""),
   replace(
-    "{clients/go/**/*.{go,md},docs/develop/*.md}",
+    "{clients/go/**/*.{go,md},examples/*/*.go}",
     /(?<=^(?:import |import \([^)]*\t)(?:[\w.]+ )?")holdfast(?=["/])/gm,
     goModule
   ),

@@ -13,6 +13,7 @@ import { go, goFrom, pythonDependencies, pythonWith } from "../../support/adapte
 import { has, succeeds } from "../../support/Prerequisite.ts"
 import { type Command, runIn } from "../../support/Process.ts"
 import { previousRelease } from "../../support/Release.ts"
+import { filesOf } from "../manual/Programs.ts"
 import { assertRecordedIn } from "../RecordedApi.ts"
 import { itSucceeds } from "../Succeeds.ts"
 import { applicationSupport } from "./applications.ts"
@@ -23,7 +24,7 @@ import { pytest } from "./pytest.ts"
 import { checkReleasedGoTests, checkReleasedPythonTests } from "./releasedTests.ts"
 import { assertSamplesFailOver } from "./samples.ts"
 
-const modules = [...pythonDependencies, "pytest", "ruff", "mypy"]
+const modules = [...pythonDependencies, "pytest", "ruff", "mypy", "psycopg"]
 const python = findPython(...modules) ?? "python3"
 const debianPython = "/usr/bin/python3"
 const fleet = join(root, "bench/standing/fleet.py")
@@ -36,7 +37,8 @@ const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-bu
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
 
 describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
-  const sources = ["src", "tests", join(adapters, "python"), join(peers, "python"), fleet, backlog, apiListers]
+  const programs = [join(adapters, "python"), join(peers, "python"), fleet, backlog, apiListers, ...filesOf("py")]
+  const sources = ["src", "tests", ...programs]
   const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
   itSucceeds(
     "passes ruff",
@@ -63,7 +65,8 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
 })
 
 describe.runIf(has(go))("The Go package", () => {
-  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, peers, backlog, apiListers)
+  const programs = [adapters, controllerModule, peers, backlog, apiListers, ...filesOf("go")]
+  const unformatted = runIn(goPackage)("gofmt", "-l", ".", ...programs)
   itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
   itSucceeds("passes go vet", vet(goPackage, join(adapters, "go")))
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.

@@ -88,7 +88,7 @@ const testedElsewhere = [
   "develop/database-write", // UseCases.test.ts
   "develop/fencing", // test/scenarios/examples/postgresql-row.test.ts
   "develop/frameworks", // test/system/recipes
-  "develop/job-takeover", // UseCases.test.ts
+  "develop/scheduled-job", // UseCases.test.ts
   "operate/deploy", // test/system/security
   "operate/kubernetes" // npm run check -- kubernetes
 ]

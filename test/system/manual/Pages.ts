@@ -17,10 +17,3 @@ export const blockOf = (page: string, at = 0, language = "sh"): string => {
   if (block === undefined) throw new Error(`docs/${page}.md has fewer than ${at + 1} ${language} blocks`)
   return block
 }
-
-/** The first code block after a second-level heading. */
-export const blockUnder = (page: string, heading: string): string => {
-  const block = new RegExp(`^## ${heading}\n[^]*?^\`\`\`\\w+\n([^]*?)^\`\`\``, "m").exec(read(page))?.[1]
-  if (block === undefined) throw new Error(`docs/${page}.md has no code under "${heading}"`)
-  return block
-}

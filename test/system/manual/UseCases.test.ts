@@ -1,14 +1,14 @@
 /**
  * Runs the programs of the use cases, and checks what their pages say about contention, a lost lock, SIGTERM, an
- * exception and an outage. The languages run concurrently, each on its own node. The programs differ from the pages
- * only in the nodes' addresses, and in that the scheduled jobs fail for the customer "invalid".
+ * exception and an outage. The languages run concurrently, each on its own node. `Programs.ts` describes how the
+ * programs differ from their files in `examples/`.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Array, Context, Effect, Layer, Semaphore } from "effect"
 import { connect } from "node:net"
 import { pipeline } from "node:stream"
 import { listenPaused } from "../../support/Listener.ts"
-import { show, tokensOf } from "../../support/Locks.ts"
+import { acquire, show, tokensOf } from "../../support/Locks.ts"
 import { keepOnFailure } from "../../support/Logs.ts"
 import { has } from "../../support/Prerequisite.ts"
 import { finish, type Process, runIn, start, untilPrints } from "../../support/Process.ts"
@@ -17,8 +17,9 @@ import { until } from "../../support/Until.ts"
 import { oneNode, whileDown } from "../Clusters.ts"
 import { install } from "../package/projects.ts"
 import { packageFile } from "../PackageFile.ts"
-import { commandLine, type Language, languages, npmPackages, pages, type Program } from "./Languages.ts"
-import { blockOf, blockUnder } from "./Pages.ts"
+import { commandLine, type Language, languages, npmPackages } from "./Languages.ts"
+import { blockOf } from "./Pages.ts"
+import type { Example, Program } from "./Programs.ts"
 
 const makeServers = Effect.gen(function*() {
   const { directory } = yield* install(yield* packageFile, ...npmPackages)
@@ -26,10 +27,12 @@ const makeServers = Effect.gen(function*() {
   // The server has only a Unix socket, which JDBC does not support.
   const { port } = yield* listenPaused((socket) => pipeline(socket, connect(`${host}/.s.PGSQL.5432`), socket, () => {}))
   const variables = { DATABASE_URL: `postgresql://127.0.0.1:${port}/postgres?user=postgres&sslmode=disable` }
-  yield* runIn(directory, variables)("bash", "-eo", "pipefail", "-c", blockOf(pages.Report))
+  yield* runIn(directory, variables)("bash", "-eo", "pipefail", "-c", blockOf("develop/database-write"))
   // The languages take turns at building, which needs the CPU, and at using the database.
   const [builds, database] = [yield* Semaphore.make(1), yield* Semaphore.make(1)]
-  return { builds, database, directory, sql, variables }
+  // Starting the concurrent programs of all languages at once would overload a small machine.
+  const starts = yield* Semaphore.make(2)
+  return { builds, database, directory, sql, starts, variables }
 })
 
 class Servers extends Context.Service<Servers, Effect.Success<typeof makeServers>>()("test/manual/Servers") {}
@@ -37,13 +40,11 @@ class Servers extends Context.Service<Servers, Effect.Success<typeof makeServers
 const build = Effect.fnUntraced(function*(language: Language) {
   const { builds, directory, variables } = yield* Servers
   const { nodes: [node] } = yield* oneNode("current")
-  const sourceOf = (program: Program) =>
-    blockUnder(pages[program], language.name)
-      .replace(/:7081".*:7083/, `:${node.rpcPort}`)
-      .replace(/:8081".*:8083/, `:${node.httpPort}`)
-      .replace(/^([ \t]*).*(?:invoicing|mailing).*/m, `${language.validation.replaceAll(/^/gm, "$$1")}\n$&`)
-  const commandOf = yield* builds.withPermit(language.build({ directory, sourceOf }))
-  const env = { ...process.env, ...variables, HOLDFAST_NODES: `127.0.0.1:${node.rpcPort}` }
+  const connect = (source: string) =>
+    source.replace(/:7081".*:7083/, `:${node.rpcPort}`).replace(/:8081".*:8083/, `:${node.httpPort}`)
+  const commandOf = yield* builds.withPermit(language.build({ connect, directory }))
+  const own = { HOLDFAST_NODES: `127.0.0.1:${node.rpcPort}`, NODE_COMPILE_CACHE: `${directory}/compile-cache` }
+  const env = { ...process.env, ...variables, ...own }
   const options = { cwd: directory, env, timeoutMillis: 400_000 }
   return { commandOf, node, options, errorOutput: language.errorOutput ?? "stderr" } as const
 })
@@ -62,6 +63,14 @@ const outputOf = Effect.fnUntraced(function*(program: Program, ...args: Readonly
   assert.strictEqual(code, 0, stderr)
   return stdout
 })
+
+const locks = {
+  Invoices: "invoices",
+  Statements: "statements",
+  Scheduler: "elections/scheduler",
+  Report: "report",
+  Export: "exports"
+}
 
 /** Arguments that keep a program working for longer than its timeout. */
 const longWork = Array.makeBy(600, String)
@@ -147,7 +156,7 @@ const takeover = Effect.gen(function*() {
 })
 
 const election = Effect.fnUntraced(function*(language: Language) {
-  const lock = "elections/scheduler"
+  const lock = locks.Scheduler
   const first = yield* launch("Scheduler", "web1")
   yield* untilPrints(first, /^elected with token \d+\n/)
   const second = yield* launch("Scheduler", "web2")
@@ -164,10 +173,16 @@ const election = Effect.fnUntraced(function*(language: Language) {
   assert.isEmpty(yield* holdersOf(lock))
 })
 
-const databaseWrite = Effect.fnUntraced(function*(language: Language) {
+/** Reserves the database for the scope. Each language has its own node, so the fence must forget the others' tokens. */
+const takeDatabase = Effect.gen(function*() {
   const { database, sql } = yield* Servers
   yield* Effect.acquireRelease(database.take(1), () => database.release(1))
   yield* sql("DELETE FROM holdfast_fences")
+  return sql
+})
+
+const databaseWrite = Effect.fnUntraced(function*(language: Language) {
+  const sql = yield* takeDatabase
   const output = yield* outputOf("Report", language.name)
   assert.strictEqual(output, `saved with token ${(yield* sql("SELECT token FROM holdfast_fences")).stdout}`)
   yield* sql("SELECT holdfast_fence('report', 1000000)")
@@ -197,6 +212,80 @@ const outage = Effect.gen(function*() {
   yield* untilPrints(leader, /^no longer the leader$[^]*^elected/m)
 })
 
+const nightlyTakeover = Effect.gen(function*() {
+  const { errorOutput } = yield* Built
+  const running = yield* launch("NightlyStatements", "2026-01-31", "ann")
+  assert.isOk((yield* running.ended).code)
+  assert.match(running[errorOutput](), /must be .* to (86,400,000|1d)/)
+  assert.notInclude(running.stdout(), "mailing")
+})
+
+/** Sends SIGTERM during a step that cannot be canceled, and checks that the lock outlasts its lease. */
+const terminateStuck = Effect.fnUntraced(function*(example: Example, ...args: ReadonlyArray<string>) {
+  const { starts } = yield* Servers
+  const start = Effect.tap(launch(`Stuck${example}`, ...args), (running) => untilPrints(running, /^stuck$/m))
+  const running = yield* starts.withPermit(start)
+  const { body: { holders } } = yield* stateOf(locks[example])
+  const [{ expiresInMs, token }] = holders as [{ readonly expiresInMs: number; readonly token: number }]
+  assert.isAtMost(expiresInMs, 15_000)
+  yield* running.kill("SIGTERM")
+  yield* Effect.sleep("17 seconds") // The TTL, after the second that the scheduled job has to finish.
+  assert.deepStrictEqual(yield* holdersOf(locks[example]), [token], `${example} has lost its lock`)
+  return running
+})
+
+/** Ends the step, and returns the exit code. */
+const resume = Effect.fnUntraced(function*(example: Example, running: Process) {
+  const { code, stdout } = yield* finish(running)
+  assert.lengthOf(stdout.match(/^stuck$/gm)!, 1, `${example} has started another step`)
+  assert.isEmpty(yield* holdersOf(locks[example]), `${example} has kept its lock`)
+  return code
+})
+
+const assertAborts = Effect.fnUntraced(function*(example: Example, ...args: ReadonlyArray<string>) {
+  assert.isOk(yield* resume(example, yield* terminateStuck(example, ...args)), `${example} has succeeded`)
+})
+
+/** The abort arrives in the last step, so only a final check can prevent the marker. */
+const stuckTakeover = Effect.gen(function*() {
+  yield* assertAborts("Statements", "2026-01-31T05", "ann")
+  assert.isEmpty(yield* holdersOf("statements/2026-01-31T05/done"))
+})
+
+const stuckElection = Effect.fnUntraced(function*({ stoppedCode }: Language) {
+  assert.strictEqual(yield* resume("Scheduler", yield* terminateStuck("Scheduler", "web1")), stoppedCode)
+})
+
+const stuckWrite = Effect.gen(function*() {
+  const running = yield* terminateStuck("Report", "aborted")
+  const sql = yield* takeDatabase
+  assert.isOk(yield* resume("Report", running))
+  assert.notInclude((yield* sql("SELECT body FROM report")).stdout, "aborted")
+})
+
+const stuckSteps = (language: Language) =>
+  Effect.all([
+    assertAborts("Invoices", "ann"),
+    assertAborts("Export", "1", "2"),
+    stuckTakeover,
+    stuckElection(language),
+    Effect.scoped(stuckWrite)
+  ], { concurrency: "unbounded", discard: true })
+
+const abortedWaits = Effect.gen(function*() {
+  const { node } = yield* Built
+  const waits = [["Statements", {}], ["Report", {}], ["Export", { permits: 2, take: 2 }]] as const
+  for (const [example, options] of waits) {
+    assert.strictEqual((yield* acquire(node, locks[example], { ttlMs: 600_000, ...options })).status, 200)
+    const waiter = yield* launch(example, "1")
+    yield* untilQueued(locks[example])
+    assert.isOk(yield* terminate(waiter))
+    assert.nestedPropertyVal(yield* stateOf(locks[example]), "body.queueLength", 0)
+    yield* free(locks[example])
+  }
+})
+
+const nightlyTitle = "a takeover with a marker of more than a day fails before its work"
 const takeoverTitle = "one host completes a run that an exception, SIGTERM, a crash and an outage have ended on others"
 
 const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"
@@ -204,14 +293,22 @@ const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"
 describe.runIf(has(postgresql, "psql", ...languages.flatMap(({ needs }) => needs)))("The use cases", () => {
   const servers = Layer.provide(Layer.effect(Servers, makeServers), PostgreSqlServer.layer)
   layer(servers, { excludeTestServices: true, concurrent: true })("on one node", (it) => {
-    it.layer(Layer.effect(Built, build(commandLine)))("on the command line", (it) => {
-      it.effect(takeoverTitle, () => takeover)
+    // Without the outer suites, the sequential suites would also wait for each other.
+    describe("on the command line", () => {
+      it.layer(Layer.effect(Built, build(commandLine)), { concurrent: false })("one at a time", (it) => {
+        it.effect("after SIGTERM, a takeover keeps its lock until a long step has ended", () => stuckTakeover)
+        it.effect(nightlyTitle, () => nightlyTakeover)
+        it.effect(takeoverTitle, () => takeover)
+      })
     })
 
     for (const language of languages) {
-      // Without this outer suite, the sequential suites would also wait for each other.
       describe(`in ${language.name}`, () => {
         it.layer(Layer.effect(Built, build(language)), { concurrent: false })("one at a time", (it) => {
+          it.effect("after SIGTERM, each program keeps its lock until a long step has ended, and then stops", () =>
+            stuckSteps(language))
+          it.effect("SIGTERM ends the wait for a lock", () => abortedWaits)
+          it.effect(nightlyTitle, () => nightlyTakeover)
           it.effect("a scheduled job stops on a loss, and has a limited time to finish after SIGTERM", () =>
             scheduledJob(language))
           it.effect(takeoverTitle, () => takeover)

@@ -1,6 +1,6 @@
 /**
- * Installs and compiles the applications outside the checkout, with the packed `holdfast`. Only the scheduled jobs
- * differ from the page: their schedule is in `SCHEDULE`, and they have the default TTL.
+ * Installs and compiles the applications outside the checkout, with the packed `holdfast`. They differ from
+ * `examples/frameworks` only in that the schedule is in `SCHEDULE`, and that every TTL is 10 seconds.
  */
 import { Context, Effect, Layer } from "effect"
 import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs"
@@ -12,10 +12,11 @@ import { packageFile } from "../PackageFile.ts"
 
 const make = Effect.gen(function*() {
   const root = yield* tempDir
-  cpSync(join(import.meta.dirname, "applications"), root, { recursive: true })
+  cpSync(join(import.meta.dirname, "../../../examples/frameworks"), root, { recursive: true })
   for (const file of globSync(join(root, "**/*.ts"))) {
     const source = readFileSync(file, "utf8").replace(`"0 * * * *"`, `process.env["SCHEDULE"]!`)
-    writeFileSync(file, source.replace(`ttl: "1 minute", `, ""))
+    const withTtl = source.replace(/createClient\({ (?!.*ttl:)/, `$&ttl: "10 seconds", `)
+    writeFileSync(file, withTtl.replace(`ttl: "1 minute"`, `ttl: "10 seconds"`))
   }
   const variables = {
     PATH: [join(root, "node_modules/.bin"), dirname(process.execPath), process.env["PATH"]].join(delimiter),

@@ -6,7 +6,7 @@ import { request } from "../../support/Http.ts"
 import type { Command } from "../../support/Process.ts"
 import { until } from "../../support/Until.ts"
 import { type Deployment, untilAborted } from "./Deployment.ts"
-import { forceRelease, tokensOf, untilFree, untilQueued } from "./Locks.ts"
+import { assertOutlastsTtl, forceRelease, tokensOf, untilFree, untilQueued } from "./Locks.ts"
 import { duringOutage } from "./Node.ts"
 
 export const startServer = Effect.fnUntraced(function*({ launch }: Deployment, commandAt: (port: number) => Command) {
@@ -62,7 +62,7 @@ export const assertSerializes = Effect.fnUntraced(function*(
   yield* untilQueued(lock, 1)
   yield* other.replica.kill("SIGTERM")
   yield* serveBob(2)
-  assert.deepStrictEqual(yield* tokensOf(lock), [second.token])
+  yield* assertOutlastsTtl(lock, second.token)
   yield* second.finish
   yield* (yield* task("ann", 3)).finish
   assert.deepStrictEqual(yield* Fiber.joinAll([draining, waiting]), [200, 200])

@@ -16,7 +16,7 @@ import { blockOf } from "../manual/Pages.ts"
 import { Applications } from "./Applications.ts"
 import { deploy, outputOf, terminate, untilAborted, untilLogs } from "./Deployment.ts"
 import { assertSerializes, startServer } from "./HttpServers.ts"
-import { forceRelease, tokensOf, untilFree, untilQueued } from "./Locks.ts"
+import { assertOutlastsTtl, forceRelease, tokensOf, untilFree, untilQueued } from "./Locks.ts"
 import { duringOutage, Node } from "./Node.ts"
 import { assertShutsDown, assertSurvivesFaults, schedulers } from "./Schedulers.ts"
 import { Workerd } from "./Workerd.ts"
@@ -39,6 +39,7 @@ const queueWorkers = Effect.gen(function*() {
   const second = yield* task("ann", 2)
   yield* second.replica.kill("SIGTERM")
   yield* untilPostponed
+  yield* assertOutlastsTtl("customers/ann", second.token)
   assert.isFalse(second.isAborted())
   yield* second.finish
   assert.strictEqual((yield* second.replica.ended).code, 0)
@@ -156,17 +157,22 @@ const rateLimit = Effect.gen(function*() {
   const { launch, task, tasksOf } = yield* deploy()
   const [stopped, other] = [yield* launch("node", "rate/main.js"), yield* launch("node", "rate/main.js")]
 
-  yield* stopped.write("slow\n".repeat(5))
-  yield* task("slow", 5)
+  yield* stopped.write("slow\n".repeat(4))
+  yield* task("slow", 4)
+  yield* stopped.write("stuck\n")
+  const stuck = yield* task("stuck", 1)
   yield* other.write("waiting\n".repeat(2))
   yield* untilQueued("geocoder", 2)
   yield* forceRelease("geocoder")
   yield* untilLogs(stopped, /^LockLost/)
   yield* task("waiting", 1)
   yield* untilQueued("geocoder", 1)
-  assert.strictEqual((yield* terminate(stopped)).code, 0)
-  assert.isAtMost((yield* tokensOf("geocoder")).length, 2)
+  yield* stopped.kill("SIGTERM")
   yield* task("waiting", 2)
+  yield* assertOutlastsTtl("geocoder", stuck.token)
+  yield* stuck.finish
+  assert.strictEqual((yield* stopped.ended).code, 0)
+  assert.lengthOf(yield* tokensOf("geocoder"), 2)
   yield* Effect.forEach(tasksOf("waiting"), (call) => call.finish)
 
   // A busy machine only delays calls, so it cannot fail this lower bound.
@@ -189,20 +195,21 @@ const rateLimit = Effect.gen(function*() {
 const telemetry = Effect.gen(function*() {
   const { launch, task } = yield* deploy()
   const replica = yield* launch("node", "telemetry/main.js")
-  yield* replica.write("ann\nbob\neve\njoe\n")
+  yield* replica.write("customers/ann\ncustomers:bob\ncustomers/eve\ncustomers/joe\n")
   yield* (yield* task("ann", 1)).finish
   yield* (yield* task("bob", 1)).fail
   yield* task("eve", 1)
   yield* duringOutage(untilLogs(replica, /^Unavailable/m))
-  yield* replica.write("sue\n")
-  yield* task("sue", 1)
+  yield* replica.write("close\n")
+  yield* untilLogs(replica, /^LockLost.*"close"/m)
   assert.strictEqual((yield* terminate(replica)).code, 0)
   assert.sameMembers(replica.stdout().trim().split("\n"), [
-    "lock.wait.duration,customers,true,4",
-    "lock.wait.duration,customers,false,1",
-    "lock.hold.duration,customers,4",
-    "lock.losses,customers,expired,1",
-    "lock.losses,customers,closed,1"
+    "lock.wait.duration,customers,true,3,67108864",
+    "lock.wait.duration,customers,false,1,67108864",
+    "lock.wait.duration,close,true,1,67108864",
+    "lock.hold.duration,customers,3,67108864",
+    "lock.hold.duration,close,1,67108864",
+    "lock.losses,customers,expired,1"
   ])
 })
 
@@ -275,7 +282,7 @@ describe.runIf(has(postgresql, "nginx", ...redisPrograms))("The recipes", () => 
     }
     it.effect("BullMQ postpones jobs during an outage, and counts an exception as an attempt", () =>
       run(queueFaults, Node.layer))
-    it.effect("OpenTelemetry records each wait, hold and loss once, whatever ends the work", () =>
+    it.effect("OpenTelemetry records each wait, hold and loss once by name prefix, and no loss for a shutdown", () =>
       run(telemetry, Node.layer))
     it.effect("a rate limit spaces the calls, and passes on its permits whatever ends a call", () =>
       run(rateLimit, Node.layer))

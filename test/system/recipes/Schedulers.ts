@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import type { Process } from "../../support/Process.ts"
 import { untilTrue } from "../../support/Until.ts"
 import { deploy, outputOf, untilAborted, untilLogs } from "./Deployment.ts"
-import { forceRelease, tokensOf, untilKept } from "./Locks.ts"
+import { assertOutlastsTtl, forceRelease, tokensOf, untilKept } from "./Locks.ts"
 import { duringOutage } from "./Node.ts"
 
 export const schedulers = [
@@ -47,11 +47,11 @@ export const assertShutsDown = Effect.fnUntraced(function*({ exit, file }: Sched
   yield* other.kill("SIGTERM")
   const cleanup = yield* task("cleanup", 1)
   assert.isAbove(cleanup.startedAt - stoppedAt, 19_000)
-  yield* Effect.sleep("1 second")
+  yield* assertOutlastsTtl("invoices", long.token)
   assert.isFalse(cleanup.isAborted(), "the shutdown waits for a step that cannot be canceled")
-  assert.deepStrictEqual(yield* tokensOf("invoices"), [long.token])
   yield* cleanup.finish
   assert.deepStrictEqual(yield* other.ended, exit)
+  assert.isEmpty(yield* tokensOf("invoices"), "an aborted run has no minimum hold")
 })
 
 export const assertSurvivesFaults = Effect.fnUntraced(function*({ file }: Scheduler) {

@@ -47,6 +47,13 @@ describe("The edits of a release", () => {
     assert.deepStrictEqual(pages.filter((page) => fromClone.test(edited.get(page) ?? textOf(page))), [])
   })
 
+  it("give the Go examples the published import path", () => {
+    const edited = Edits.editedFiles(root, Edits.npm(coordinates))
+    const programs = globSync("examples/*/*.go", { cwd: root, exclude: ["examples/other-languages/*"] })
+    assert.isNotEmpty(programs)
+    for (const path of programs) assert.include(edited.get(path), `\t"${coordinates.goModule}"\n`)
+  })
+
   it("fail if a pattern matches no file", () => {
     const edits = Edits.go(coordinates)
     assert.throws(() => Edits.editedFiles(root, [...edits, ...edits]), /go\.mod does not contain/)

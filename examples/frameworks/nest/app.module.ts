@@ -1,8 +1,8 @@
 /** A scheduled job in NestJS. */
-import { Inject, Injectable, Logger, Module, type OnApplicationShutdown, type OnModuleDestroy } from "@nestjs/common"
+import { Inject, Injectable, Module, type OnApplicationShutdown, type OnModuleDestroy } from "@nestjs/common"
 import { Cron, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule"
-import { type Client, createClient, LockHeld } from "holdfast/promise"
-import { sendInvoices } from "../work.js"
+import { type Client, createClient } from "holdfast/promise"
+import { runInvoices } from "../invoices.js"
 import { SyncController } from "./sync.controller.js"
 
 @Injectable()
@@ -15,14 +15,8 @@ class InvoiceJob implements OnModuleDestroy {
   ) {}
 
   @Cron("0 * * * *", { name: "invoices", waitForCompletion: true })
-  async run(): Promise<void> {
-    try {
-      const options = { ttl: "1 minute", wait: 0, atLeast: "10 minutes", signal: this.abort.signal } as const
-      await this.locks.withLock("invoices", options, sendInvoices)
-    } catch (error) {
-      if (!(error instanceof LockHeld)) throw error
-      Logger.log("another replica runs the job")
-    }
+  run(): Promise<void> {
+    return runInvoices(this.locks, this.abort.signal)
   }
 
   async onModuleDestroy(): Promise<void> {

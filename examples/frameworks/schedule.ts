@@ -1,11 +1,14 @@
 /** A scheduled job in Effect. */
 import { NodeRuntime } from "@effect/platform-node"
-import { Effect, Fiber, Layer, Schedule } from "effect"
+import { Effect, Exit, Fiber, Layer, Schedule } from "effect"
 import { CurrentLock, LockClient } from "holdfast"
 import { sendInvoices } from "./work.ts"
 
 const work = Effect.gen(function*() {
-  const token = yield* (yield* CurrentLock).token
+  const lock = yield* CurrentLock
+  // An aborted run drops its minimum hold, so that a late replica runs the job. The first finalizer runs last.
+  yield* Effect.addFinalizer((exit) => Exit.hasInterrupts(exit) ? lock.release : Effect.void)
+  const token = yield* lock.token
   yield* Effect.callback<void, Error>((resume, signal) => {
     const done = sendInvoices({ signal, token }).then(() => resume(Effect.void), (error) => resume(Effect.fail(error)))
     return Effect.promise(() => done) // An interruption aborts the signal, and then waits for the promise.
