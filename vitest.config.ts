@@ -36,7 +36,8 @@ const schedules = [
   "test/sim/{liveness,nodes,show,shrinking}.test.ts",
   "test/client/{Faults,ManyAcquires,SlowNodes}.test.ts",
   "test/client/manager/{Delays,Fleet}.test.ts",
-  "test/scenarios/cluster/{Leases,Members,RandomFaults}.test.ts",
+  "test/scenarios/cluster/{Bootstrap,Disks,Divergence,Leases,Members,PeerLists,RandomFaults}.test.ts",
+  "test/scenarios/cluster/{SlowNodes,StaleState,StreamingApi}.test.ts",
   "test/{layers,tidy}.test.ts"
 ]
 
