@@ -117,7 +117,7 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     comment: "only the modules of the node's main loop step the Raft core, so no event bypasses the inbox",
     severity: "error",
     from: {
-      path: "^src/(node|older|server|ports|transport|storage)/",
+      path: "^src/(node|older|server|ports|assembly|transport|storage)/",
       pathNot: "^src/node/(Turn|Proposer|Administration|requests/Reads)\\.ts$"
     },
     to: { path: "^src/raft/RaftCore\\.ts$" }
