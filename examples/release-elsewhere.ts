@@ -5,7 +5,7 @@
  *   node release-elsewhere.ts release grant.json
  *
  * Nothing renews the lock, so its TTL must cover both steps. The release names the grant's session and token, so it
- * cannot end a later holder's lock, as `holdfast free` could.
+ * cannot end a later holder's lock, as `holdfast free` could. If the first step fails, the lock ends with its TTL.
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"

@@ -10,6 +10,7 @@ const term = Effect.gen(function*() {
   yield* Console.log(`elected with token ${yield* lock.token}`)
   while (true) {
     yield* Effect.sleep("100 millis") // Your work goes here. Make a promise that cannot be canceled uninterruptible.
+    yield* lock.assertHeld
   }
 }).pipe(Effect.scoped)
 

@@ -1,11 +1,13 @@
 /** Exports tables on at most two hosts at a time. After SIGTERM, it keeps its permit until its work has stopped. */
 import { NodeRuntime } from "@effect/platform-node"
 import { Console, Context, Effect, Layer } from "effect"
-import { LockClient } from "holdfast"
+import { CurrentLock, LockClient } from "holdfast"
 
 const exportTable = Effect.fn("exportTable")(function*(table: string) {
+  const permit = yield* CurrentLock
   yield* Console.log(`exporting ${table}`)
   yield* Effect.sleep("1 second") // Your work goes here. Make a promise that cannot be canceled uninterruptible.
+  yield* permit.assertHeld
 })
 
 /** The service takes the permit, so that no caller can bypass the limit. */

@@ -10,6 +10,7 @@ const sendInvoices = Effect.gen(function*() {
   for (const customer of process.argv.slice(2)) {
     yield* Console.log(`invoicing ${customer}`)
     yield* Effect.sleep("1 second") // Your work goes here. Make a promise that cannot be canceled uninterruptible.
+    yield* lock.assertHeld
   }
 })
 
