@@ -7,7 +7,7 @@ import { overloaded } from "../../api/OverloadLimits.ts"
 import type { Overloaded } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { limitOf } from "../../older/api/OverloadLimit.ts"
-import { AcquireWindow, type Action, type Report } from "../window/AcquireWindow.ts"
+import { AcquireWindow, type Action, noActions, type Report } from "../window/AcquireWindow.ts"
 import type { Ticket } from "../window/Ticket.ts"
 import { overloadedError } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
@@ -34,8 +34,9 @@ export class WindowDriver {
   readonly #fork: Fork
   readonly #window = new AcquireWindow<NewAcquire>()
   readonly #awaitingSession = new Set<Ticket<NewAcquire>>()
-  /** The actions in progress, and those that they have caused. */
-  readonly #actions: Array<ReadonlyArray<Action<NewAcquire>>> = []
+  /** The actions that those in progress have caused. */
+  readonly #caused: Array<ReadonlyArray<Action<NewAcquire>>> = []
+  #isPerforming = false
   #node: ActiveNode | null = null
   #ping: Call | null = null
   #timerAt = Infinity
@@ -60,7 +61,7 @@ export class WindowDriver {
   submitted(ticket: Ticket<NewAcquire>): void {
     if (ticket.acquire.awaitsSession) return void this.#awaitingSession.add(ticket)
     this.#window.sent(ticket)
-    return this.#perform([])
+    return this.#perform(noActions)
   }
 
   leave(ticket: Ticket<NewAcquire>): void {
@@ -81,14 +82,14 @@ export class WindowDriver {
       this.#awaitingSession.delete(ticket)
       this.#window.sent(ticket)
     }
-    this.#perform([])
+    this.#perform(noActions)
   }
 
   /** Called when a node has rejected an acquire or an open. */
   rejected(problem: Overloaded): void {
     if (limitOf(problem) !== "load") return this.sessionsChanged()
     this.#window.rejected(this.#dispatcher.now)
-    return this.#perform([])
+    return this.#perform(noActions)
   }
 
   /** Called for each new active connection. Without a stream, all acquires proceed. */
@@ -102,25 +103,30 @@ export class WindowDriver {
   /** Fails all held-back acquires. */
   abort(problem: Problem): void {
     for (const action of this.#window.abort()) if (action.type === "abort") action.acquire.refuse(problem)
-    this.#perform([])
+    this.#perform(noActions)
   }
 
   /** An action can end its acquire at once, which starts the next. The queue keeps that from recursing. */
   #perform(actions: ReadonlyArray<Action<NewAcquire>>): void {
-    if (this.#actions.push(actions) > 1) return
+    if (this.#isPerforming) {
+      if (actions.length > 0) this.#caused.push(actions)
+      return
+    }
+    this.#isPerforming = true
     // Creating an error costs more than all the rest of a held-back acquire.
     let error: Overloaded | undefined
     try {
-      for (const batch of this.#actions) {
+      for (let batch: typeof actions | undefined = actions, next = 0; batch; batch = this.#caused[next++]) {
         for (const action of batch) {
           if (action.type === "start") action.acquire.proceed()
           else if (action.type === "ping") this.#sendPing(action.report)
           else action.acquire.refuse(error ??= heldBackError())
         }
-        if (batch === this.#actions.at(-1)) this.#tickIfDue()
+        if (next === this.#caused.length) this.#tickIfDue()
       }
     } finally {
-      this.#actions.length = 0
+      this.#isPerforming = false
+      this.#caused.length = 0
     }
   }
 
@@ -141,7 +147,7 @@ export class WindowDriver {
     this.#cancelTimer = this.#fork(Effect.map(Effect.sleep(Math.max(1, Math.ceil(at - this.#dispatcher.now))), () => {
       this.#cancelTimer = () => {}
       this.#timerAt = Infinity
-      this.#perform([])
+      this.#perform(noActions)
     }))
   }
 

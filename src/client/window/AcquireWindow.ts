@@ -41,6 +41,9 @@ export type Action<A> =
   | { readonly type: "start" | "fail" | "abort"; readonly acquire: A }
   | { readonly type: "ping"; readonly report?: Report }
 
+/** Shared, so that an acquire without a backlog allocates as little as possible. */
+export const noActions: ReadonlyArray<never> = []
+
 export class AcquireWindow<A> {
   readonly #sizeMax: number
   // The held-back acquires.
@@ -207,6 +210,7 @@ export class AcquireWindow<A> {
   }
 
   #fill(): ReadonlyArray<Action<A>> {
+    if (this.heldBack === 0) return noActions
     const actions: Array<Action<A>> = []
     while (this.heldBack > 0 && this.#started < this.#size) actions.push(this.#start(this.#next()))
     return actions
