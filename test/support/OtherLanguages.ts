@@ -2,7 +2,6 @@
  * Runs the documented clients in other languages the way users run them.
  */
 import { Effect } from "effect"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { canRunPart } from "./Prerequisite.ts"
 import { type Command, outputOf, start } from "./Process.ts"
@@ -14,8 +13,8 @@ const examples = join(import.meta.dirname, "../../examples/other-languages")
 
 const buildGo = Effect.gen(function*() {
   const program = join(yield* tempDir, "holdfast")
-  const env = { PATH: process.env["PATH"], GOCACHE: join(tmpdir(), "holdfast-e2e-go-cache") }
-  yield* Effect.orDie(outputOf(["go", "build", "-o", program, join(examples, "holdfast.go")], { env }))
+  // The user's build cache already has the standard library, which takes minutes to compile on a busy machine.
+  yield* Effect.orDie(outputOf(["go", "build", "-o", program, join(examples, "holdfast.go")]))
   return [program]
 })
 
