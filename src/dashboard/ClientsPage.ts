@@ -83,9 +83,8 @@ const identityColumns = (items: ReadonlyArray<Client>, query: Query): ReadonlyAr
   ]
 }
 
-const loadColumns = [
-  ["queuedRequests", "Queued"],
-  ["rejectedRequests", "Rejected"],
+/** Each column is shown only if a client has its count. */
+const optionalColumns = [
   ["heldBackAcquires", "Held back"],
   ["failedAcquires", "Failed"],
   ["requestsPerSecond", "Requests/s"]
@@ -94,7 +93,9 @@ const loadColumns = [
 const backlog = (items: ReadonlyArray<Client>, query: Query) => {
   const columns: ReadonlyArray<Column<Client>> = [
     ...identityColumns(items, query),
-    ...loadColumns
+    { name: "Queued", isNumeric: true, cell: ({ queuedRequests = 0 }) => count(queuedRequests) },
+    { name: "Rejected", isNumeric: true, cell: ({ rejectedRequests = 0 }) => count(rejectedRequests) },
+    ...optionalColumns
       .filter(([field]) => items.some((client) => client[field] !== undefined))
       .map(([field, name]) => ({ name, isNumeric: true, cell: (client: Client) => count(client[field] ?? 0) }))
   ]

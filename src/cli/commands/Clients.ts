@@ -128,9 +128,11 @@ const loadHeaders: Readonly<Record<keyof ClientLoad, string>> = {
   requestsPerSecond: "requests/s"
 }
 
-/** Omits the counts that are 0 for every client. */
+/** The queue's counts are always shown, and the others only if a client has them. */
 const loadFieldsOf = (clients: ReadonlyArray<Client>) =>
-  loadFields.filter((field) => clients.some((client) => client[field] !== undefined))
+  loadFields.filter((field) =>
+    field === "queuedRequests" || field === "rejectedRequests" || clients.some((client) => field in client)
+  )
 
 const backlogTable = (clients: ReadonlyArray<Client>, style: Style): string => {
   const account = accountColumn(clients)

@@ -142,6 +142,7 @@ describe.skipIf(!has(Browser.program))("A real cluster", () => {
 
       const { errors, page } = yield* Browser.open(`http://127.0.0.1:${node.httpPort}/`)
       yield* Browser.waitForText(page, "body", /node1: overloaded, /)
+      yield* Effect.promise(() => page.getByRole("button", { name: "What to do" }).click())
       yield* Effect.promise(() => page.getByRole("link", { name: "Find the clients that send the load" }).click())
       yield* Browser.waitForText(page, "#client-backlog tbody tr:first-child", /importer.*900/s)
       assert.deepStrictEqual(errors, [])
