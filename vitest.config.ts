@@ -71,7 +71,6 @@ const longest = [
   "scenarios/cluster/Leases",
   "cli/run/Supervisor.slow",
   // With `holdfast` processes.
-  "scenarios/e2e/OtherLanguages",
   "cli/run/Run.e2e",
   "scenarios/e2e/Dev",
   "scenarios/e2e/Encrypted",
@@ -83,6 +82,8 @@ const longest = [
   "scenarios/e2e/Rejoin",
   "scenarios/examples/examples",
   "cli/run/AtLeast.e2e",
+  // Long after Encrypted, which compiles the same samples.
+  "scenarios/e2e/OtherLanguages",
   "scenarios/e2e/Login",
   "cli/shell.e2e",
   "scenarios/e2e/Client",
