@@ -19,9 +19,9 @@ def test_aborted_block_keeps_its_lock_beyond_the_ttl_and_then_fails_without_its_
     client = cluster.client()
 
     def work() -> None:
-        with client.lock("a", ttl=2, at_least=3600) as lock:
+        with client.lock("a", ttl=6, at_least=3600) as lock:
             client.abort()
-            time.sleep(2.1)
+            time.sleep(6.1)
             assert lock.held
             assert client.check("a", lock.token)
 

@@ -114,9 +114,9 @@ def test_release_through_the_outer_handle_takes_effect_when_the_inner_block_ends
 def test_inner_block_that_outlasts_the_outer_one_keeps_the_lock_renewed(cluster: FakeCluster) -> None:
     client = cluster.client()
     block = suspended_block(client)
-    with client.lock("a", ttl=2) as outer:
+    with client.lock("a", ttl=6) as outer:
         inner = next(block)
-    inner.sleep(2.1)
+    inner.sleep(6.1)
     assert (outer.held, client.check("a", inner.token)) == (False, True)
     block.close()
     assert cluster.holders("a") == []
