@@ -162,8 +162,10 @@ class WindowDriverTest {
 
     @Test
     void rejectionThatLastsNamesItsLimit() {
-        nodes.nextReply.put("open", problem(429, "overloaded").with("limit", "account"));
+        nodes.withheld.add("open");
         var call = acquireWithin(1);
+        sim.advance(10); // Leaves no time for a retry, whatever its jitter.
+        rejectOpens(problem(429, "overloaded").with("limit", "account"));
         assertThat(sim.failure(call))
                 .isInstanceOfSatisfying(
                         RejectedException.class, e -> assertThat(e.limit()).contains("account"));
