@@ -1,6 +1,6 @@
 /**
  * The titles of released tests that a later release has outdated. Add a test only if it compares human-readable text,
- * or if the changelog describes its expected result as wrong.
+ * observes private code, or expects a result that the changelog describes as wrong.
  */
 import { type Released, released } from "../../../support/Release.ts"
 
@@ -30,5 +30,8 @@ export const outdatedTests: ReadonlyMap<Released, ReadonlyArray<string>> = new M
     "is warned of each option that does not exist, once, and told which one does",
     // Since 0.2.0, a rejected release returns, and the client retries it in the background.
     "of the key is not taken for a release, which is done as soon as there is a valid one"
-  ]]
+  ]],
+  // These two spy on the release's own copy of a private class, which the current library never calls. The current
+  // tests include them unchanged.
+  [released["0.7.0"], ["client needs ten times the work for ten times the locks"]]
 ])
