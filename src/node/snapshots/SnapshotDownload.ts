@@ -13,7 +13,7 @@ import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
 export type Chunk = PeerMessageOf<"SnapshotChunk">
 type ChunkRequest = PeerMessageOf<"SnapshotWanted">
 
-/** A sender of any release queues 16 requests, which leaves room for probes. */
+/** A sender of any release queues up to 16 requests. Half of that capacity is reserved for probes. */
 const requestsMax = 8
 const [chunkBytesMin, chunkBytesMax] = [8 * 1024, 256 * 1024]
 const probeMillis = 1_000
