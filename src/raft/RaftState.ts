@@ -43,6 +43,8 @@ export interface Follower {
    * (dissertation §4.2.3).
    */
   readonly isLeaderActive: boolean
+  /** Whether this node has yielded to the only known candidate of this term, which is not leader yet. */
+  readonly hasYielded?: boolean
 }
 
 /** The voters that have voted for this candidate, each with its store ID. */
@@ -53,7 +55,7 @@ export interface PreCandidate {
   readonly votes: Votes
   /** This node's campaign in the current term, if it timed out. A voter with a slow disk may still respond to it. */
   readonly campaign?: Candidate
-  /** Whether this node has yielded to a rival, in the current pre-vote or in an earlier one for the same term. */
+  /** Whether this node has yielded to a rival, in the current pre-vote or in vain in an earlier one. */
   readonly yielded?: "now" | "earlier"
 }
 

@@ -11,6 +11,7 @@ import { isLeading, memberOf, type RaftState } from "../../src/raft/RaftState.ts
 import { isWorthReporting } from "../../src/raft/Resignation.ts"
 import {
   appended,
+  appendEntries,
   connected,
   disconnected,
   entriesOf,
@@ -72,6 +73,27 @@ describe("Simultaneous pre-candidates", () => {
     const retrying = afterTimeout(play(n2, rival("n1", 2), preVote).state)
     assert.strictEqual(roleAfter(retrying, rival("n1", 2), preVote), "Candidate")
     assert.strictEqual(roleAfter(afterTimeout(retrying), rival("n1", 2), preVote), "Candidate")
+  })
+
+  describe("after the rival's campaign", () => {
+    const request = (id: string, term: number) => from(id, requestVote({ term, last: [2, 1] }))
+    const voted = play(n2, rival("n1", 2), preVote, request("n1", 2)).state
+    const roleInNextTie = (state: RaftState) => {
+      const term = state.term + 1
+      return roleAfter(afterTimeout(state), rival("n1", 2, term), from("n3", vote({ term, preVote: true })))
+    }
+
+    it("a node does not yield again if the rival has not become leader", () =>
+      assert.strictEqual(roleInNextTie(voted), "Candidate"))
+
+    it.each([
+      ["the rival has become leader", from("n1", appendEntries({ term: 2, prev: [2, 1] }))],
+      ["the vote was split", request("n3", 2)],
+      ["another term has begun", request("n1", 3)]
+    ])(
+      "a node yields again if %s",
+      (_, event) => assert.strictEqual(roleInNextTie(play(voted, event).state), "PreCandidate")
+    )
   })
 
   it("a node that has yielded still wins its previous campaign with a late vote", () => {
