@@ -195,6 +195,7 @@ export class AcquireAttempt implements Waiter {
       this.#phase = "confirming"
       return this.#submit()
     }
+    if (result._tag === "Granted" || !this.#blocks) this.#session.dispatcher.countAcquire()
     this.#end()
     if (result._tag === "Failed") return this.#fail(result.problem)
     if (result._tag !== "Granted") throw new Error(`broken invariant: Acquire returned ${result._tag}`)

@@ -91,3 +91,15 @@ export interface Call extends CallOptions {
   /** Set if a node rejected the access key. The call then fails, unless the application has a newer key. */
   authFailure: Problem | null
 }
+
+/** A lease must not depend on the time to resume thousands of waits, and resends precede new calls. */
+export const priorityOf = ({ isBlocking, kind, sentAt }: Call): number =>
+  kind === "renewal" ? 0 : isBlocking || kind === "ping" ? 3 : sentAt >= 0 ? 1 : 2
+
+/** Limits a delay, so that several attempts fit in a lease. */
+export const withinLease = ({ session }: Call, millis: number): number =>
+  Math.min(millis, (session?.ttlMillis ?? Infinity) / 6)
+
+/** Whether the call is waiting for the `Retry-After` of an overloaded node. */
+export const isThrottled = ({ channel, kind, problem, retryAt }: Call): boolean =>
+  problem?._tag === "Overloaded" && kind !== "renewal" && channel === null && retryAt < Infinity

@@ -17,6 +17,7 @@ export const noLoad: Load = {
   waits: 0,
   requests: 0,
   renewals: 0,
+  acquires: 0,
   hasProgress: false,
   hasNewWait: false,
   oldestMillis: 0,
@@ -48,12 +49,17 @@ export class ConnectionManager {
   /** Whether the last switch left a connection whose pong took longer than a whole handshake. */
   #wasBroken = false
   #leader = ""
+  /** The leader at the latest acquire. */
+  #followed = ""
+  /** Whether the latest acquire came within `repeatMillis` of the one before. */
+  #wasRepeated = false
 
   /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
   #now = 0
   #steppedAt = never
   #tickedAt = 0
   #usedAt = -never
+  #acquiredAt = -never
   #activity = 0
   /** How long the active connection has left a request unanswered. */
   #stalledMillis = 0
@@ -76,6 +82,11 @@ export class ConnectionManager {
   /** The interval of ticks while a request is pending. */
   get requestTickMillis(): number {
     return this.#isBusy ? constants.busyTickMillis : constants.tickMillis
+  }
+
+  /** Whether the client takes locks repeatedly, so that another acquire is likely. */
+  get isRepeating(): boolean {
+    return this.#wasRepeated && this.#now - this.#acquiredAt < constants.repeatMillis
   }
 
   /** `time` is a monotonic clock in whole milliseconds. */
@@ -129,6 +140,11 @@ export class ConnectionManager {
     const gain = load.hasProgress ? constants.activityMillis : 0
     this.#activity = Math.min(Math.max(this.#activity - elapsed, 0) + gain, constants.activityMillisMax)
     if (this.#hasWork || load.hasProgress) this.#usedAt = now
+    if (load.acquires > 0) {
+      this.#wasRepeated = load.acquires > 1 || now - this.#acquiredAt < constants.repeatMillis
+      this.#acquiredAt = now
+      this.#followed = this.#active?.state.leader ?? ""
+    }
     if (load.hasProgress || load.waits === 0) this.#unconfirmedSince = never
     if (load.hasNewWait && load.waits > 0) this.#unconfirmedSince = Math.min(this.#unconfirmedSince, now)
     if (this.#spare !== null) this.#spare.isDrained = !load.undrained.includes(this.#spare.id)
@@ -139,6 +155,9 @@ export class ConnectionManager {
     this.#dialer.opened(this.#now, opened)
     if (opened.kind === "probe") return
     opened.state = state
+    // A dial for the leader that identifies the node of an address has narrowed the search, so the next has no delay.
+    const isDiscovery = opened.address.node === "" && state.node !== ""
+    if (isDiscovery && opened.dialedAt === this.#following.since) this.#following.since = -never
     opened.address.node = state.node
     if (this.#active === null) {
       // A slow handshake predicts slow responses.
@@ -268,12 +287,16 @@ export class ConnectionManager {
     return state.node !== "" && active?.state.node === state.node && !active.awaitsPong && !active.isOutdated
   }
 
+  /** Only an acquire starts a move, so an election does not move a whole fleet at once. */
   get #needsLeader(): boolean {
-    return this.#isBusy && this.#leader !== "" && this.#active?.reaches(this.#leader) === false
+    const isDue = this.#wasRepeated && this.#now - this.#acquiredAt < constants.followMillis
+    const leader = this.#leader
+    return isDue && leader !== "" && leader === this.#followed && this.#active?.reaches(leader) === false
   }
 
   get #mayFollowLeader(): boolean {
-    return this.#needsLeader && this.#now - this.#following.since >= this.#following.delay(1, constants.leaderMillis)
+    const firstMillis = this.#isBusy ? constants.busyLeaderMillis : constants.leaderMillis
+    return this.#needsLeader && this.#now - this.#following.since >= this.#following.delay(1, firstMillis)
   }
 
   get #hasGoodSpare(): boolean {
@@ -347,6 +370,7 @@ export class ConnectionManager {
       if (!isNew && !this.#mayFollowLeader) return
       this.#following.record(this.#now, this.#dialer.random())
       this.#activate(spare, "move")
+      this.#dialer.restoreOrder()
     }
   }
 
@@ -398,7 +422,7 @@ export class ConnectionManager {
       const isTemporary = spare.kind === "http" || !this.#options.keepsSpare
       if (isIdle || spare.isOutdated || this.#isRedundant(spare) || (isTemporary && isHealthy)) this.#discard(spare)
     }
-    if (active !== null && idleMillis >= constants.idleMillis) {
+    if (active !== null && idleMillis >= constants.idleMillis && !(active.kind === "stream" && this.isRepeating)) {
       this.#discard(active)
       this.#dialer.restoreOrder()
     }
@@ -427,7 +451,7 @@ export class ConnectionManager {
     this.#connecting.update(now, active === null && this.#hasWork, connectMillisMax)
     this.#replacing.update(now, needsReplacement, backoffResetMillis)
     this.#rerouting.update(now, needsSearch, backoffResetMillis)
-    this.#following.update(now, this.#needsLeader, backoffResetMillis)
+    this.#following.update(now, this.#needsLeader, this.#isBusy ? backoffResetMillis : constants.repeatMillis)
     this.#searching.updateDeferred(now, needsSearch && active.kind === "stream")
     this.#upgrading.updateDeferred(now, needsSearch && active.kind === "http")
     if (active === null) {

@@ -44,7 +44,7 @@ export const constants = {
   silentMillisMax: 10_000,
   /** An idle client closes its spare after this time. */
   spareIdleMillis: 20_000,
-  /** An idle client may close its active connection after this time. */
+  /** An idle client may close its active connection after this time, except the stream of a repeating client. */
   idleMillis: 60_000,
   /** Dial timeout. */
   dialMillisMax: 20_000,
@@ -75,8 +75,14 @@ export const constants = {
   extraDials: 5,
   /** After `quickDialsMax` replacements, the shortest backoff and resend interval over HTTP, whatever the lease. */
   httpReplaceMillis: 3_000,
-  /** First backoff to reach the leader, after one immediate attempt. */
-  leaderMillis: 100,
+  /** An acquire is repeated if it follows another within this time. The client is then repeating for as long. */
+  repeatMillis: 300_000,
+  /** How long a client tries to reach the leader after a repeated acquire. */
+  followMillis: 5_000,
+  /** First backoff to reach the leader, after one immediate attempt. It resets after `repeatMillis`. */
+  leaderMillis: 10_000,
+  /** The same for a busy client, which leaves a leader after a brief pause. It resets after `backoffResetMillis`. */
+  busyLeaderMillis: 100,
   /** First backoff of a search. */
   searchMillis: 1_000,
   /** Random extra delay of a search for a spare; at most two thirds of the TTL. */

@@ -44,7 +44,7 @@ export class Dialer {
     address.usedAt = ++this.#uses
   }
 
-  /** Called when an idle client disconnects. Otherwise, a periodic job would use its ordered addresses in turn. */
+  /** Called when the client leaves an address that works. Otherwise, it would use its ordered addresses in turn. */
   restoreOrder(): void {
     if (this.#options.isOrdered !== true) return
     for (const address of this.addresses) address.usedAt = 0

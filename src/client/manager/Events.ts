@@ -40,6 +40,8 @@ export interface Load {
   readonly requests: number
   /** The renewals among `requests`. */
   readonly renewals: number
+  /** The acquires that a node has answered since the previous tick. A wait counts only if it was granted. */
+  readonly acquires: number
   /** Whether the active connection has completed a request or a wait since the previous tick. */
   readonly hasProgress: boolean
   /** Whether a wait was sent since the previous tick, and no request has completed after that. */

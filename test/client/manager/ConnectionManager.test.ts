@@ -60,21 +60,6 @@ describe("a healthy cluster", () => {
       }
     }))
 
-  for (const keepsSpare of [true, false]) {
-    const file = keepsSpare ? "busy" : "busy-without-spare"
-    it(`a busy client moves to each new leader (spare: ${keepsSpare})`, () =>
-      scenario(file, { keepsSpare }, (world) => {
-        world.beBusy(6_000)
-        for (const leader of ["a", "b", "c"]) {
-          world.leader = leader
-          world.change([], {})
-          world.run(2_000)
-          expect(world.active?.node.id).toBe(leader)
-        }
-        expect(world.connected).toHaveLength(keepsSpare ? 2 : 1)
-      }))
-  }
-
   it("the search for a spare that does not exist backs off", () =>
     scenario("single-node", { nodes: 1 }, (world) => {
       world.hold(600_000)
@@ -324,10 +309,12 @@ describe("a faulty cluster", () => {
 
   it("a busy client that has found two nodes slow tolerates slower responses, until the leader changes", () =>
     scenario("loaded-cluster", {}, (world) => {
+      world.leader = ""
       world.beBusy(6_000)
       world.run(100)
       world.leader = world.active!.node.id === "a" ? "b" : "a"
-      world.change(world.nodes, { responseMillis: 90 })
+      // The client measures its first node while it dials the leader.
+      world.change(world.nodes, { responseMillis: 90, handshakeMillis: 400 })
       world.run(3_000)
       world.change(world.nodes, { responseMillis: 250 })
       world.run(1_500)

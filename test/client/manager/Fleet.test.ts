@@ -1,5 +1,5 @@
 /**
- * Fleets of 2,000 clients on nodes that are short of CPU time. `fleets.txt` records the results, and
+ * Fleets of thousands of clients on nodes that are short of CPU time. `fleets.txt` records the results, and
  * `npx vitest run test/client/manager --update` rewrites it. Each control removes one rule from a copy of the manager.
  */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -8,6 +8,7 @@ import { join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
 import { ConnectionManager } from "../../../src/client/manager/ConnectionManager.ts"
 import { type Arrival, Fleet } from "./Fleet.ts"
+import { frozen } from "./World.ts"
 
 type Manager = typeof ConnectionManager
 
@@ -67,6 +68,22 @@ it("under load, every client is served and keeps its lock, at the recorded cost"
     return `${name}: all served after ${(servedAt / 1_000).toFixed(1)} s, ${dialsPerClient.toFixed(1)} dials each\n`
   })
   await expect(lines.join("")).toMatchFileSnapshot("fleets.txt")
+}, 600_000)
+
+it.each([
+  { name: "killed", fault: { isUp: false }, electionMillis: 200 },
+  { name: "frozen", fault: frozen, electionMillis: 1_000 }
+])("3,000 holders that acquire every 10 s keep their locks if the leader is $name", ({ electionMillis, fault }) => {
+  const fleet = new Fleet(3, ConnectionManager)
+  const countAt = (id: string) => fleet.clients.filter(({ active }) => active?.node.id === id).length
+  fleet.arrive({ count: 3_000, millis: 30_000, cycleMillis: 10_000 })
+  fleet.run(45_000)
+  expect(countAt("a")).toBe(3_000)
+  for (const world of fleet.clients) world.resetDelay()
+  fleet.failLeader(fault, electionMillis)
+  fleet.run(25_000)
+  expect([fleet.lost, countAt("b")]).toEqual([0, 3_000])
+  expect(fleet.delayMillis).toBeLessThan(5_000)
 }, 600_000)
 
 it("without the spacing of dials, the fleet collapses when its balancer restarts", async () => {

@@ -4,7 +4,7 @@
  * makes a fleet collapse, and only `npm run bench -- standing` shows how many clients real nodes carry.
  */
 import { Timeline } from "./Timeline.ts"
-import { createNodes, type Setup, type Shared, type Work, World } from "./World.ts"
+import { createNodes, type healthy, type Setup, type Shared, type Work, World } from "./World.ts"
 
 const costMillis = { handshake: 3, ping: 0.17, request: 0.25 } satisfies Record<Work, number>
 
@@ -66,6 +66,8 @@ export interface Arrival extends Setup {
   /** The deadline of each client's first call. */
   readonly deadlineMillis?: number
   readonly areWaiters?: boolean
+  /** The interval at which each client takes a second lock, and releases it at once. */
+  readonly cycleMillis?: number
 }
 
 export class Fleet {
@@ -91,20 +93,29 @@ export class Fleet {
     return this.lost > this.clients.length / 10
   }
 
+  get delayMillis(): number {
+    return Math.max(...this.clients.map(({ delayMillis }) => delayMillis))
+  }
+
   get dialsPerClient(): number {
     return this.clients.reduce((sum, { dials }) => sum + dials, 0) / this.clients.length
   }
 
   /** Starts clients that each open a session, and then hold or await a lock. */
-  arrive({ areWaiters = false, count, deadlineMillis = 10_000, millis, ...setup }: Arrival): void {
+  arrive({ areWaiters = false, count, cycleMillis, deadlineMillis = 10_000, millis, ...setup }: Arrival): void {
     const shared = this.#shared
     for (let at = 0; at < count; at += 1) {
       const world = new World({ ...setup, shared, seed: 1 + 104_729 * this.clients.length })
+      const cycle = () => {
+        world.request({ isAcquire: true, onDone: () => world.request() })
+        shared.timeline.after(cycleMillis!, cycle)
+      }
       const onDone = () => {
         this.served += 1
         this.servedAt = world.now
         world.hold(ttlMillis)
         if (areWaiters) world.wait()
+        if (cycleMillis !== undefined) cycle()
       }
       this.clients.push(world)
       shared.timeline.after(Math.floor(millis * at / count), () => world.request({ deadlineMillis, onDone }))
@@ -117,6 +128,21 @@ export class Fleet {
     clients.forEach((world, at) =>
       this.#shared.timeline.after(Math.floor(millis * at / clients.length), () => world.cut())
     )
+  }
+
+  /** Makes the leader faulty. The other nodes fail all requests until they have elected another. */
+  failLeader(fault: Partial<typeof healthy>, electionMillis: number): void {
+    const [leader, ...others] = this.#shared.nodes
+    const announce = (id: string, isFailing: boolean) => {
+      for (const node of others) node.isFailing = isFailing
+      for (const world of this.clients) {
+        world.leader = id
+        world.change([], {})
+      }
+    }
+    Object.assign(leader!, fault)
+    announce("", true)
+    this.#shared.timeline.after(electionMillis, () => announce(others[0]!.id, false))
   }
 
   /** Checks the condition once per second. */

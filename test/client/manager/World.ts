@@ -52,6 +52,7 @@ interface Socket {
 
 interface Call {
   readonly isRenewal?: boolean
+  readonly isAcquire?: boolean
   /** The time until the caller's deadline. The request continues after it, so that its delay is known. */
   readonly deadlineMillis?: number
   readonly onDone?: () => void
@@ -97,6 +98,7 @@ export class World {
   #ttlMillis = never
   #renewedAt = 0
   #waits = 0
+  #acquires = 0
   #hasProgress = false
   #hasNewWait = false
   /** The load balancer's turn, which differs between the clients of a fleet. */
@@ -157,9 +159,14 @@ export class World {
     else this.#tickSoon()
   }
 
-  /** Sends 20 requests per second. */
+  /** Sends an acquire that does not wait. */
+  acquire(): void {
+    this.request({ isAcquire: true })
+  }
+
+  /** Sends 20 acquires per second. */
   beBusy(millis: number, intervalMillis = 50): void {
-    for (let at = 0; at < millis; at += intervalMillis) this.#after(at, () => this.request())
+    for (let at = 0; at < millis; at += intervalMillis) this.#after(at, () => this.acquire())
   }
 
   hold(ttlMillis: number): void {
@@ -228,9 +235,10 @@ export class World {
     const requests = [...this.#requests]
     const renewals = requests.filter(({ isRenewal }) => isRenewal).length
     const leaseMillis = Math.max(0, this.#renewedAt + 0.9 * this.#ttlMillis - this.now)
-    const [hasProgress, hasNewWait] = [this.#hasProgress, this.#hasNewWait]
+    const [acquires, hasProgress, hasNewWait] = [this.#acquires, this.#hasProgress, this.#hasNewWait]
     this.isLost ||= leaseMillis === 0
     this.#hasProgress = this.#hasNewWait = false
+    this.#acquires = 0
     this.#shared.timeline.cancel(this.#ticker)
     this.step({
       type: "tick",
@@ -238,6 +246,7 @@ export class World {
       waits: this.#waits,
       requests: requests.length,
       renewals,
+      acquires,
       hasProgress,
       hasNewWait,
       oldestMillis: Math.max(0, ...requests.map(({ firstSentAt }) => this.now - firstSentAt)),
@@ -350,6 +359,7 @@ export class World {
   #complete(request: Request, socket: Socket, sentAt: number): void {
     if (!this.#requests.delete(request)) return
     this.completed += 1
+    if (request.isAcquire === true) this.#acquires += 1
     this.#hasProgress ||= socket === this.active
     this.#hasNewWait = false
     this.#delayMillis = Math.max(this.#delayMillis, this.now - request.startedAt)
