@@ -13,7 +13,7 @@ import * as Trial from "./Trial.ts"
 import { missed } from "./Verdict.ts"
 
 type ScenarioName = keyof typeof scenarios
-type Case = readonly [ScenarioName, ClientName]
+export type Case = readonly [ScenarioName, ClientName]
 
 interface Selection {
   readonly scenarioNames: ReadonlyArray<ScenarioName>
@@ -30,7 +30,7 @@ const shortForm: ReadonlyArray<Case> = [
 ]
 
 /** A selection filters the default cases. If it names both scenarios and clients, every combination runs. */
-const casesOf = ({ clientNames, scenarioNames, short }: Selection): ReadonlyArray<Case> => {
+export const casesOf = ({ clientNames, scenarioNames, short }: Selection): ReadonlyArray<Case> => {
   const combinations = Array.cartesian(scenarioNames, clientNames)
   if (short) return Array.intersection(shortForm, combinations)
   return scenarioNames.length < Record.size(scenarios) && clientNames.length < Record.size(clients)
@@ -39,36 +39,39 @@ const casesOf = ({ clientNames, scenarioNames, short }: Selection): ReadonlyArra
 }
 
 /** Returns null for a trial that cannot finish, so that it does not discard the other results. */
-export const measure = Effect.fnUntraced(function*(options: Selection & Trial.Options & { readonly release: Release }) {
-  if (!(yield* isInstalled({ needs: ["taskset", "go"], hint: "install util-linux and Go" }))) return []
-  const cases = yield* Effect.filter(casesOf(options), ([, client]) => isInstalled(clients[client]))
-  const builds = yield* Effect.all(Record.map(clients, ({ build }) => Effect.cached(build("current"))))
-  const launcher = yield* launcherOf(options.release)
-  const runCase = Effect.fnUntraced(function*([name, clientName]: Case) {
-    const [scenario, isEtcd] = [scenarios[name], clientName === "etcd"]
-    const client = isEtcd ? `etcd ${yield* versionOf("etcd")}` : clientName
-    yield* Console.error(`${name}, ${client}`)
-    const { port, version } = clients[clientName]
-    const isSupported = scenario.call.pairs ? version !== undefined : !isEtcd || scenario.setup === "default"
-    if (!isSupported) return yield* Effect.die(new Error(`this scenario does not support ${clientName}`))
-    const programs = {
-      service: yield* builds[clientName],
-      port,
-      bystanders: yield* builds[isEtcd ? "etcd" : "go"]
-    }
-    const { errors, figures } = yield* (isEtcd ? Systems.etcd : Systems.holdfast(launcher, scenario.setup)).pipe(
-      Effect.flatMap((system) => Trial.run(system, programs, scenario, options)),
-      Effect.scoped
+export const measure = Effect.fnUntraced(
+  function*(selected: ReadonlyArray<Case>, options: Trial.Options & { readonly release: Release }) {
+    if (!(yield* isInstalled({ needs: ["taskset", "go"], hint: "install util-linux and Go" }))) return []
+    const cases = yield* Effect.filter(selected, ([, client]) => isInstalled(clients[client]))
+    const builds = yield* Effect.all(Record.map(clients, ({ build }) => Effect.cached(build("current"))))
+    const launcher = yield* launcherOf(options.release)
+    const runCase = Effect.fnUntraced(function*([name, clientName]: Case) {
+      const [scenario, isEtcd] = [scenarios[name], clientName === "etcd"]
+      const client = isEtcd ? `etcd ${yield* versionOf("etcd")}` : clientName
+      yield* Console.error(`${name}, ${client}`)
+      const { port, version } = clients[clientName]
+      const isSupported = scenario.call.pairs ? version !== undefined : !isEtcd || scenario.setup === "default"
+      if (!isSupported) return yield* Effect.die(new Error(`this scenario does not support ${clientName}`))
+      const programs = {
+        service: yield* builds[clientName],
+        port,
+        bystanders: yield* builds[isEtcd ? "etcd" : "go"]
+      }
+      const { errors, figures } = yield* (isEtcd ? Systems.etcd : Systems.holdfast(launcher, scenario.setup)).pipe(
+        Effect.flatMap((system) => Trial.run(system, programs, scenario, options)),
+        Effect.scoped
+      )
+      const misses = isEtcd ? [] : missed(scenario.targets, figures, version === "released")
+      const row: Row = { scenario: name, client, ...figures, missed: misses }
+      const samples = Object.entries(errors).flatMap(([of, all]) => samplesOf(all).map((text) => `${of}: ${text}`))
+      for (const line of [lineOf(row), ...samples]) yield* Console.error(`  ${line}`)
+      return row
+    })
+    return yield* Effect.forEach(
+      cases,
+      (one) =>
+        Effect.catchDefect(runCase(one), (defect) => Effect.as(Console.error(`  Aborted: ${String(defect)}`), null))
     )
-    const misses = isEtcd ? [] : missed(scenario.targets, figures, version === "released")
-    const row: Row = { scenario: name, client, ...figures, missed: misses }
-    const samples = Object.entries(errors).flatMap(([of, all]) => samplesOf(all).map((text) => `${of}: ${text}`))
-    for (const line of [lineOf(row), ...samples]) yield* Console.error(`  ${line}`)
-    return row
-  })
-  return yield* Effect.forEach(
-    cases,
-    (one) =>
-      Effect.catchDefect(runCase(one), (defect) => Effect.as(Console.error(`  Aborted: ${String(defect)}`), null))
-  )
-}, Effect.scoped)
+  },
+  Effect.scoped
+)

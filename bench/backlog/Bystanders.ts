@@ -3,11 +3,10 @@
  * lock each second, and a liveness probe for each node.
  */
 import { Effect, Fiber, Schedule } from "effect"
-import { isAlive } from "../../test/support/Holdfast.ts"
 import { until } from "../../test/support/Until.ts"
 import type { Generator } from "./Generator.ts"
 import type { Member, System } from "./Systems.ts"
-import { type Attempt, placesLost } from "./Verdict.ts"
+import { type Attempt, type FailedProbe, placesLost } from "./Verdict.ts"
 
 export const plan = { clients: 30, prefix: "bench/bystanders" }
 
@@ -30,7 +29,7 @@ export const enqueue = Effect.fnUntraced(function*(system: System, { send }: Gen
 
 /** Starts the probes. The returned effect stops them, lets the queue advance, and returns the observations. */
 export const observe = Effect.fnUntraced(function*(system: System, generator: Generator, queue: ReadonlyArray<number>) {
-  const [acquiresAt, livenessFailuresAt]: [Array<number>, Array<number>] = [[], []]
+  const [acquiresAt, failedProbes]: [Array<number>, Array<FailedProbe>] = [[], []]
   const acquire = Effect.suspend(() => {
     const sentAt = Date.now()
     acquiresAt.push(sentAt)
@@ -39,7 +38,7 @@ export const observe = Effect.fnUntraced(function*(system: System, generator: Ge
   const probe = Effect.fnUntraced(function*({ liveness, pid }: Member) {
     const sentAt = Date.now()
     const reply = yield* liveness.pipe(Effect.timeout(livenessTimeout), Effect.orElseSucceed(() => null))
-    if (reply?.status !== 200 && isAlive(pid)) livenessFailuresAt.push(sentAt)
+    if (reply?.status !== 200) failedProbes.push({ sentAt, pid })
   })
   const fibers = yield* Effect.forEach(
     [acquire, ...system.members.map(probe)],
@@ -52,7 +51,7 @@ export const observe = Effect.fnUntraced(function*(system: System, generator: Ge
     return {
       placesLost: placesLost(queue, [...latencies.keys()]),
       acquires: acquiresAt.map((sentAt): Attempt => ({ sentAt, millis: latencies.get(sentAt) ?? Infinity })),
-      livenessFailuresAt
+      failedProbes
     }
   })
 })

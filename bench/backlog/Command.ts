@@ -6,7 +6,7 @@ import { Effect, Record } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
-import { measure } from "./Backlog.ts"
+import { casesOf, measure } from "./Backlog.ts"
 import { clients } from "./Clients.ts"
 import { textOf } from "./Report.ts"
 import { scenarios } from "./Scenarios.ts"
@@ -30,7 +30,7 @@ const flags = {
 
 export const backlog = Command.make("backlog", flags, (options) =>
   Effect.gen(function*() {
-    const results = yield* measure(options)
+    const results = yield* measure(casesOf(options), options)
     const rows = results.filter((row) => row !== null)
     const aborted = results.length - rows.length
     const text = textOf(rows) + (aborted > 0 ? `\nAborted trials: ${aborted}` : "")

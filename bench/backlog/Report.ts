@@ -32,12 +32,15 @@ Outside a fault: p99 of a bystander's acquire, failed liveness probes, and elect
 export const lineOf = (row: Row): string =>
   Object.entries(columns).slice(2).map(([name, cell]) => `${name} ${cell(row)}`).join(", ")
 
+export const misses = (rows: ReadonlyArray<Row>): ReadonlyArray<string> =>
+  rows.flatMap(({ client, missed, scenario }) => missed.map((name) => `${scenario}, ${client}: ${name}`))
+
 export const textOf = (rows: ReadonlyArray<Row>): string =>
   [
     table([Object.keys(columns), ...rows.map((row) => Object.values(columns).map((cell) => cell(row)))]),
     "",
     legend,
-    ...rows.flatMap(({ client, missed, scenario }) => missed.map((name) => `Missed in ${scenario}, ${client}: ${name}`))
+    ...misses(rows).map((miss) => `Missed in ${miss}`)
   ].join("\n")
 
 /** An example of each of the five most frequent errors. Words with digits, such as IDs, do not distinguish errors. */

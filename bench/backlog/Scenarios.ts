@@ -21,7 +21,7 @@ export interface Stage {
   /** The factor for the size of a burst and the duration of an overload. */
   readonly scale: number
   /** Injects a fault, during which elections and slow responses are expected. */
-  readonly fault: (inject: Effect.Effect<void>) => Effect.Effect<void, never, Scope.Scope>
+  readonly fault: (inject: Effect.Effect<void>, killed?: Member) => Effect.Effect<void, never, Scope.Scope>
 }
 
 export interface Scenario {
@@ -69,7 +69,13 @@ const burstOf = (calls: number, call: Partial<Batch> = {}) => ({ capacity, scale
 const partOfBurst = ({ capacity, scale }: Stage) => Effect.sleep(250 * burstCalls * scale / capacity)
 
 const killLeader = Effect.fnUntraced(function*(stage: Stage) {
-  const kill = Effect.andThen(partOfBurst(stage), stage.fault(signal([stage.leader], "SIGKILL")))
+  const { fault, leader, service, steadyRate } = stage
+  const inject = Effect.suspend(() =>
+    service.backlog() > steadyRate / 2
+      ? signal([leader], "SIGKILL")
+      : Effect.die(new Error("the burst drained before the leader was killed"))
+  )
+  const kill = Effect.andThen(partOfBurst(stage), fault(inject, leader))
   const [goodput] = yield* Effect.all([burstOf(burstCalls)(stage), kill], { concurrency: 2 })
   return goodput
 })
@@ -103,6 +109,8 @@ const unevenDisk = ({ capacity, disk, scale, service, steadyRate }: Stage) => {
 /** Adds holders until ten seconds after the first rejection or loss. */
 const addHolders = ({ capacity, scale, service }: Stage) => {
   const { failures, losses } = service.totals
+  // An earlier failure would pass for a rejection.
+  if (failures.length > 0) return Effect.die(new Error(`a call failed before the load: ${failures[0]}`))
   return waitFor(() => failures.length + losses.length > 0, 90_000 * scale).pipe(
     Effect.andThen(Effect.sleep("10 seconds")),
     Effect.raceFirst(openLoop(service, capacity / 4, { deadlineMs, keeps: true })),

@@ -9,9 +9,9 @@ import { termOf } from "../standing/Systems.ts"
 import * as Bystanders from "./Bystanders.ts"
 import * as Generator from "./Generator.ts"
 import { defaultTtlMs, goodputDuring, type Scenario, waitFor } from "./Scenarios.ts"
-import type { Port, System } from "./Systems.ts"
+import type { Member, Port, System } from "./Systems.ts"
 import * as Timeline from "./Timeline.ts"
-import { type Figures, recoverySeconds } from "./Verdict.ts"
+import { type Fault, type Figures, recoverySeconds, unexcusedLatencies, unexcusedProbes } from "./Verdict.ts"
 
 export interface Options {
   /** Replaces the measurement of the capacity. */
@@ -55,16 +55,16 @@ const measureCapacity = Effect.fnUntraced(function*(service: Generator.Generator
 const trackFault = Effect.fnUntraced(function*({ members }: System) {
   const term = termOf(members)
   const firstTerm = yield* term
-  let fault = { from: 0, to: 0, elections: Effect.succeed(0) }
+  let fault: Fault & { readonly elections: Effect.Effect<number> } = { from: 0, to: 0, elections: Effect.succeed(0) }
   return {
-    fault: Effect.fnUntraced(function*(inject: Effect.Effect<void>) {
+    fault: Effect.fnUntraced(function*(inject: Effect.Effect<void>, killed?: Member) {
       const [before, from] = [yield* term, Date.now() - faultMargins.beforeMs]
       yield* inject
       const after = yield* Effect.forkScoped(Effect.delay(term, faultMargins.afterMs))
       const elections = Effect.map(Fiber.join(after), (latest) => latest - before)
-      fault = { from, to: Date.now() + faultMargins.afterMs, elections }
+      fault = { from, to: Date.now() + faultMargins.afterMs, killedPid: killed?.pid, elections }
     }),
-    isOutsideFault: (at: number) => at < fault.from || at > fault.to,
+    injected: (): Fault => fault,
     otherElections: Effect.suspend(() =>
       Effect.zipWith(fault.elections, term, (expected, latest) => latest - firstTerm - expected)
     )
@@ -90,7 +90,7 @@ export const run = Effect.fnUntraced(
     yield* Effect.sleep("2 seconds")
     const baseline = { perSecond: steadyRate, p99Ms: samples.at(-1)!.p99Ms }
     const leader = members[yield* system.leader]!
-    const { fault, isOutsideFault, otherElections } = yield* trackFault(system)
+    const { fault, injected, otherElections } = yield* trackFault(system)
     const observations = yield* Bystanders.observe(system, bystanders, queue)
 
     yield* trace(`The load starts: capacity ${capacity.toFixed(0)}/s, leader node${members.indexOf(leader) + 1}`)
@@ -107,10 +107,9 @@ export const run = Effect.fnUntraced(
     yield* Fiber.interrupt(steadyLoad)
 
     const elections = yield* otherElections
-    const { acquires, livenessFailuresAt, placesLost } = yield* observations
+    const { acquires, failedProbes, placesLost } = yield* observations
     // A call that never returns would hide among those of the steady load.
     if (recovered !== null) yield* service.finish
-    const latencies = acquires.filter(({ sentAt }) => isOutsideFault(sentAt)).map(({ millis }) => millis)
     const [ofService, ofBystanders] = [service.totals, bystanders.totals]
     const figures: Figures = {
       capacity,
@@ -119,10 +118,10 @@ export const run = Effect.fnUntraced(
       failed: ofService.failures.length,
       lost: ofService.losses.length,
       bystandersLost: ofBystanders.losses.length,
-      bystandersFailed: ofBystanders.failures.length,
+      bystandersFailed: ofBystanders.failures.length + bystanders.unfinished(),
       placesLost,
-      bystanderP99Ms: distribution(latencies).p99,
-      livenessFailures: livenessFailuresAt.filter(isOutsideFault).length,
+      bystanderP99Ms: distribution(unexcusedLatencies(acquires, injected())).p99,
+      livenessFailures: unexcusedProbes(failedProbes, injected()),
       elections
     }
     const errors = {

@@ -13,8 +13,31 @@ export interface Sample {
 
 export interface Attempt {
   readonly sentAt: number
+  /** Infinite if the lock was never granted. */
   readonly millis: number
 }
+
+export interface FailedProbe {
+  readonly sentAt: number
+  readonly pid: number
+}
+
+/** The period of a scenario's fault, and the node that it has killed. */
+export interface Fault {
+  readonly from: number
+  readonly to: number
+  readonly killedPid?: number | undefined
+}
+
+const isDuring = ({ from, to }: Fault, at: number): boolean => at >= from && at <= to
+
+/** A fault excuses a slow acquire, but not one that is never granted. */
+export const unexcusedLatencies = (acquires: ReadonlyArray<Attempt>, fault: Fault): ReadonlyArray<number> =>
+  acquires.filter(({ millis, sentAt }) => millis === Infinity || !isDuring(fault, sentAt)).map(({ millis }) => millis)
+
+/** After a fault, only the killed node is excused, so that a node that crashes under the load fails the trial. */
+export const unexcusedProbes = (probes: ReadonlyArray<FailedProbe>, fault: Fault): number =>
+  probes.filter(({ pid, sentAt }) => !isDuring(fault, sentAt) && !(pid === fault.killedPid && sentAt > fault.to)).length
 
 /** The steady load before the backlog. */
 export interface Baseline {
@@ -54,6 +77,7 @@ export interface Figures {
   /** The locks that the clients under load have lost. */
   readonly lost: number
   readonly bystandersLost: number
+  /** Includes the calls that never returned. */
   readonly bystandersFailed: number
   readonly placesLost: number
   /** This figure and the following ones exclude the time of a fault. */
@@ -99,7 +123,7 @@ export const targets = {
   pause: { all: drains, current: noLoss },
   abandonedBurst: { all: servesBystanders, current: { ...noLoss, ...noFailure } },
   overload: { all: servesBystanders, current: { ...noLoss, ...goodput } },
-  // Release 0.6.0, which has no admission control, fails no call below the capacity.
+  // Below the capacity, no call may fail with any release.
   belowCapacity: { all: { ...servesBystanders, ...noLoss, ...noFailure }, current: {} },
   // A bystander's acquire may need a new session too.
   renewals: { all: { ...always, "new sessions are rejected": ({ failed }) => failed > 0 }, current: noLoss }

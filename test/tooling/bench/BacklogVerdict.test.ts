@@ -1,7 +1,15 @@
 /** How the backlog benchmark derives its figures, and when it fails. */
 import { assert, describe, it } from "@effect/vitest"
 import { samplesOf } from "../../../bench/backlog/Report.ts"
-import { type Figures, missed, placesLost, recoverySeconds, targets } from "../../../bench/backlog/Verdict.ts"
+import {
+  type Figures,
+  missed,
+  placesLost,
+  recoverySeconds,
+  targets,
+  unexcusedLatencies,
+  unexcusedProbes
+} from "../../../bench/backlog/Verdict.ts"
 
 describe("The targets of the backlog benchmark", () => {
   const atLimits: Figures = {
@@ -82,6 +90,24 @@ describe("recoverySeconds", () => {
   it("accepts twice the latency of the baseline, but at most a second", () => {
     assert.strictEqual(recoveryOf([slow, ...stable], { p99Ms: 126 }), 0)
     assert.strictEqual(recoveryOf([{ ...normal, p99Ms: 1_001 }, ...stable], { p99Ms: 5_000 }), 1)
+  })
+})
+
+describe("A fault", () => {
+  const fault = { from: 10, to: 20, killedPid: 1 }
+
+  it("excuses a slow acquire that was sent during it, but not one that is never granted", () => {
+    const acquires = [{ sentAt: 9, millis: 1 }, { sentAt: 10, millis: 5_000 }, { sentAt: 11, millis: Infinity }]
+    assert.deepStrictEqual(unexcusedLatencies(acquires, fault), [1, Infinity])
+  })
+
+  it.each([
+    [{ pid: 2, sentAt: 20 }, 0],
+    [{ pid: 1, sentAt: 21 }, 0],
+    [{ pid: 2, sentAt: 21 }, 1],
+    [{ pid: 1, sentAt: 9 }, 1]
+  ])("leaves the failed probe %o to count %i times", (probe, count) => {
+    assert.strictEqual(unexcusedProbes([probe], fault), count)
   })
 })
 
