@@ -1,4 +1,6 @@
 import holdfast.HoldfastClient;
+import holdfast.HoldfastLock;
+import holdfast.LockOptions;
 import holdfast.internal.gson.Gson;
 import java.time.Duration;
 import java.util.List;
@@ -16,16 +18,26 @@ final class Fleet {
             int clientsPerLock,
             int concurrency,
             double perSecond,
-            int ttlSeconds) {}
+            int ttlSeconds,
+            int callSeconds) {}
 
-    record Counts(AtomicInteger granted, AtomicInteger lost, AtomicInteger failed) {}
+    record Counts(AtomicInteger granted, AtomicInteger lost, AtomicInteger calls, AtomicInteger failed) {}
+
+    private static void call(HoldfastClient client, String name, LockOptions options, Counts counts) {
+        client.acquireAsync(name, options).thenCompose(HoldfastLock::releaseAsync).whenComplete((ignored, error) -> {
+            if (error != null) {
+                System.err.println(error);
+            }
+            (error == null ? counts.calls : counts.failed).incrementAndGet();
+        });
+    }
 
     public static void main(String[] args) throws InterruptedException {
         var gson = new Gson();
         Plan plan = gson.fromJson(args[0], Plan.class);
-        var counts = new Counts(new AtomicInteger(), new AtomicInteger(), new AtomicInteger());
-        Executors.newSingleThreadScheduledExecutor()
-                .scheduleWithFixedDelay(() -> System.out.println(gson.toJson(counts)), 0, 100, TimeUnit.MILLISECONDS);
+        var counts = new Counts(new AtomicInteger(), new AtomicInteger(), new AtomicInteger(), new AtomicInteger());
+        var timer = Executors.newSingleThreadScheduledExecutor();
+        timer.scheduleWithFixedDelay(() -> System.out.println(gson.toJson(counts)), 0, 100, TimeUnit.MILLISECONDS);
         var builder = HoldfastClient.builder().nodes(plan.urls).ttl(Duration.ofSeconds(plan.ttlSeconds));
         var starting = new Semaphore(plan.concurrency);
         long began = System.nanoTime();
@@ -35,13 +47,20 @@ final class Fleet {
             }
             starting.acquire();
             String name = plan.prefix + "/" + i / plan.clientsPerLock;
-            builder.build().acquireAsync(name).whenComplete((lock, error) -> {
+            String otherName = plan.prefix + "-calls/" + i;
+            HoldfastClient client = builder.build();
+            client.acquireAsync(name).whenComplete((lock, error) -> {
                 starting.release();
                 if (error != null) {
                     System.err.println(error);
                     counts.failed.incrementAndGet();
                 } else {
                     counts.granted.incrementAndGet();
+                    if (plan.callSeconds > 0) {
+                        var options = LockOptions.builder().maxWait(Duration.ofSeconds(plan.callSeconds)).build();
+                        Runnable call = () -> call(client, otherName, options, counts);
+                        timer.scheduleAtFixedRate(call, plan.callSeconds, plan.callSeconds, TimeUnit.SECONDS);
+                    }
                     lock.onLost(loss -> {
                         System.err.println(loss);
                         counts.lost.incrementAndGet();

@@ -15,6 +15,11 @@ export interface Arrival {
   readonly perSecond: number
   /** The maximum number of clients whose acquire is in progress. */
   readonly concurrency: number
+  /**
+   * If positive, each holder also acquires and releases another free lock at this interval, which is also the deadline
+   * of that acquire.
+   */
+  readonly callSeconds: number
 }
 
 export interface Plan extends Arrival {
@@ -26,8 +31,8 @@ export interface Plan extends Arrival {
   readonly ttlSeconds: number
 }
 
-/** The totals of successful acquires, of locks lost afterward, and of acquires that returned an error. */
-const Counts = Schema.Struct({ granted: Schema.Int, lost: Schema.Int, failed: Schema.Int })
+/** The totals of granted locks, of those lost afterward, of successful periodic calls, and of all failed calls. */
+const Counts = Schema.Struct({ granted: Schema.Int, lost: Schema.Int, calls: Schema.Int, failed: Schema.Int })
 const decodeCounts = Schema.decodeSync(Schema.fromJsonString(Counts))
 
 export const start = Effect.fnUntraced(function*(program: Command, plan: Plan, key: string) {
@@ -39,10 +44,12 @@ export const start = Effect.fnUntraced(function*(program: Command, plan: Plan, k
   })
   const counts = (): typeof Counts.Type => {
     if (!isAlive(pid)) throw new Error(`the fleet program has exited: ${stderr()}`)
-    return line === undefined ? { granted: 0, lost: 0, failed: 0 } : decodeCounts(line)
+    return line === undefined ? { granted: 0, lost: 0, calls: 0, failed: 0 } : decodeCounts(line)
   }
   yield* Effect.addFinalizer(() =>
-    line && decodeCounts(line).lost > 0 ? Console.error(stderr().slice(-4_000)) : Effect.void
+    line && decodeCounts(line).lost + decodeCounts(line).failed > 0
+      ? Console.error(stderr().slice(-4_000))
+      : Effect.void
   )
   const seconds = () => (performance.now() - startedAt) / 1_000
   const arrivalSeconds = plan.perSecond === 0 ? 0 : plan.clients / plan.perSecond

@@ -15,7 +15,10 @@ const targets: Readonly<Record<string, (figures: Figures) => boolean>> = {
   "no election without a fault": ({ elections }) => elections === 0,
   "no established holder loses its lock": ({ establishedLost }) => establishedLost === 0,
   "no other holder loses its lock": ({ lost }) => lost === 0,
-  "every client is served": ({ failed, servedSeconds }) => failed === 0 && servedSeconds !== null,
+  "every client is served": ({ servedSeconds }) => servedSeconds !== null,
+  "no call fails": ({ failed }) => failed === 0,
+  // The observation after a fault lasts two and a half intervals.
+  "periodic calls continue after the fault": ({ faultCalls }) => faultCalls === null || faultCalls >= 2,
   "80% of the best rate under overload": ({ shareOfBestRate }) => shareOfBestRate === null || shareOfBestRate >= 0.8
 }
 
@@ -27,6 +30,7 @@ const columns: Readonly<Record<string, (row: Row) => string>> = {
   "client": ({ client }) => client,
   "served s": ({ servedSeconds }) => servedSeconds?.toFixed(1) ?? "never",
   "of best": ({ shareOfBestRate }) => shareOfBestRate === null ? "-" : `${(100 * shareOfBestRate).toFixed(0)}%`,
+  "calls": ({ faultCalls }) => faultCalls?.toFixed(1) ?? "-",
   "failed": ({ failed }) => `${failed}`,
   "lost": ({ establishedLost, lost }) => `${establishedLost} + ${lost}`,
   "elections": ({ elections, faultElections }) => `${elections} + ${faultElections}`,
@@ -37,14 +41,17 @@ const columns: Readonly<Record<string, (row: Row) => string>> = {
   "KB/conn": ({ connectionKilobytes }) => connectionKilobytes.toFixed(0)
 }
 
-const legend = `lost: locks of established holders + of the fleet.
+const legend = `calls: periodic calls per client after the fault. lost: locks of established holders + of the fleet.
 elections, and connections opened per client: before + after the fault.
 CPU: all nodes + all clients, in the steady state. KB/conn: the nodes' added memory per added connection.`
+
+export const misses = (rows: ReadonlyArray<Row>): ReadonlyArray<string> =>
+  rows.flatMap((row) => missedTargets(row).map((target) => `${row.scenario}, ${row.client}: ${target}`))
 
 export const textOf = (rows: ReadonlyArray<Row>): string =>
   [
     table([Object.keys(columns), ...rows.map((row) => Object.values(columns).map((cell) => cell(row)))]),
     "",
     legend,
-    ...rows.flatMap((row) => missedTargets(row).map((target) => `Missed in ${row.scenario}, ${row.client}: ${target}`))
+    ...misses(rows).map((miss) => `Missed in ${miss}`)
   ].join("\n")

@@ -38,6 +38,8 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   const rows: Array<Row> = []
   for (const scenario of Array.from({ length: options.runs }, () => scenarioNames).flat()) {
     for (const [at, name] of clientNames.entries()) {
+      // The minimal client never releases a lock.
+      if (name === "minimal" && "callSeconds" in scenarios[scenario]) continue
       const { system } = clients[name]
       const client = system === "etcd" ? `etcd ${yield* versionOf("etcd")}` : name
       const figures = yield* Trial.run({ ...options, launcher, system, program: programs[at]! }, scenarios[scenario])

@@ -29,6 +29,8 @@ export interface Figures {
   readonly servedSeconds: number | null
   /** Under overload, the rate at which clients were served, as a fraction of the best rate. */
   readonly shareOfBestRate: number | null
+  /** The successful periodic calls per client from the fault on. Null if the scenario has none. */
+  readonly faultCalls: number | null
   readonly failed: number
   readonly lost: number
   readonly establishedLost: number
@@ -45,7 +47,7 @@ export interface Figures {
 }
 
 const ttlSeconds = 15
-const established: Fleet.Arrival = { clients: 100, clientsPerLock: 1, perSecond: 30, concurrency: 100 }
+const established: Fleet.Arrival = { clients: 100, clientsPerLock: 1, perSecond: 30, concurrency: 100, callSeconds: 0 }
 
 /** Long enough for clients to open their spare connections. */
 const settle = Effect.sleep("12 seconds")
@@ -74,13 +76,13 @@ const prepare = Effect.fnUntraced(function*(options: Options, hasBalancer = fals
 const measureBestRate = Effect.fnUntraced(function*(options: Options) {
   const { clients } = options
   const { startFleet } = yield* prepare(options)
-  const fleet = yield* startFleet("bench/fleet", { clients, clientsPerLock: 1, perSecond: 0, concurrency: 64 })
+  const fleet = yield* startFleet("bench/fleet", { ...established, clients, perSecond: 0, concurrency: 64 })
   return clients / ((yield* fleet.untilServed) ?? (yield* Effect.die(new Error("the fleet is too large to be served"))))
 }, Effect.scoped)
 
 export const run = Effect.fnUntraced(function*(options: Options, scenario: Scenario) {
   const { clients, rate, seconds } = options
-  const { arrival, clientsPerLock, fault, hasBalancer = false } = scenario
+  const { arrival, callSeconds = 0, clientsPerLock, fault, hasBalancer = false } = scenario
   const bestRate = arrival === "overload" ? yield* measureBestRate(options) : 0
   const perSecond = { ramp: rate, simultaneous: 0, overload: 2 * bestRate }[arrival]
   const { holders, restartBalancer, startFleet, system } = yield* prepare(options, hasBalancer)
@@ -92,14 +94,20 @@ export const run = Effect.fnUntraced(function*(options: Options, scenario: Scena
   )
 
   const before = { ...footprintOf(pids), ...yield* totals }
-  const fleet = yield* startFleet("bench/fleet", { clients, clientsPerLock, perSecond, concurrency: clients })
+  const fleet = yield* startFleet("bench/fleet", {
+    clients,
+    clientsPerLock,
+    perSecond,
+    concurrency: clients,
+    callSeconds
+  })
   const servedSeconds = yield* fleet.untilServed
   yield* settle
   const cpu = yield* Effect.all({
     nodesCpuPercent: cpuPercent(pids, seconds),
     clientsCpuPercent: cpuPercent([holders.pid, fleet.pid], seconds)
   }, { concurrency: "unbounded" })
-  const steady = { ...footprintOf(pids), ...yield* totals }
+  const steady = { ...footprintOf(pids), ...yield* totals, calls: fleet.counts().calls }
   // By the end of the delay, every lease from before the fault has been renewed or has expired.
   const after = fault === undefined
     ? steady
@@ -107,6 +115,7 @@ export const run = Effect.fnUntraced(function*(options: Options, scenario: Scena
   return {
     servedSeconds,
     shareOfBestRate: bestRate === 0 || servedSeconds === null ? null : clients / servedSeconds / bestRate,
+    faultCalls: callSeconds === 0 ? null : (fleet.counts().calls - steady.calls) / clients,
     failed: fleet.counts().failed,
     lost: fleet.counts().lost,
     establishedLost: holders.counts().lost,

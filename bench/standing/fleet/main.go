@@ -24,18 +24,25 @@ type plan struct {
 	Certificate, Prefix                  string
 	Clients, ClientsPerLock, Concurrency int
 	PerSecond                            float64
-	TTLSeconds                           int
+	TTLSeconds, CallSeconds              int
 }
 
 func (p plan) ttl() time.Duration { return time.Duration(p.TTLSeconds) * time.Second }
 
-// An acquireFunc creates a client and waits for a lock. The channel is closed when the lock is lost.
-type acquireFunc func(p plan, trust *tls.Config, name string) (<-chan struct{}, error)
+// A holder is a client that has been granted its lock.
+type holder struct {
+	lost <-chan struct{}
+	// cycle acquires and releases another lock. The context limits the acquire.
+	cycle func(ctx context.Context, name string) error
+}
+
+// An acquireFunc creates a client and waits for a lock.
+type acquireFunc func(p plan, trust *tls.Config, name string) (*holder, error)
 
 var libraries = map[string]acquireFunc{"minimal": acquireMinimal, "holdfast": acquireHoldfast, "etcd": acquireEtcd}
 
 // The access key in the environment identifies the cluster's certificate.
-func acquireHoldfast(p plan, _ *tls.Config, name string) (<-chan struct{}, error) {
+func acquireHoldfast(p plan, _ *tls.Config, name string) (*holder, error) {
 	client, err := holdfast.New(holdfast.Config{Nodes: p.URLs})
 	if err != nil {
 		return nil, err
@@ -46,10 +53,16 @@ func acquireHoldfast(p plan, _ *tls.Config, name string) (<-chan struct{}, error
 	}
 	held := lock.Context()
 	context.AfterFunc(held, func() { log.Print(context.Cause(held)) })
-	return held.Done(), nil
+	return &holder{held.Done(), func(ctx context.Context, name string) error {
+		other, err := client.Acquire(ctx, name, holdfast.WithTTL(p.ttl()))
+		if err != nil {
+			return err
+		}
+		return other.Release(context.Background())
+	}}, nil
 }
 
-func acquireEtcd(p plan, trust *tls.Config, name string) (<-chan struct{}, error) {
+func acquireEtcd(p plan, trust *tls.Config, name string) (*holder, error) {
 	client, err := etcd.New(etcd.Config{Endpoints: p.URLs, TLS: trust, Logger: zap.NewNop()})
 	if err != nil {
 		return nil, err
@@ -58,10 +71,30 @@ func acquireEtcd(p plan, trust *tls.Config, name string) (<-chan struct{}, error
 	if err != nil {
 		return nil, err
 	}
-	return session.Done(), concurrency.NewMutex(session, name).Lock(context.Background())
+	cycle := func(ctx context.Context, name string) error {
+		other := concurrency.NewMutex(session, name)
+		if err := other.Lock(ctx); err != nil {
+			return err
+		}
+		return other.Unlock(context.Background())
+	}
+	return &holder{session.Done(), cycle}, concurrency.NewMutex(session, name).Lock(context.Background())
 }
 
-var granted, lost, failed atomic.Int64
+var granted, lost, calls, failed atomic.Int64
+
+func (h *holder) callEvery(interval time.Duration, name string) {
+	for range time.Tick(interval) {
+		ctx, cancel := context.WithTimeout(context.Background(), interval)
+		if err := h.cycle(ctx, name); err != nil {
+			log.Print(err)
+			failed.Add(1)
+		} else {
+			calls.Add(1)
+		}
+		cancel()
+	}
+}
 
 func startClients(p plan, acquire acquireFunc) {
 	trust := &tls.Config{RootCAs: x509.NewCertPool()}
@@ -76,7 +109,7 @@ func startClients(p plan, acquire acquireFunc) {
 		}
 		starting <- struct{}{}
 		go func() {
-			ended, err := acquire(p, trust, fmt.Sprintf("%s/%d", p.Prefix, i/p.ClientsPerLock))
+			held, err := acquire(p, trust, fmt.Sprintf("%s/%d", p.Prefix, i/p.ClientsPerLock))
 			<-starting
 			if err != nil {
 				log.Print(err)
@@ -84,7 +117,10 @@ func startClients(p plan, acquire acquireFunc) {
 				return
 			}
 			granted.Add(1)
-			<-ended
+			if p.CallSeconds > 0 {
+				go held.callEvery(time.Duration(p.CallSeconds)*time.Second, fmt.Sprintf("%s-calls/%d", p.Prefix, i))
+			}
+			<-held.lost
 			lost.Add(1)
 		}()
 	}
@@ -100,6 +136,7 @@ func main() {
 	}
 	go startClients(p, libraries[os.Args[1]])
 	for range time.Tick(100 * time.Millisecond) {
-		fmt.Printf(`{"granted":%d,"lost":%d,"failed":%d}`+"\n", granted.Load(), lost.Load(), failed.Load())
+		fmt.Printf(`{"granted":%d,"lost":%d,"calls":%d,"failed":%d}`+"\n",
+			granted.Load(), lost.Load(), calls.Load(), failed.Load())
 	}
 }

@@ -56,7 +56,7 @@ type item struct {
 
 type request = map[string]any
 
-func acquireMinimal(p plan, trust *tls.Config, name string) (<-chan struct{}, error) {
+func acquireMinimal(p plan, trust *tls.Config, name string) (*holder, error) {
 	c := &minimalClient{
 		plan:    p,
 		dialer:  websocket.Dialer{TLSClientConfig: trust, HandshakeTimeout: dialTimeout},
@@ -70,7 +70,7 @@ func acquireMinimal(p plan, trust *tls.Config, name string) (<-chan struct{}, er
 		c.run()
 		close(ended)
 	}()
-	return ended, <-c.granted
+	return &holder{lost: ended}, <-c.granted
 }
 
 func (c *minimalClient) responseTimeout() time.Duration { return c.ttl() / 6 }

@@ -7,9 +7,23 @@ import type { Plan } from "../Fleet.ts"
 
 const { createClient }: typeof Holdfast = await import(process.argv[2]!)
 const plan: Plan = JSON.parse(process.argv[3]!)
-const counts = { granted: 0, lost: 0, failed: 0 }
+const counts = { granted: 0, lost: 0, calls: 0, failed: 0 }
 const startedAt = performance.now()
 let started = 0
+
+const recordFailure = (error: unknown): void => {
+  console.error(error)
+  counts.failed += 1
+}
+
+const callPeriodically = (client: Holdfast.Client, name: string): void => {
+  const wait = 1_000 * plan.callSeconds
+  const call = async (): Promise<void> => {
+    await (await client.acquire(name, { wait })).release()
+    counts.calls += 1
+  }
+  setInterval(() => void call().catch(recordFailure), wait)
+}
 
 const acquire = async (index: number): Promise<void> => {
   if (plan.perSecond > 0) await sleep(Math.max(0, startedAt + 1_000 * index / plan.perSecond - performance.now()))
@@ -20,6 +34,7 @@ const acquire = async (index: number): Promise<void> => {
   })
   const { signal } = await client.acquire(`${plan.prefix}/${Math.floor(index / plan.clientsPerLock)}`)
   counts.granted += 1
+  if (plan.callSeconds > 0) callPeriodically(client, `${plan.prefix}-calls/${index}`)
   const recordLoss = (): void => {
     console.error(String(signal.reason))
     counts.lost += 1
@@ -30,10 +45,7 @@ const acquire = async (index: number): Promise<void> => {
 
 const startClients = async (): Promise<void> => {
   if (started === plan.clients) return
-  await acquire(started++).catch((error: unknown) => {
-    console.error(error)
-    counts.failed += 1
-  })
+  await acquire(started++).catch(recordFailure)
   await startClients()
 }
 
