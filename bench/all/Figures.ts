@@ -1,14 +1,17 @@
 /**
- * The raw figures behind the performance pages. Each part is stored with its command, the machine, the load average
+ * The raw figures behind the performance page. Each part is stored with its command, the machine, the load average
  * before and after, and every run.
  */
 import { readFileSync, writeFileSync } from "node:fs"
+import type * as Backlog from "../backlog/Report.ts"
 import type * as Packages from "../gray/Packages.ts"
 import type * as Gray from "../gray/Targets.ts"
 import type { Machine } from "../lib/Machine.ts"
+import type * as Ordinary from "../ordinary/Targets.ts"
 import type * as Footprint from "../peers/Footprint.ts"
 import type { Row } from "../peers/Peers.ts"
 import type * as Scale from "../scale/Scale.ts"
+import type * as Sites from "../sites/Targets.ts"
 import type * as Standing from "../standing/Report.ts"
 import type * as Start from "../start/Targets.ts"
 
@@ -22,11 +25,14 @@ export interface Outage {
 
 /** The results by part. */
 export interface Results {
+  readonly ordinary: Ordinary.Results
+  readonly sites: ReadonlyArray<Sites.Row>
   readonly standing: ReadonlyArray<Standing.Row>
+  readonly active: ReadonlyArray<Standing.Row>
   readonly restarts: ReadonlyArray<Standing.Row>
   readonly reconnects: ReadonlyArray<Standing.Row>
   readonly peers: ReadonlyArray<Row>
-  readonly occasional: ReadonlyArray<Row>
+  readonly backlog: ReadonlyArray<Backlog.Row>
   readonly start: ReadonlyArray<Start.Row>
   readonly footprint: ReadonlyArray<Footprint.Row>
   readonly failover: ReadonlyArray<Outage>
@@ -36,19 +42,24 @@ export interface Results {
 }
 
 export const parts = [
+  "ordinary",
+  "sites",
+  "start",
+  "peers",
   "standing",
+  "active",
   "restarts",
   "reconnects",
-  "peers",
-  "occasional",
-  "start",
-  "footprint",
-  "scale",
+  "backlog",
   "failover",
   "gray",
-  "routes"
+  "routes",
+  "footprint",
+  "scale"
 ] as const
 export type Part = typeof parts[number]
+
+export const commandOf = (part: Part): string => `npm run bench -- all --part ${part}`
 
 export interface Taken<Result> {
   readonly command: string
@@ -57,7 +68,8 @@ export interface Taken<Result> {
   readonly load: { readonly before?: number; readonly after: number }
   readonly at: string
   readonly commit: string
-  readonly seconds: number
+  /** The duration of the load or the fault, if the page states it. */
+  readonly seconds?: number | undefined
   readonly results: Result
 }
 

@@ -20,8 +20,8 @@ export interface Row {
 
 /** V8 returns the memory that the startup has used within this time. */
 const settleSeconds = 120
-const idleSeconds = 30
-export const loadSeconds = 60
+const idleSeconds = 15
+export const loadSeconds = 20
 
 const megabytesOf = ({ pids }: System): number => {
   const kibibytes = pids.map((pid) => Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "latin1"))![1]))
@@ -51,11 +51,11 @@ export const measure = Effect.gen(function*() {
   )
 }).pipe(Effect.scoped)
 
-export const head = [
+export const headOf = (seconds: number): ReadonlyArray<string> => [
   "per node",
   "idle CPU, of one core",
   "idle memory",
-  `memory after ${loadSeconds} s with 256 clients`
+  `memory after ${seconds} s with 256 clients`
 ]
 
 export const cellsOf = ({ idleCpuPercent, idleMegabytes, loadedMegabytes, system }: Row): ReadonlyArray<string> => [

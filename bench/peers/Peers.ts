@@ -4,6 +4,7 @@
  */
 import { Console, Effect } from "effect"
 import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
+import type { Release } from "../../test/support/Release.ts"
 import { Etcd } from "./etcd/Etcd.ts"
 import * as Holdfast from "./holdfast/Holdfast.ts"
 import { Secured } from "./holdfast/Secured.ts"
@@ -41,6 +42,8 @@ export interface Options {
   readonly systems?: ReadonlyArray<string>
   /** Omits the variants that offer less than the standard lock of their system. */
   readonly standard?: boolean
+  /** The release of the nodes without TLS. Default: the current one. */
+  readonly release?: Release
   readonly loads: ReadonlyArray<LoadKey>
   /** The delay added to every round trip, between servers and from clients. */
   readonly roundTripMillis: number
@@ -56,18 +59,20 @@ export interface Row {
 }
 
 /** Starts the selected systems that are installed, and reports the missing ones. */
-const startSystems = Effect.fnUntraced(function*(network: Network.Network, selected: ReadonlyArray<string>) {
-  const usesHoldfast = Holdfast.clientKeys.some((key) => selected.includes(key))
-  const systems: Array<System> = usesHoldfast ? yield* Holdfast.start(network, selected) : []
-  for (const [key, peer] of Object.entries(peers)) {
-    if (selected.includes(key) && (yield* isInstalled(peer))) systems.push(...yield* peer.make(network))
+const startSystems = Effect.fnUntraced(
+  function*(network: Network.Network, { release, systems: selected = systemKeys }: Options) {
+    const usesHoldfast = Holdfast.clientKeys.some((key) => selected.includes(key))
+    const systems: Array<System> = usesHoldfast ? yield* Holdfast.start(network, selected, release) : []
+    for (const [key, peer] of Object.entries(peers)) {
+      if (selected.includes(key) && (yield* isInstalled(peer))) systems.push(...yield* peer.make(network))
+    }
+    return systems
   }
-  return systems
-})
+)
 
 export const measure = Effect.fnUntraced(function*(options: Options) {
-  const { loads: keys, roundTripMillis, runs, seconds, systems: selected = systemKeys } = options
-  const started = yield* startSystems(yield* Network.make(roundTripMillis), selected)
+  const { loads: keys, roundTripMillis, runs, seconds } = options
+  const started = yield* startSystems(yield* Network.make(roundTripMillis), options)
   const systems = started.filter(({ name }) => options.standard !== true || !variants.has(name))
   for (const system of systems) yield* runOf(system, { ...loads["small-fleet"], seconds: jitWarmUpSeconds })
   const rows = new Map<string, Row>()

@@ -4,9 +4,9 @@
 import { ratio, type Spread, spread } from "../lib/Measured.ts"
 import * as Markdown from "../report/Markdown.ts"
 import { own } from "./holdfast/Holdfast.ts"
-import type { Row } from "./Peers.ts"
+import { loads, type Row } from "./Peers.ts"
 
-const etcd = "etcd, concurrency.Mutex"
+export const etcd = "etcd, concurrency.Mutex"
 
 /** Each client of Holdfast, with the system that its users would otherwise choose. */
 export const clients = [
@@ -30,6 +30,14 @@ export const ratioTo = (row: Rates, rows: ReadonlyArray<Rates>): Spread | null =
   const theirs = rows.find(({ load, system }) => load === row.load && system === alternative)
   return theirs === undefined ? null : ratio(rates(row), rates(theirs))
 }
+
+/** One worker in Go or TypeScript must reach etcd's throughput. */
+export const misses = (rows: ReadonlyArray<Rates>): ReadonlyArray<string> =>
+  rows.filter(({ load, system }) => load === loads.single.name && [own, "Holdfast, Go"].includes(system))
+    .flatMap((row) => {
+      const times = ratioTo(row, rows)?.median ?? 1
+      return times >= 1 ? [] : [`${row.load}, ${row.system}: ${times.toFixed(2)} times etcd's throughput, target 1`]
+    })
 
 const rates = ({ runs }: Rates) => runs.map(({ perSecond }) => perSecond)
 

@@ -1,6 +1,7 @@
 /**
  * Formats Markdown tables and the numbers in them.
  */
+import { Array } from "effect"
 import type { Taken } from "../all/Figures.ts"
 import type { Spread } from "../lib/Measured.ts"
 
@@ -16,8 +17,9 @@ export const figure = ({ max, median, min }: Spread, digits: number): string =>
 export const number = (value: number, digits: number): string =>
   value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits })
 
-/** The command, commit, time and machine of a measurement. */
-export const source = ({ at, command, commit, load, machine }: Taken<unknown>): string =>
-  `\`${command}\` at ${commit}, ${at.slice(0, 16).replace("T", " ")} UTC: ${machine.cores} cores of ${machine.cpu}, ` +
-  `${machine.memoryGiB} GiB, Node ${machine.node}; load average ` +
-  `${load.before === undefined ? "" : `${number(load.before, 1)} before, `}${number(load.after, 1)} after.`
+/** The commands of these measurements, with one sentence for each commit and machine. */
+export const sources = (measurements: ReadonlyArray<Taken<unknown>>): ReadonlyArray<string> =>
+  Object.entries(Array.groupBy(
+    measurements,
+    ({ commit, machine }) => `at ${commit}, on ${machine.cores} cores of ${machine.cpu} with Node ${machine.node}`
+  )).map(([where, some]) => `Measured ${where}: ${some.map(({ command }) => `\`${command}\``).join(", ")}.`)

@@ -1,26 +1,19 @@
 /**
- * Writes the measured figures into `docs/performance.md` and `docs/performance/report.md`, between named markers, and
- * draws the plots. Handwritten text outside the markers, and report sections without measurements, are left unchanged.
+ * Writes the measured figures into `docs/performance.md`, between named markers. The handwritten text outside the
+ * markers is left unchanged.
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import type { Figures } from "../all/Figures.ts"
-import * as Plots from "./Plots.ts"
-import * as Sections from "./Sections.ts"
+import { sectionsOf } from "./Sections.ts"
 
-const folder = new URL("../../docs/performance/", import.meta.url)
-const summaryPage = new URL("../performance.md", folder)
-const reportPage = new URL("report.md", folder)
+const file = new URL("../../docs/performance.md", import.meta.url)
 
-export const write = (figures: Figures): void => {
-  for (const [name, svg] of Plots.draw(figures)) writeFileSync(new URL(name, folder), svg)
-  updatePage(summaryPage, [["expected", Sections.summary(figures)], ["short-lived", Sections.shortLived(figures)]])
-  updatePage(reportPage, Sections.report(figures))
-}
+export const read = (): string => readFileSync(file, "utf8")
 
-const updatePage = (page: URL, sections: ReadonlyArray<readonly [name: string, section: string]>): void => {
-  const text = sections.reduce((page, [name, section]) => replaced(page, name, section), readFileSync(page, "utf8"))
-  writeFileSync(page, text)
-}
+export const withFigures = (page: string, figures: Figures): string =>
+  Object.entries(sectionsOf(figures)).reduce((text, [name, section]) => replaced(text, name, section), page)
+
+export const write = (figures: Figures): void => writeFileSync(file, withFigures(read(), figures))
 
 /** Replaces the text between the markers of a section. Throws if one is missing, so no table is silently dropped. */
 export const replaced = (page: string, name: string, section: string): string => {

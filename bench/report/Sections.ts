@@ -1,87 +1,135 @@
 /**
- * Builds the tables of the performance pages. Each report section ends with its command and machine.
+ * Builds the generated sections of the performance page. Each ends with its commands, commit and machine.
  */
-import { Array } from "effect"
-import type { Figures, Results, Taken } from "../all/Figures.ts"
-import * as Packages from "../gray/Packages.ts"
-import * as Gray from "../gray/Targets.ts"
+import { Array, Number as Num } from "effect"
+import { commandOf, type Figures, type Part, type Results, type Taken } from "../all/Figures.ts"
+import { own } from "../gray/Systems.ts"
 import { ratio, spread } from "../lib/Measured.ts"
+import * as Ordinary from "../ordinary/Targets.ts"
 import * as Footprint from "../peers/Footprint.ts"
 import { versionsOf } from "../peers/Peers.ts"
-import { clients, ratioTo } from "../peers/Ratios.ts"
-import { rowsOf, startRows } from "../scale/Text.ts"
+import { clients, etcd } from "../peers/Ratios.ts"
+import * as Scrub from "../scale/Scrub.ts"
+import * as Sites from "../sites/Targets.ts"
 import * as Start from "../start/Targets.ts"
-import { figure, number, source, table } from "./Markdown.ts"
+import { number, sources, table } from "./Markdown.ts"
 
-/** The comparison on the summary page. */
-export const summary = ({ peers }: Figures): string => summaryTable(peers?.results ?? [])
+/** The sections, keyed by marker name. */
+export const sectionsOf = (figures: Figures): Readonly<Record<string, string>> => {
+  const section = <P extends Part>(part: P, render: (results: Results[P], taken: Taken<unknown>) => string): string => {
+    const taken = figures[part] as Taken<Results[P]> | undefined
+    return [...taken === undefined ? [] : [render(taken.results, taken)], origin(figures, [part])].join("\n\n")
+  }
+  return {
+    ordinary: section("ordinary", ordinary),
+    sites: section("sites", (rows) => table(Sites.head, rows.map(Sites.cellsOf))),
+    start: section("start", (rows) => table(Start.head, Start.cellsOf(rows))),
+    peers: section("peers", peers),
+    standing: `${standing(figures)}\n\n${origin(figures, standingParts)}`,
+    backlog: section("backlog", backlog),
+    failover: section("failover", failover),
+    gray: section("gray", gray),
+    routes: section("routes", routes),
+    footprint: section(
+      "footprint",
+      (rows, { seconds }) => table(Footprint.headOf(seconds!), rows.map(Footprint.cellsOf))
+    ),
+    scale: section("scale", scale)
+  }
+}
 
-/** The start of a process, on the summary page. */
-export const shortLived = ({ start }: Figures): string => table(Start.head, Start.cellsOf(start?.results ?? []))
+const origin = (figures: Figures, parts: ReadonlyArray<Part>): string =>
+  [
+    ...sources(parts.flatMap((part): ReadonlyArray<Taken<unknown>> => Array.fromNullishOr(figures[part]))),
+    ...parts.filter((part) => figures[part] === undefined).map((part) => `Not measured yet: \`${commandOf(part)}\`.`)
+  ].join("\n")
 
-const summaryTable = (rows: Results["peers"]): string => {
+const median = <A>(runs: ReadonlyArray<A>, of: (run: A) => number, digits: number): string =>
+  number(spread(runs.map(of)).median, digits)
+
+const inSeconds = (millis: number): string => number(millis / 1_000, 1)
+
+const ordinary = (results: Results["ordinary"]): string => {
+  const [head = [], ...rows] = Ordinary.tableOf(results, Ordinary.loadFigures)
+  return table(head, rows)
+}
+
+const peers = (rows: Results["peers"]): string => {
   const loads = [...new Set(rows.map(({ load }) => load))]
-  const ratesOf = (load: string, system: string) =>
-    rows.find((row) => row.load === load && row.system === system)?.runs.map(({ perSecond }) => perSecond)
-  const cellOf = (load: string, system: string, peer: string): string => {
+  const runsOf = (load: string, system: string) => rows.find((row) => row.load === load && row.system === system)?.runs
+  const ratesOf = (load: string, system: string) => runsOf(load, system)?.map(({ perSecond }) => perSecond)
+  const rateOf = (load: string, system: string, peer: string): string => {
     const [ours, theirs] = [ratesOf(load, system), ratesOf(load, peer)]
     if (ours === undefined) return ""
     const rate = number(spread(ours).median, 0)
     return theirs === undefined ? rate : `${rate} (${number(ratio(ours, theirs).median, 1)}×)`
   }
+  const latenciesOf = (system: string) =>
+    loads.map((load) => runsOf(load, system)).map((runs) =>
+      runs === undefined ? "" : `${median(runs, ({ p50Ms }) => p50Ms, 1)} / ${median(runs, ({ p99Ms }) => p99Ms, 1)}`
+    )
+  const rates = clients.filter(([, name]) => rows.some(({ system }) => system === name))
+    .map(([client, system, peer]) => [client, peer, ...loads.map((load) => rateOf(load, system, peer))])
+  const text = table(["client of Holdfast", "compared with", ...loads], [
+    ...rates,
+    ["*TypeScript: p50 / p99 ms*", "", ...latenciesOf(own)],
+    ["*etcd: p50 / p99 ms*", "", ...latenciesOf(etcd)]
+  ])
+  return `${text}\n\n${versionsOf(rows)}`
+}
+
+const standingParts = ["standing", "active", "restarts", "reconnects"] as const
+
+const standingScenarios: Readonly<Record<string, string>> = {
+  "killed-leader": "3,000 holders; the leader is killed",
+  "frozen-leader": "3,000 holders; the leader is frozen",
+  "active-killed-leader": "3,000 active holders; the leader is killed",
+  "active-frozen-leader": "3,000 active holders; the leader is frozen",
+  "rolling-restart": "1,000 holders and 2,000 waiters; a rolling restart",
+  "simultaneous": "1,000 holders that start at once",
+  "balancer-restart": "1,000 holders; HAProxy is killed and restarted"
+}
+
+const systemOf = (client: string): string => client.startsWith("etcd") ? client : own
+
+const standing = (figures: Figures): string => {
+  const rows = standingParts.flatMap((part) => figures[part]?.results ?? [])
   return table(
-    ["client of Holdfast", "compared with", ...loads],
-    clients.filter(([, name]) => rows.some(({ system }) => system === name))
-      .map(([client, system, peer]) => [client, peer, ...loads.map((load) => cellOf(load, system, peer))])
+    ["fleet and fault", "system", "locks lost", "failed calls", "all served, s", "nodes' CPU %", "MB per node"],
+    Object.values(Array.groupBy(rows, ({ client, scenario }) => `${scenario} ${client}`)).map((runs) => [
+      standingScenarios[runs[0].scenario]!,
+      systemOf(runs[0].client),
+      number(Num.sumAll(runs.map(({ establishedLost, lost }) => establishedLost + lost)), 0),
+      number(Num.sumAll(runs.map(({ failed }) => failed)), 0),
+      median(runs, ({ servedSeconds }) => servedSeconds ?? Infinity, 1),
+      median(runs, ({ nodesCpuPercent }) => nodesCpuPercent, 0),
+      median(runs, ({ nodeMegabytes }) => nodeMegabytes, 0)
+    ])
   )
 }
 
-/** The report sections that have measurements, keyed by marker name. */
-export const report = (figures: Figures): ReadonlyArray<readonly [name: string, section: string]> => [
-  ...section("standing", figures.standing, standing),
-  ...section("restarts", figures.restarts, standing),
-  ...section("reconnects", figures.reconnects, standing),
-  ...section("peers", figures.peers, peers),
-  ...section("occasional", figures.occasional, occasional),
-  // The table is on the summary page.
-  ...figures.start === undefined ? [] : [["start", source(figures.start)] as const],
-  ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
-  ...section("failover", figures.failover, failover),
-  ...section("scale", figures.scale, scale),
-  ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf).map(withoutVerdicts))),
-  ...section(
-    "routes",
-    figures.routes,
-    (rows) => `${Packages.legend}\n\n${table(Packages.head, rows.map(Packages.cellsOf).map(withoutVerdicts))}`
-  )
-]
+const backlogScenarios: Readonly<Record<string, string>> = {
+  "burst": "A burst of 20,000 calls",
+  "large-burst": "A burst of 200,000 calls",
+  "contended": "A burst on ten locks",
+  "killed-leader": "A burst with a killed leader",
+  "killed-program": "A burst whose program is killed",
+  "pause": "All nodes stop for 5 s at half of the capacity",
+  "overload": "Three times the capacity for a minute, with deadlines of 5 s"
+}
 
-/** The marks refer to the project's own targets, which the manual does not show. */
-const withoutVerdicts = (cells: ReadonlyArray<string>) => cells.map((cell) => cell.replace(/ [✓✗]$/, ""))
-
-const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>
-  taken === undefined ? [] : [[name, `${of(taken.results)}\n\n${source(taken)}`] as const]
-
-const standingColumns: ReadonlyArray<
-  [title: string, of: (row: Results["standing"][number]) => number, digits: number]
-> = [
-  ["locks lost", (row) => row.establishedLost + row.lost, 0],
-  ["seconds until all are served", (row) => row.servedSeconds ?? Infinity, 1],
-  ["elections", (row) => row.elections + row.faultElections, 0],
-  ["connections per client to start", (row) => row.connections, 1],
-  ["after the fault", (row) => row.faultConnections, 1],
-  ["nodes' CPU %", (row) => row.nodesCpuPercent, 0],
-  ["clients' CPU %", (row) => row.clientsCpuPercent, 0],
-  ["MB per node", (row) => row.nodeMegabytes, 0],
-  ["KB per connection", (row) => row.connectionKilobytes, 0]
-]
-
-const standing = (rows: Results["standing"]): string =>
+const backlog = (rows: Results["backlog"]): string =>
   table(
-    ["scenario and client", ...standingColumns.map(([title]) => title)],
-    Object.entries(Array.groupBy(rows, ({ client, scenario }) => `${scenario}, ${client}`)).map(([name, runs]) => [
-      name,
-      ...standingColumns.map(([, of, digits]) => figure(spread(runs.map(of)), digits))
+    ["scenario", "system", "goodput", "failed calls", "normal after, s", "bystanders: locks lost", "p99 ms"],
+    rows.map((row) => [
+      backlogScenarios[row.scenario]!,
+      systemOf(row.client),
+      row.shareOfCapacity === null ? "" : `${number(100 * row.shareOfCapacity, 0)}%`,
+      number(row.failed, 0),
+      row.recoverySeconds === null ? "over 25" : number(row.recoverySeconds, 0),
+      number(row.bystandersLost, 0),
+      // JSON stores an infinite latency as null.
+      Number.isFinite(row.bystanderP99Ms) ? number(row.bystanderP99Ms, 0) : "no grant"
     ])
   )
 
@@ -91,60 +139,57 @@ const failover = (events: Results["failover"]): string =>
     events.map(({ event, max, p50, runs }) => [event, `${runs}`, number(p50, 1), number(max, 1)])
   )
 
-const scale = (results: Results["scale"]): string => {
-  const [head = [], ...starts] = startRows(results)
-  const tables = [
-    table(["measurement", "result"], rowsOf(results).map(plain)),
-    ...(head.length > 0 ? [table(head, starts)] : [])
-  ]
-  return tables.join("\n\n")
-}
-
-const plain = (cells: readonly [string, string]) => cells.map((cell) => cell.trim().replaceAll("  ", " "))
-
-interface Run {
-  readonly perSecond: number
-  readonly p50Ms: number
-  readonly p99Ms: number
-  readonly p999Ms: number
-  readonly cpuMicros: number | null
-}
-
-const head = ["per second", "p50 ms", "p99 ms", "p99.9 ms", "CPU µs"]
-
-const cells = (runs: ReadonlyArray<Run>): ReadonlyArray<string> => {
-  const micros = runs.map(({ cpuMicros }) => cpuMicros).filter((each) => each !== null)
-  return [
-    figure(spread(runs.map(({ perSecond }) => perSecond)), 0),
-    figure(spread(runs.map(({ p50Ms }) => p50Ms)), 2),
-    figure(spread(runs.map(({ p99Ms }) => p99Ms)), 2),
-    number(spread(runs.map(({ p999Ms }) => p999Ms)).median, 2),
-    micros.length === 0 ? "" : number(spread(micros).median, 1)
-  ]
-}
-
-const occasional = (rows: Results["occasional"]): string =>
-  `${versionsOf(rows)}\n\n` + table(
-    ["load", "system", "p50 ms", "p99 ms", "nodes' CPU %"],
-    rows.map(({ load, runs, system }) => [
-      load,
-      system,
-      figure(spread(runs.map(({ p50Ms }) => p50Ms)), 1),
-      figure(spread(runs.map(({ p99Ms }) => p99Ms)), 1),
-      number(spread(runs.map(({ cpuMicros, perSecond }) => (cpuMicros ?? Number.NaN) * perSecond / 10_000)).median, 0)
+const gray = (rows: Results["gray"]): string => {
+  const ofLeader = rows.filter(({ role }) => role === "leader")
+  const latency = (millis: number | null) => millis === null ? "no grant" : number(millis, 1)
+  return table(
+    ["fault of the leader", "locks lost", "no grant, s", "p50 ms afterward", "cause named, s"],
+    Object.entries(Array.groupBy(ofLeader, ({ fault }) => fault)).map(([fault, systems]) => [
+      fault,
+      systems.map(({ lost }) => Num.sumAll(lost)).join(" / "),
+      systems.map(({ gapMillis }) => inSeconds(gapMillis)).join(" / "),
+      systems.map(({ adaptedMillis }) => latency(adaptedMillis)).join(" / "),
+      systems.flatMap(({ diagnosedMillis: millis }) =>
+        millis === undefined ? [] : millis === null ? "never" : inSeconds(millis)
+      )
+        .join()
     ])
-  )
+  ) + `\n\nA pair of figures shows ${Array.dedupe(ofLeader.map(({ system }) => system)).join(" / ")}.`
+}
 
-const picture = (name: string, shows: string) => `![${shows}](${name}.svg)`
+const routes = (rows: Results["routes"], { seconds }: Taken<unknown>): string => {
+  const cases = rows.flatMap(({ fault, results, role }) => results.map((result) => ({ ...result, fault, role })))
+  const withLoss = cases.filter(({ lost }) => lost > 0).length
+  const { fault, pauseMillis, role } = cases.reduce((worst, one) => one.pauseMillis > worst.pauseMillis ? one : worst)
+  return `${withLoss === 0 ? "No lock was lost in any" : `Locks were lost in ${withLoss}`} of ${cases.length} cases, ` +
+    `with faults of ${seconds} s. The longest pause of a contended lock was ${
+      inSeconds(pauseMillis)
+    } s (${role}: ${fault}).`
+}
 
-const peers = (rows: Results["peers"]): string =>
-  [picture("peers", "Throughput of Holdfast, etcd, ZooKeeper and Redlock"), peersTable(rows)].join("\n\n")
-
-const peersTable = (rows: Results["peers"]): string =>
-  `${versionsOf(rows)}\n\n` + table(
-    ["load", "system", ...head, "relative to the alternative"],
-    rows.map((row) => {
-      const times = ratioTo(row, rows)
-      return [row.load, row.system, ...cells(row.runs), times === null ? "" : figure(times, 1)]
-    })
-  )
+const scale = ({ held, renewals = [], scrub }: Results["scale"]): string => {
+  const mebibytes = (bytes: number) => `${number(bytes / 2 ** 20, 0)} MiB`
+  const withPause = (seconds: number, millis: number) =>
+    `${number(seconds, 1)} s; longest pause ${number(millis, 0)} ms`
+  return table(["measurement", "result"], [
+    ...held === undefined ? [] : [
+      [
+        `Acquiring ${number(held.locks, 0)} locks in ${number(held.sessions, 0)} sessions`,
+        `${number(held.fillSeconds, 0)} s`
+      ],
+      ["Resident memory of the largest node", mebibytes(Math.max(...held.residentBytes))],
+      ["V8 heap of the leader", mebibytes(held.heapBytes)],
+      ["Acquire latency, relative to an empty cluster", number(held.p50Ratio.median, 2)],
+      [`A snapshot of ${mebibytes(held.snapshot.bytes)}`, withPause(held.snapshot.seconds, held.snapshot.pauses.maxMs)],
+      ["Restart of a killed follower, from its snapshot", `${inSeconds(held.restart.millis)} s`]
+    ],
+    ...scrub === undefined ? [] : [
+      ["A scrub", withPause(scrub.seconds, scrub.pauseMillisMax)],
+      ["Scrubs at the default interval", `${number(100 * Scrub.coreShare(scrub), 2)}% of a core`]
+    ],
+    ...renewals.map(({ connections, runs }) => [
+      `${median(runs, (run) => run.renewalsPerSecond, 0)} renewals per second on ${number(connections, 0)} connections`,
+      `${median(runs, (run) => 100 * run.leaderShare, 0)}% of the leader's core`
+    ])
+  ])
+}

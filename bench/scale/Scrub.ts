@@ -73,13 +73,16 @@ export const measure = Effect.fnUntraced(function*(locks: number, sessions: numb
   return results
 }, Effect.scoped)
 
+/** The fraction of one core that scrubs use at the default interval. */
+export const coreShare = ({ cpuSeconds, seconds }: Results): number =>
+  cpuSeconds / (seconds + settings.scrubIntervalMillis.fallback / 1000)
+
 export const rowsOf = (results: Results) => {
   const { cpuSeconds, locks, logBytes, pauseMillisMax, rewritePauseMillisMax, rewriteSeconds, seconds } = results
-  const share = cpuSeconds / (seconds + settings.scrubIntervalMillis.fallback / 1000)
   return [
     [`scrub of ${locks.toLocaleString("en")} locks`, `${seconds.toFixed(0)} s (${cpuSeconds.toFixed(1)} s of CPU)`],
     ["  longest pause during a scrub", `${pauseMillisMax.toFixed(0)} ms`],
-    ["  CPU use of scrubs at the default interval", `${(100 * share).toFixed(2)} % of a core`],
+    ["  CPU use of scrubs at the default interval", `${(100 * coreShare(results)).toFixed(2)} % of a core`],
     [`  time to rewrite its log of ${(logBytes / 2 ** 20).toFixed(0)} MiB`, `${rewriteSeconds.toFixed(1)} s`],
     ["  longest pause until the end of that rewrite", `${rewritePauseMillisMax.toFixed(0)} ms`]
   ] as const

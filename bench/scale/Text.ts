@@ -15,7 +15,7 @@ export const textOf = (results: Results): string =>
   [rowsOf(results), startRows(results)].filter(({ length }) => length > 0).map(Table.table).join("\n\n")
 
 /** The share of startup time by component, largest first. */
-export const startRows = ({ held, log }: Results): ReadonlyArray<ReadonlyArray<string>> => {
+const startRows = ({ held, log }: Results): ReadonlyArray<ReadonlyArray<string>> => {
   const starts = [
     ...(held === undefined ? [] : [{ name: "from a snapshot", profile: held.restartProfile, ...held.restart }]),
     ...(log === undefined ? [] : [{ name: "from a log", profile: log.restartProfile, ...log.restart }])
@@ -34,7 +34,7 @@ export const startRows = ({ held, log }: Results): ReadonlyArray<ReadonlyArray<s
 const shareMin = 0.02
 
 /** One row per measurement. */
-export const rowsOf = (
+const rowsOf = (
   { held, log, renewals = [], waiters, comparison, scrub }: Results
 ): ReadonlyArray<Row> => [
   ...(held === undefined ? [] : heldRows(held)),

@@ -3,7 +3,9 @@
  */
 import { Effect } from "effect"
 import * as Cluster from "../../../test/support/Cluster.ts"
+import type { Release } from "../../../test/support/Release.ts"
 import * as Child from "../../lib/Child.ts"
+import { launcherOf } from "../../standing/Systems.ts"
 import { clientNeeds, mutexOn } from "../etcd/Etcd.ts"
 import { Go } from "../go/Go.ts"
 import { Java } from "../java/Java.ts"
@@ -23,8 +25,8 @@ export const clientKeys = ["typescript", ...Object.keys(packages), "ports"]
 
 /** Starts the cluster, and returns one system for each selected client. */
 export const start = Effect.fnUntraced(
-  function*({ expose, host }: Network, selected: ReadonlyArray<string>) {
-    const site = { ...Cluster.loopback, advertisedHost: host }
+  function*({ expose, host }: Network, selected: ReadonlyArray<string>, release: Release = "current") {
+    const site = { ...Cluster.loopback, advertisedHost: host, launcher: yield* launcherOf(release) }
     const { etcd, redis, sites } = yield* Cluster.withCompatPorts([site, site, site])
     const nodes = yield* Cluster.make(sites)
     const compatPorts = [...etcd, ...redis].map(({ port }) => port)

@@ -4,7 +4,9 @@ package openloop
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 )
@@ -14,6 +16,18 @@ const holdTime = 20 * time.Millisecond
 // An Acquire takes a free lock with one of the clients, and returns the function that releases it.
 type Acquire func(client int, name string) (release func())
 
+// arrivalTimes returns a Poisson process with exactly the expected number of arrivals, so that every system gets the
+// same amount of work.
+func arrivalTimes(perSecond float64, until time.Time) []time.Time {
+	now := time.Now()
+	times := make([]time.Time, int(math.Round(perSecond*until.Sub(now).Seconds())))
+	for index := range times {
+		times[index] = now.Add(rand.N(until.Sub(now)))
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times
+}
+
 // Run returns the latencies of the acquires that began between from and until.
 func Run(perSecond float64, clients int, from, until time.Time, acquire Acquire) []time.Duration {
 	var (
@@ -21,7 +35,7 @@ func Run(perSecond float64, clients int, from, until time.Time, acquire Acquire)
 		mu        sync.Mutex
 		latencies []time.Duration
 	)
-	for at := time.Now(); at.Before(until); at = at.Add(time.Duration(rand.ExpFloat64() / perSecond * float64(time.Second))) {
+	for _, at := range arrivalTimes(perSecond, until) {
 		time.Sleep(time.Until(at))
 		group.Go(func() {
 			start := time.Now()
@@ -36,5 +50,6 @@ func Run(perSecond float64, clients int, from, until time.Time, acquire Acquire)
 		})
 	}
 	group.Wait()
+	time.Sleep(time.Until(until))
 	return latencies
 }
