@@ -6,7 +6,7 @@ import { scaled, unlimited, violationsOf } from "./load/Properties.ts"
 
 const timeoutMillis = 120_000
 
-for (const seed of [7, 11, 29, 24, 36]) {
+for (const seed of [7, 11, 29, 313, 424, 24, 36]) {
   const scenario = drawScenario(seed)
   const { bottleneck, latency, load } = scenario
   it.live(
@@ -19,6 +19,16 @@ for (const seed of [7, 11, 29, 24, 36]) {
 it.live(
   "control: a window that cannot grow is visible below the capacity",
   () => Effect.map(violationsOf(drawScenario(5), { ...scaled, max: scaled.initial }), assert.isNotEmpty),
+  timeoutMillis
+)
+
+it.live(
+  "control: with the delay limit at its maximum, a burst causes an election",
+  () =>
+    Effect.map(
+      violationsOf(drawScenario(165), { ...scaled, initial: scaled.max }),
+      (found) => assert.match(found.join(), /elections/)
+    ),
   timeoutMillis
 )
 

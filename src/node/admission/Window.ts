@@ -6,7 +6,7 @@ import { Context } from "effect"
 import type { HealthExchange } from "../health/HealthExchange.ts"
 import type { Pending } from "../requests/PendingRequests.ts"
 import { weightOf } from "./Priority.ts"
-import { WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
+import { roundMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
 
 export type WindowSize = Size
 
@@ -14,9 +14,6 @@ export const defaultWindowSize: WindowSize = { min: 96, initial: 256, max: 8_192
 
 /** Only tests override the size. */
 export const WindowSize = Context.Reference("node/admission/WindowSize", { defaultValue: () => defaultWindowSize })
-
-/** A round lasts at least this long, and until its first request has finished. */
-const roundMillis = 100
 
 /**
  * An open leads to an acquire, a release and the end of its session. Those may still be unread in their sockets, where

@@ -27,13 +27,16 @@ export interface Round {
   readonly isCpuSaturated: boolean
 }
 
-/**
- * The target is three times the base latency, because a request under load also waits for the sync in progress. The
- * upper bound keeps a stall from lifting the limit.
- */
+/** A round lasts at least this long, and until its first request has finished. */
+export const roundMillis = 100
+
+/** The bounds of the target delay. The upper one keeps a stall from lifting the limit. */
 export const targetMillis = { min: 400, max: 1_000 }
 
-/** A saturated node keeps this much work in progress, so that a fast machine still has large batches. */
+/** The target is a multiple of the base latency, because a request under load also waits for the sync in progress. */
+const targetFor = (baseMillis: number): number => 3 * baseMillis
+
+/** A saturated node keeps this much work waiting for the CPU, so that a fast machine still has large batches. */
 const saturatedWorkMillis = 30
 
 /** The evidence of saturation is a few rounds old, so a larger step would leave the event loop idle. */
@@ -42,6 +45,7 @@ const cpuStep = 4 / 3
 export class WindowEstimator {
   readonly #size: WindowSize
   #targetMillis = targetMillis.min
+  #latencyMillisMin = Infinity
   #delayLimit: number
   #cpuLimit: number
 
@@ -57,16 +61,27 @@ export class WindowEstimator {
 
   observe(round: Round): void {
     const { max, min } = this.#size
+    const isFirst = this.#latencyMillisMin === Infinity
+    this.#latencyMillisMin = Math.min(this.#latencyMillisMin, round.latencyMillis)
     if (round.isCpuSaturated) {
       this.#cpuLimit = Math.max(
         min,
-        round.throughput * saturatedWorkMillis,
+        // Requests that are waiting for a disk or a link use no CPU.
+        round.throughput * (this.#latencyMillisMin + saturatedWorkMillis),
         Math.min(this.#delayLimit, this.#cpuLimit) / cpuStep
       )
     } else {
       this.#observeDelay(round)
+      if (isFirst) this.#scaleInitialLimit(round)
       this.#cpuLimit = Math.min(max, this.#cpuLimit * cpuStep)
     }
+  }
+
+  /** The window grows once per commit, so with slow commits, a backlog would form before it is large enough. */
+  #scaleInitialLimit({ latencyMillis }: Round): void {
+    const { initial, max } = this.#size
+    const scaled = initial / roundMillis * Math.min(this.#targetMillis, targetFor(latencyMillis))
+    this.#delayLimit = Math.min(max, Math.max(this.#delayLimit, scaled))
   }
 
   #observeDelay({ latencyMillis, demand, throughput }: Round): void {
@@ -75,7 +90,7 @@ export class WindowEstimator {
     const isBase = demand <= this.limit / 4 || this.#delayLimit === initial
     if (isBase) {
       // The target rises at once and falls by halves, because a single fast request says little.
-      const target = Math.max(3 * latencyMillis, (3 * latencyMillis + this.#targetMillis) / 2)
+      const target = Math.max(targetFor(latencyMillis), (targetFor(latencyMillis) + this.#targetMillis) / 2)
       this.#targetMillis = Math.min(targetMillis.max, Math.max(targetMillis.min, target))
     }
     const finishedInTarget = throughput * this.#targetMillis

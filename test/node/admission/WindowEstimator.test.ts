@@ -16,6 +16,23 @@ const limitsAfter = (...rounds: ReadonlyArray<Partial<Round>>): ReadonlyArray<nu
 }
 const times = (count: number, round: Partial<Round>) => Array<Partial<Round>>(count).fill(round)
 
+describe("The first round", () => {
+  it.each([[5, 256], [33, 256], [100, 768], [300, 2_304], [8_000, 2_560]])(
+    "with a single request that takes %d ms, the limit is %d",
+    (latencyMillis, expected) => {
+      const estimator = new WindowEstimator(size)
+      estimator.observe({ ...light, latencyMillis, throughput: 1 / Math.max(100, latencyMillis) })
+      assert.strictEqual(estimator.limit, expected)
+    }
+  )
+
+  it("a later slow request does not scale the initial limit", () => {
+    const estimator = new WindowEstimator(size)
+    for (const latencyMillis of [5, 300]) estimator.observe({ ...light, latencyMillis, throughput: 0.01 })
+    assert.strictEqual(estimator.limit, size.initial)
+  })
+})
+
 describe("The delay limit", () => {
   it.each([
     ["an idle period", { throughput: 0 }, [3_000, 3_000]],
@@ -46,8 +63,16 @@ describe("The CPU limit", () => {
     assert.deepStrictEqual([limits.slice(0, 2), limits.slice(-3)], [[2_250, 1_688], [127, 96, 96]])
   })
 
-  it("a fast machine keeps 30 ms of work in progress", () => {
-    assert.strictEqual(limitsAfter(...times(10, { isCpuSaturated: true, throughput: 30 })).at(-1), 900)
+  it("a fast machine keeps 30 ms of work beyond the lowest latency, even if the latency has risen", () => {
+    const rounds = times(10, { isCpuSaturated: true, latencyMillis: 200, throughput: 30 })
+    assert.strictEqual(limitsAfter(...rounds).at(-1), 30 * (5 + 30))
+  })
+
+  it("with slow commits, it stays large enough for the current throughput", () => {
+    const estimator = new WindowEstimator(size)
+    const slow = { ...light, latencyMillis: 120, throughput: 8 }
+    for (let round = 0; round < 20; round++) estimator.observe({ ...slow, isCpuSaturated: round > 0 })
+    assert.strictEqual(estimator.limit, 8 * (120 + 30))
   })
 
   it("after the saturation, it returns to the earlier delay limit", () => {

@@ -8,6 +8,7 @@
  */
 import { Effect, Record } from "effect"
 import { defaultWindowSize, type WindowSize } from "../../../src/node/admission/Window.ts"
+import { targetMillis } from "../../../src/node/admission/WindowEstimator.ts"
 import { type Call, type Observations, runLoad } from "./LoadRun.ts"
 import { isOverload, type LoadScenario, scale, warmUpMillis } from "./LoadScenario.ts"
 
@@ -24,7 +25,10 @@ export const violationsOf = Effect.fnUntraced(function*(scenario: LoadScenario, 
   return Object.entries({ ...checks, ...idle }).flatMap(([violation, holds]) => holds ? [] : violation)
 })
 
-/** The start of a load and its first wave enlarge the window. Those calls may be slow, but must not fail. */
+/**
+ * Omits the start of a load and its first wave, which enlarge the window. A window that started at its maximum would
+ * not delay those calls, but would violate the second property.
+ */
 const warmCalls = ({ load, renewalMillis }: LoadScenario, { calls }: Observations) =>
   calls.filter(({ atMillis }) => atMillis >= warmUpMillis + (load === "waves" ? 2 * renewalMillis : 1_500))
 
@@ -36,16 +40,19 @@ const invisibility = (scenario: LoadScenario, run: Observations, control: Observ
   const rejections = run.rejections.filter((at) => latency.kind !== "stalled" || at >= drainedAt + 1_000).length
   const [failed, failedAnyway] = [failuresIn(run.calls).length, failuresIn(control.calls).length]
   const [p99, unlimitedP99] = [p99Of(warmCalls(scenario, run)), p99Of(warmCalls(scenario, control))]
+  const [coldP99, unlimitedColdP99] = [p99Of(run.calls), p99Of(control.calls)]
   return {
     [`${rejections} requests were rejected`]: rejections === 0,
     [`${failed} calls failed, against ${failedAnyway}`]: failed <= failedAnyway,
-    [`the p99 is ${p99} ms, against ${unlimitedP99} ms`]: p99 <= 1.25 * unlimitedP99
+    [`the p99 is ${p99} ms, against ${unlimitedP99} ms`]: p99 <= 1.25 * unlimitedP99,
+    [`with the start, the p99 is ${coldP99} ms, against ${unlimitedColdP99} ms`]:
+      coldP99 <= 1.25 * unlimitedColdP99 + targetMillis.max
   }
 }
 
 const protection = ({ load, loadMillis, utilization }: LoadScenario, run: Observations) => {
   const failures = failuresIn(run.bystanderCalls)
-  // Sessions that are opened this fast overshoot the capacity before the node rejects them.
+  // Sessions that are opened this fast overshoot the capacity before the node can tell them from a wave of renewals.
   const mayExpire = load === "sessions" && utilization > 2
   const lost = failuresIn(run.calls).filter((tag) => tag !== "Overloaded" && !(mayExpire && tag === "SessionExpired"))
   const drainMillis = run.drainedAtMillis - warmUpMillis
