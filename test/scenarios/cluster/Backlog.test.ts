@@ -120,11 +120,12 @@ describe("A request that is queued while its account changes", () => {
   const outcomeOf = Effect.fnUntraced(
     function*(
       may: ReadonlyArray<string> | null,
-      request: (locks: Locks["Service"]) => Effect.Effect<unknown, { readonly _tag: string }>
+      request: (locks: Locks["Service"]) => Effect.Effect<unknown, { readonly _tag: string }>,
+      mayBefore: ReadonlyArray<string> = ["admin"]
     ) {
       const { cluster, locks, node } = yield* start({ min: 1, initial: 1, max: 1 })
       const onLeader = Effect.provideService(RaftNode, node)
-      yield* during(onLeader(accountWith("worker", "admin")))
+      yield* during(onLeader(accountWith("worker", ...mayBefore)))
       const guarded = yield* portsOf({ locks, node })
       yield* during(Effect.andThen(guarded.guard.catchUpFor(withKey("worker")), locks.acquire("door", lasting)))
       const { session } = yield* during(locks.acquire("other", lasting))
@@ -153,6 +154,25 @@ describe("A request that is queued while its account changes", () => {
   ) {
     clusterTest(title, function*() {
       assert.deepStrictEqual(yield* outcomeOf(may, request), [...expected])
+    })
+  }
+
+  const listing = { limit: 10, consistency: "linearizable" } as const
+  const scopes = ["look:attic", "look:door"]
+
+  for (
+    const [name, request] of [
+      ["a listing", (locks: Locks["Service"]) => locks.list(listing)],
+      ["a search", (locks: Locks["Service"]) => locks.search(listing)],
+      ["an etcd read", (locks: Locks["Service"]) => locks.readKeys({ compare: [], success: [], failure: [] })]
+    ] as const
+  ) {
+    clusterTest(`${name} must be retried after one of several permissions is revoked`, function*() {
+      assert.deepStrictEqual(yield* outcomeOf(["look:attic"], request, scopes), ["Overloaded", 1])
+    })
+
+    clusterTest(`control: ${name} succeeds without a change`, function*() {
+      assert.deepStrictEqual(yield* outcomeOf(null, request, scopes), ["done", 1])
     })
   }
 })
