@@ -7,8 +7,8 @@ import { oldestReleaseFor, type Status } from "../../api/ClusterEndpoints.ts"
 import { version } from "../../config/ReleaseVersion.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
-import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
 import { ClientDrain } from "../streams/ClientDrain.ts"
+import * as OperatorView from "./OperatorView.ts"
 
 export class ClusterStatus extends Context.Service<ClusterStatus, {
   readonly status: Effect.Effect<Status>
@@ -23,9 +23,9 @@ export class ClusterStatus extends Context.Service<ClusterStatus, {
 }
 
 const make = Effect.gen(function*() {
-  const [node, drain, clients] = [yield* RaftNode, yield* ClientDrain, yield* CurrentClientRegistry]
+  const [node, drain, view] = [yield* RaftNode, yield* ClientDrain, yield* OperatorView.make]
   return ClusterStatus.of({
-    status: Effect.map(node.status, (status) => statusOf(clients?.withReportedOverload(status) ?? status)),
+    status: Effect.map(view.status, statusOf),
     unready: Effect.map(node.status, ({ isCaughtUp, leaderId, stalled, tooSlow, waitsFor }) => {
       if (drain.isActive()) return draining
       return leaderId !== null && isCaughtUp && stalled === null ? tooSlow : waitsFor ?? tooSlow ?? notReady

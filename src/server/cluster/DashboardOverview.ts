@@ -7,11 +7,10 @@ import { type NodeInOverview, NodePast, NodeView, type Overview, type Past } fro
 import { losses, returns } from "../../lock/EndReason.ts"
 import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { MemberStatus } from "../../node/NodeStatus.ts"
-import { RaftNode } from "../../node/RaftNode.ts"
 import { SimulatedPartitions } from "../../transport/SimulatedPartitions.ts"
-import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
 import { DevControl } from "../DevControlEndpoint.ts"
 import { diagnosesOf, stateOf } from "./ClusterStatus.ts"
+import * as OperatorView from "./OperatorView.ts"
 import { PeerHttp } from "./PeerHttp.ts"
 
 export class DashboardOverview extends Context.Service<DashboardOverview, {
@@ -29,15 +28,11 @@ export class DashboardOverview extends Context.Service<DashboardOverview, {
 }
 
 const make = Effect.gen(function*() {
-  const { readings } = yield* RaftNode
+  const { readings } = yield* OperatorView.make
   const peers = yield* PeerHttp
   const cuts = yield* SimulatedPartitions
   const isDev = (yield* DevControl) !== null
-  const clients = yield* CurrentClientRegistry
-  const view = Effect.map(readings, (read) => {
-    const status = clients?.withReportedOverload(read.status) ?? read.status
-    return { ...viewOf({ ...read, status }, cuts.now()), dev: isDev }
-  })
+  const view = Effect.map(readings, (read) => ({ ...viewOf(read, cuts.now()), dev: isDev }))
   const samples = yield* sample(Effect.map(view, (own) => ({ ...own, linked: linkedTo(own) })))
   const viewPast = Effect.zipWith(view, samples, ({ nodeId }, samples) => ({ nodeId, samples }))
   const get = <S extends typeof NodeView | typeof NodePast>(http: string, path: string, schema: S) =>

@@ -10,6 +10,7 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { FileStates } from "../../transport/keys/WatchedKeyFiles.ts"
 import { expiriesOf } from "../access/ExpiryWarnings.ts"
 import { CurrentClientRegistry } from "../clients/ClientRegistry.ts"
+import * as OperatorView from "../cluster/OperatorView.ts"
 import { TokenVerifier } from "../identity/TokenVerifier.ts"
 import { Exposition } from "./Exposition.ts"
 import { collectIssuers } from "./IssuerCollector.ts"
@@ -27,7 +28,8 @@ export class Metrics extends Context.Service<Metrics, {
 }
 
 const make = Effect.gen(function*() {
-  const { access, lockSummaries, readings } = yield* RaftNode
+  const { access, lockSummaries } = yield* RaftNode
+  const { readings } = yield* OperatorView.make
   const config = yield* NodeConfig
   const files = yield* FileStates
   const clock = yield* Clock.Clock
@@ -42,11 +44,10 @@ const make = Effect.gen(function*() {
       const groups = yield* groupLocks(lockSummaries, config.metricsPrefixes)
       const read = yield* readings
       const exposition = new Exposition()
-      const status = clients?.withReportedOverload(read.status) ?? read.status
-      const { nodeId } = status
+      const { nodeId } = read.status
       exposition.gauge("build_info", "Always 1, labeled with the node and its version.", 1, { node: nodeId, version })
       exposition.gauge("dashboard_info", "Always 1, labeled with the dashboard's URL, for links in alerts.", 1, { url })
-      for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, { ...read, status })
+      for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, read)
       for (const [cause, count] of clients?.losses.counts ?? []) {
         exposition.counter("lock_losses_total", "Lost locks that clients have reported to this node.", count, { cause })
       }
