@@ -80,6 +80,7 @@ const layers: ReadonlyArray<Layer> = [
     may: [
       "^src/(net|time|config|client|api|node|access|storage|transport/keys)/",
       "^src/data/Lazy\\.ts$",
+      "^src/dashboard/LossCoverage\\.ts$",
       "^src/sim/DemoRun\\.ts$",
       assemblies
     ],

@@ -10,6 +10,7 @@ import type { Loss, Losses, LossGroup } from "../api/ClientEndpoints.ts"
 import { queries } from "./Api.ts"
 import { clientName, count, shortDuration } from "./Format.ts"
 import { ClientNetwork, lockLink } from "./LockTable.ts"
+import { coveredMillisOf, latestLosses, type ListedLoss, nodeGapsOf, partialSourcesOf } from "./LossCoverage.ts"
 import { usePermissions } from "./Permissions.ts"
 import { type Polled, usePolling } from "./Polling.ts"
 import { note } from "./SharedComponents.ts"
@@ -43,8 +44,9 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
   const gaps = [
     ...nodeGapsOf(list),
     ...list.truncated ? ["the last hour has more losses than the nodes keep"] : [],
-    ...ifShort("reports", list.coverage?.reportsMs),
-    ...ifShort("expiries", list.coverage?.expiriesMs)
+    ...partialSourcesOf(list, periodMs).map(({ millis, source }) =>
+      `${source} are complete only for the last ${shortDuration(millis)}`
+    )
   ]
   return html`<section class=${`card losses ${causes.some(({ reported }) => reported) ? "reported" : ""}`}>
     <div class="title"><h2>Lost locks <small>${headline} in the last hour</small></h2>
@@ -55,7 +57,8 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
       Staleness,
       { source, isQuiet: true },
       h(Table<LossGroup>, { id: "causes", columns: causeColumns, items: causes }),
-      isOpen && h(Table<Listed>, { id: "losses", columns: [lockColumn, ...lossColumns], items: latestLosses(list) })
+      isOpen &&
+        h(Table<ListedLoss>, { id: "losses", columns: [lockColumn, ...lossColumns], items: latestLosses(list, limit) })
     )
   }</section>`
 }
@@ -63,7 +66,7 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
 export const LossesOfLock = ({ name }: { readonly name: string }) => {
   const list = usePolling(queries.losses({ name }), intervalMs).data
   if (list === undefined) return null
-  const [items, covered, gaps] = [latestLosses(list), coveredMillisOf(list), nodeGapsOf(list)]
+  const [items, covered, gaps] = [latestLosses(list, limit), coveredMillisOf(list), nodeGapsOf(list)]
   const notes = [
     items.length === 0 && `No losses ${within(covered)}.`,
     items.length > 0 && covered > 0 && `Losses older than ${shortDuration(covered)} may be missing.`,
@@ -71,35 +74,12 @@ export const LossesOfLock = ({ name }: { readonly name: string }) => {
     list.coverage?.expiriesMs !== null && "For expiries that are not listed here, see the history below."
   ]
   return html`<section class="card"><h2>Losses</h2>
-    ${items.length > 0 && h(Table<Listed>, { id: "losses", columns: lossColumns, items })}
+    ${items.length > 0 && h(Table<ListedLoss>, { id: "losses", columns: lossColumns, items })}
     ${note(notes.filter(Boolean).join(" "))}
   </section>`
 }
 
-/** How far back both reports and expiries are known to be complete. */
-const coveredMillisOf = ({ coverage }: Losses): number =>
-  Math.min(coverage?.reportsMs ?? 0, coverage?.expiriesMs ?? Infinity)
-
 const within = (millis: number): string => millis === 0 ? "on record" : `in the last ${shortDuration(millis)}`
-
-/** Why even the latest losses may be missing. */
-const nodeGapsOf = ({ coverage, missingNodes }: Losses): ReadonlyArray<string> => [
-  ...missingNodes.map(({ nodeId, reason }) =>
-    `${nodeId} ${reason === "too-old" ? "runs an older release" : "did not respond"}`
-  ),
-  ...coverage?.reportsMs === undefined ? ["a node of an older release does not state which period it covers"] : [],
-  ...coverage?.expiriesMs === 0 ? ["no node is known to have the latest expiries"] : []
-]
-
-const ifShort = (source: string, millis: number | null | undefined): ReadonlyArray<string> =>
-  millis && millis < periodMs ? [`${source} are complete only for the last ${shortDuration(millis)}`] : []
-
-type Listed = Loss & Pick<LossGroup, "reported">
-
-const latestLosses = ({ expiries = [], losses }: Losses): ReadonlyArray<Listed> =>
-  [...losses.map((loss) => ({ ...loss, reported: true })), ...expiries.map((loss) => ({ ...loss, reported: false }))]
-    .toSorted((a, b) => a.agoMs - b.agoMs)
-    .slice(0, limit)
 
 const causeName = ({ cause, reported }: Pick<LossGroup, "cause" | "reported">) =>
   html`<span class=${reported ? "cause bad" : "cause"}>${cause}</span>`
@@ -122,9 +102,9 @@ const causeColumns: ReadonlyArray<Column<LossGroup>> = [
   { name: "Latest", isNumeric: true, cell: ago }
 ]
 
-const lockColumn: Column<Listed> = { name: "Lock", cell: ({ name }) => lockLink(name) }
+const lockColumn: Column<ListedLoss> = { name: "Lock", cell: ({ name }) => lockLink(name) }
 
-const lossColumns: ReadonlyArray<Column<Listed>> = [
+const lossColumns: ReadonlyArray<Column<ListedLoss>> = [
   { name: "Token", isNumeric: true, cell: ({ token }) => token },
   { name: "Held by", cell: (loss) => h(ClientNetwork, { ...loss, owner: "" }) },
   { name: "Cause", cell: (loss) => [causeName(loss), ": ", loss.detail] },

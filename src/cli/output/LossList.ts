@@ -1,20 +1,19 @@
 /**
  * Formats the recent losses for `holdfast losses` and `holdfast explain`, with the period that they really cover.
  */
-import type { Loss, Losses, LossGroup } from "../../api/ClientEndpoints.ts"
+import type { Losses, LossGroup } from "../../api/ClientEndpoints.ts"
+import {
+  coveredMillisOf,
+  latestLosses,
+  type ListedLoss,
+  nodeGapsOf,
+  partialSourcesOf
+} from "../../dashboard/LossCoverage.ts"
 import { duration } from "./Format.ts"
 import { quoteIfNeeded } from "./ShellQuoting.ts"
 import type { Color, Style } from "./Style.ts"
 import { accountColumn, type Row, table } from "./Table.ts"
 import { escapeForTerminal } from "./TerminalEscape.ts"
-
-type Listed = Loss & Pick<LossGroup, "reported">
-
-/** Merges the reports and the unreported expiries, newest first. */
-const latestLosses = ({ expiries = [], losses }: Losses, limit: number): ReadonlyArray<Listed> =>
-  [...losses.map((loss) => ({ ...loss, reported: true })), ...expiries.map((loss) => ({ ...loss, reported: false }))]
-    .toSorted((a, b) => a.agoMs - b.agoMs)
-    .slice(0, limit)
 
 export const lossList = (
   list: Losses,
@@ -58,31 +57,20 @@ export const lossesOfLock = (name: string, list: Losses, style: Style): string =
   return [...lines.length === 0 ? [] : [style("bold", "Latest losses:")], ...lines, ...notes].join("\n")
 }
 
-/** How far back both reports and expiries are known to be complete. */
-const coveredMillisOf = ({ coverage }: Losses): number =>
-  Math.min(coverage?.reportsMs ?? 0, coverage?.expiriesMs ?? Infinity)
-
 const within = (millis: number): string => millis === 0 ? "on record" : `in the last ${duration(millis)}`
 
-/** Why even the latest losses may be missing. */
-const nodeGapsOf = ({ coverage, missingNodes }: Losses): ReadonlyArray<string> => [
-  ...missingNodes.map(({ nodeId, reason }) =>
-    `${nodeId} ${reason === "too-old" ? "runs an older release" : "did not respond"}`
-  ),
-  ...coverage?.reportsMs === undefined ? ["a node of an older release does not state which period it covers"] : [],
-  ...coverage?.expiriesMs === 0 ? ["no node is known to have the latest expiries"] : []
-]
-
-const gapsOf = (list: Losses, periodMs: number): ReadonlyArray<string> => {
-  const ifShort = (source: string, millis: number | null | undefined, note: string) =>
-    millis && millis < periodMs ? [`${source} are complete only for the last ${duration(millis)}; ${note}`] : []
-  return [
-    ...nodeGapsOf(list),
-    ...list.truncated ? ["this period has more losses than the nodes keep"] : [],
-    ...ifShort("reports", list.coverage?.reportsMs, "a node started then, or discarded older ones"),
-    ...ifShort("expiries", list.coverage?.expiriesMs, "holdfast history NAME shows earlier ones")
-  ]
+const partialSourceNotes = {
+  reports: "a node started then, or discarded older ones",
+  expiries: "holdfast history NAME shows earlier ones"
 }
+
+const gapsOf = (list: Losses, periodMs: number): ReadonlyArray<string> => [
+  ...nodeGapsOf(list),
+  ...list.truncated ? ["this period has more losses than the nodes keep"] : [],
+  ...partialSourcesOf(list, periodMs).map(({ millis, source }) =>
+    `${source} are complete only for the last ${duration(millis)}; ${partialSourceNotes[source]}`
+  )
+]
 
 /** An expiry without a report may be intended, such as the TTL of a Redis key. */
 const colorOf = (reported: boolean): Color => reported ? "red" : "cyan"
@@ -105,7 +93,7 @@ const causeTable = (causes: ReadonlyArray<LossGroup>, style: Style): string =>
     style
   )
 
-const lossTable = (losses: ReadonlyArray<Listed>, style: Style): string => {
+const lossTable = (losses: ReadonlyArray<ListedLoss>, style: Style): string => {
   const account = accountColumn(losses)
   return table(
     ["lock", "token", "client", "cause", "lost", ...account.header],
