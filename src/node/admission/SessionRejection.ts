@@ -62,7 +62,7 @@ export class SessionRejection {
   }
 
   /**
-   * A flow is exempt if, with one more renewal, it has less than half the mean. For example, beside a gateway with
+   * A flow is exempt if, with one more renewal, it has less than half the mean. For example, if a gateway has
    * thousands of sessions, a client with a few is exempt. In a fleet with one session each, no client is.
    */
   rejects(flow: Flow, nowMillis: number): boolean {
