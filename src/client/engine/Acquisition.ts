@@ -113,7 +113,8 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   timedOut(problem: Problem | null): void {
     if (problem !== null) return this.#reject(problem)
     if (this.#sessions.isClosed) return this.#reject(closedError())
-    return this.#reject(unavailableError(this.request.name, this.#dispatcher.nodeErrors))
+    const { congestionError } = this.#sessions.window
+    return this.#reject(congestionError ?? unavailableError(this.request.name, this.#dispatcher.nodeErrors))
   }
 
   get #isPastDeadline(): boolean {

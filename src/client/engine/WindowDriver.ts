@@ -51,6 +51,15 @@ export class WindowDriver {
     return this.#window.extraWaits
   }
 
+  /**
+   * The error of an acquire that has had no response by its deadline, or null unless the node reports a queue. The node
+   * rejects a queued acquire only after 2 s, which can be later than the deadline of a short wait.
+   */
+  get congestionError(): Overloaded | null {
+    if (!this.#window.isCongested || !this.#isAvailable) return null
+    return overloaded("load", "The node is queueing this client's acquires. This one was canceled and holds no lock.")
+  }
+
   /** Lets an acquire proceed now or later, or refuses it. It must call `leave` when it ends. */
   enter(ticket: Ticket<NewAcquire>, now: number, limitMillis: number, isNested: boolean): void {
     if (this.#window.heldBack >= heldBackMax) this.refuseAsFull(ticket)
@@ -106,6 +115,10 @@ export class WindowDriver {
     this.#perform(noActions)
   }
 
+  get #isAvailable(): boolean {
+    return this.#dispatcher.isResponsive && this.#node?.isLeaderless === false
+  }
+
   /** An action can end its acquire at once, which starts the next. The queue keeps that from recursing. */
   #perform(actions: ReadonlyArray<Action<NewAcquire>>): void {
     if (this.#isPerforming) {
@@ -133,8 +146,8 @@ export class WindowDriver {
   #tickIfDue(): void {
     const { dueAt } = this.#window
     if (dueAt === Infinity) return this.#setTimer(Infinity)
-    const { isResponsive, now } = this.#dispatcher
-    if (dueAt <= now) return this.#perform(this.#window.tick(now, isResponsive && this.#node?.isLeaderless === false))
+    const { now } = this.#dispatcher
+    if (dueAt <= now) return this.#perform(this.#window.tick(now, this.#isAvailable))
     return dueAt < this.#timerAt ? this.#setTimer(dueAt) : undefined
   }
 

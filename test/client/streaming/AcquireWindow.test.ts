@@ -162,6 +162,21 @@ it.effect("a held-back wait is sent at its limit with a minimal wait, and can ob
     assert.strictEqual(results.get("last"), "Granted")
   }))
 
+it.effect.each([["Overloaded", true], ["Unavailable", false]] as const)(
+  "a held-back short wait that gets no response fails as %s if congestion is %s",
+  ([error, isCongested]) =>
+    Effect.gen(function*() {
+      const { results, sent, start, state } = yield* setup(true)
+      yield* start(namesOf(initial))
+      yield* start(["last"], { wait: "100 millis" })
+      yield* Effect.andThen(pass(500), settle)
+      assert.include(sent, "last")
+      state.isCongested = isCongested
+      yield* Effect.andThen(pass(700), settle)
+      assert.strictEqual(results.get("last"), error)
+    })
+)
+
 it.effect.each([["3 seconds", 3_000], [0, 8_000]] as const)(
   "under a lasting overload, a held-back acquire with a wait of %s fails as overloaded after %i ms",
   ([wait, millis]) =>
