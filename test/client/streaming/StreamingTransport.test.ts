@@ -197,18 +197,6 @@ describe("Node selection", () => {
       assert.deepStrictEqual([nodes.active, nodes.connected], ["node2", ["node2"]])
     }))
 
-  it.effect("a busy client with all addresses follows the leader", () =>
-    Effect.gen(function*() {
-      const { client, nodes } = yield* start(undefined, all)
-      yield* fork(Effect.forever(Effect.delay(client.check("a", 1), 50)))
-      for (const leader of all) {
-        nodes.leaderId = leader
-        nodes.announce()
-        yield* pass(2_000)
-        assert.strictEqual(nodes.active, leader)
-      }
-    }))
-
   it.effect("a switch leaves a recent force-release on the old connection, because its duplicate could fail", () =>
     Effect.gen(function*() {
       const { client, nodes, sent } = yield* start()

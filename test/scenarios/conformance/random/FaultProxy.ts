@@ -61,7 +61,7 @@ export const make = Effect.fnUntraced(function*({ nodes }: Testbed, history: His
   const relays = yield* Effect.forEach(isBalanced ? gateways.slice(0, 1) : gateways, ({ port }) => relayTo(port))
   // The next connection to a load balancer can reach any node.
   if (isBalanced) relays[0]!.observe = () => (relays[0]!.target = rng.pick(gateways).port)
-  /** Until this has run, the nodes name no leader, so that a busy client has no reason to move. */
+  /** Until this has run, the nodes name no leader, so that a client has no reason to move. */
   const revealLeader = Effect.suspend(() => {
     isLeaderHidden = false
     return Effect.forEach(nodeEvents, ([index, event]) => gateways[index]!.push(event))
