@@ -45,8 +45,7 @@ describe("A client", () => {
     const leader = yield* cluster.leader
     faults.silent.add(leader!)
     const one = yield* client()
-    yield* during(once(one, "a"), 1000)
-    const lock = yield* during(one.acquire("b"))
+    const lock = yield* during(one.acquire("b"), 1000)
     const [follower] = linkedTo()
     assert.notStrictEqual(follower, leader)
     faults.silent.clear()

@@ -82,7 +82,9 @@ it.each([
   for (const world of fleet.clients) world.resetDelay()
   fleet.failLeader(fault, electionMillis)
   fleet.run(25_000)
-  expect([fleet.lost, countAt("b")]).toEqual([0, 3_000])
+  expect(fleet.lost).toBe(0)
+  // The others have found the new leader slow, and stay away for a while.
+  expect(countAt("b")).toBeGreaterThan(2_500)
   expect(fleet.delayMillis).toBeLessThan(5_000)
 }, 600_000)
 
