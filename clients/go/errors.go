@@ -45,6 +45,10 @@ type RejectedError struct {
 	Type    string   // The problem type, such as "lock-held".
 	Detail  string   // An explanation for humans.
 	Holders []Holder // For "lock-held", the current holders.
+
+	// Limit is the limit that was reached if Type is "overloaded", such as "load" or "account". Later releases may add
+	// values. It is empty for nodes before 0.8.0.
+	Limit string `json:",omitempty"`
 }
 
 func (e *RejectedError) Error() string { return fmt.Sprintf("holdfast: %s: %s", e.Type, e.Detail) }

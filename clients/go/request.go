@@ -82,12 +82,14 @@ func hasNoContent(r *response) bool { return r.status == http.StatusNoContent }
 
 func (r *response) isProblem() bool { return strings.HasPrefix(r.Type, "/problems/") }
 
+const loadLimit = "load"
+
 // isLoadRejection reports whether an "overloaded" problem is due to the node's load, and not to another limit.
 func (r *response) isLoadRejection() bool {
 	if r.Limit == "" { // Nodes of release 0.7.0 name no limit. Remove this case when they are no longer supported.
 		return strings.HasPrefix(r.Detail, "There is more to do")
 	}
-	return r.Limit == "load"
+	return r.Limit == loadLimit
 }
 
 func (r *response) rejection() *RejectedError {
@@ -97,7 +99,8 @@ func (r *response) rejection() *RejectedError {
 			detail += fmt.Sprintf(" Lock %q is taken by %q.", *link.Name, *link.Label)
 		}
 	}
-	return &RejectedError{Type: strings.TrimPrefix(r.Type, "/problems/"), Detail: detail, Holders: r.Holders}
+	kind := strings.TrimPrefix(r.Type, "/problems/")
+	return &RejectedError{Type: kind, Detail: detail, Holders: r.Holders, Limit: r.Limit}
 }
 
 // isRejection reports whether a node has rejected the request. A page from a proxy does not count.

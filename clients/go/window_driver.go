@@ -41,7 +41,7 @@ func newWindowDriver(d *driver) windowDriver {
 
 func errHeldBack() error {
 	detail := "The node is still queueing this client's earlier acquires. Nothing was sent."
-	return &RejectedError{Type: "overloaded", Detail: detail}
+	return &RejectedError{Type: "overloaded", Detail: detail, Limit: loadLimit}
 }
 
 // enter blocks until the acquire may start. The caller must call leave in any case.

@@ -110,6 +110,7 @@ func TestHeldBackWaitIsSentWithAMinimalWaitUnlessTheOverloadLasts(t *testing.T) 
 			err := <-s.start(s.ctx, "late", WithWait(wait))
 			wantError(s.T, err, ErrOverloaded)
 			wantEqual(s.T, "is a timeout", errors.Is(err, ErrWaitTimeout), false)
+			wantEqual(s.T, "limit", err.(*RejectedError).Limit, "load")
 			wantEqual(s.T, "duration", s.now()-startedAt, want)
 		}
 		wantEqual(s.T, "late requests", len(s.acquiresOf("late")), 0)
@@ -224,6 +225,15 @@ func TestOnlyARejectionForLoadShrinksTheWindowAndOtherLimitsLeaveIt(t *testing.T
 			s.start(s.ctx, "x")
 		}
 		wantEqual(s.T, "opens", len(s.sent("open")), map[bool]int{true: 4, false: 2 * windowInitial}[test.isLoad])
+	})
+}
+
+func TestOverloadedErrorHasTheLimitThatTheNodeHasNamed(t *testing.T) {
+	onBothTransports(t, func(s *simulation) {
+		s.intercept("open", returning(overloaded("sessions", "")))
+		_, err := s.TryAcquire(background, "x")
+		var rejected *RejectedError
+		wantEqual(s.T, "has the limit", errors.As(err, &rejected) && rejected.Limit == "sessions", true)
 	})
 }
 
