@@ -186,15 +186,15 @@ func TestReusedSessionIsRenewedWithItsAcquireAfterTwoPercentOfItsTTL(t *testing.
 func TestPoolEndsEachIdleSessionWhenItsRenewalWouldBeDueAndThenStopsItsTimer(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		s.openStreams()
-		for _, until := range []time.Duration{30 * time.Second, time.Minute} {
-			for _, ttl := range []time.Duration{simulatedTTL, simulatedTTL, maxIdleTTL} {
-				wantError(s.T, s.acquire(WithTTL(ttl)).Release(background), nil)
-			}
-			s.runTo(until)
-			wantEqual(s.T, "timer", s.cluster.idle.sweeper, nil)
-			wantEqual(s.T, "TTLs", len(s.cluster.idle.byTTL), 0)
+		for i, ttl := range []time.Duration{simulatedTTL, maxIdleTTL} {
+			s.cycle(WithTTL(ttl))
+			s.runTo(6*time.Minute + time.Duration(i)*time.Minute) // The client does not count as repeating.
+			s.cluster.driver.locked(func() {
+				wantEqual(s.T, "timer", s.cluster.idle.sweeper, nil)
+				wantEqual(s.T, "TTLs", len(s.cluster.idle.byTTL), 0)
+			})
 		}
-		s.wantSent("end", "4s 20s 34s 50s")
+		s.wantSent("end", "4s 6m20s")
 	})
 }
 

@@ -88,8 +88,9 @@ func TestIdleSessionIsEndedWhenItsRenewalWouldBeDue(t *testing.T) {
 func TestSessionBeyondThePoolLimitIsEnded(t *testing.T) {
 	s := newScript(t).start("a")
 	s.cycle("x")
+	d := s.cluster.driver
 	for i := 1; i <= maxIdleSessions; i++ {
-		s.cluster.idle.put(time.Minute, idleSession{id: fmt.Sprint("idle-", i), stream: s.cluster.driver.activeStream.Load()})
+		d.locked(func() { d.idle.put(time.Minute, idleSession{id: fmt.Sprint("idle-", i), stream: d.active.stream}) })
 	}
 	s.await("end", func(r *received) bool { return r.Session == fmt.Sprint("idle-", maxIdleSessions) })
 }

@@ -135,7 +135,7 @@ func (w *windowDriver) recordOverload(c *call, resp *response) {
 func (w *windowDriver) offerIdleSession(ttl time.Duration) {
 	for open := range w.refusedOpens {
 		if open.ttl == ttl {
-			if idle, ok := w.driver.idle.take(ttl, w.driver.now()); ok {
+			if idle, ok := w.driver.idle.take(ttl); ok {
 				open.reused = &idle
 				open.finish(nil, nil)
 			}

@@ -96,6 +96,13 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
 /** The acquire window now holds back the burst of this test. The current tests include a version of it. */
 const unreadBurstInGo = ["driver_test.go", "TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead"] as const
 
+/** A client that takes locks repeatedly now renews an idle session. The current tests include versions of both. */
+const idleSessionsInGo = [
+  ["lease_lifecycle_test.go", "TestPoolEndsEachIdleSessionWhenItsRenewalWouldBeDueAndThenStopsItsTimer"],
+  // This test calls a private function that now requires a mutex.
+  ["session_pool_test.go", "TestSessionBeyondThePoolLimitIsEnded"]
+] as const
+
 /** The Go tests that expect a wrong result, or that depend on private code or timing. */
 const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string, test: string]>>> = {
   // The retry of a rejected renewal now follows the private clock, which this test freezes.
@@ -136,9 +143,9 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     ["limits_test.go", "TestOversizedStreamMessageFailsTheConnection"],
     ["limits_test.go", "TestCallBeyondTheLimitOfAttemptsKeepsItsOldestAttemptOpen"],
     ["lease_lifecycle_test.go", "TestIdleSessionIsEndedInsteadOfReusedAfterASuspendOrAFailover"],
-    ["session_pool_test.go", "TestSessionBeyondThePoolLimitIsEnded"],
     // An idle session whose stream has closed now expires, instead of being ended over HTTP.
-    ["session_pool_test.go", "TestCloseEndsIdleSessionsAndConnectionsAndLaterWorkStillReleases"]
+    ["session_pool_test.go", "TestCloseEndsIdleSessionsAndConnectionsAndLaterWorkStillReleases"],
+    ...idleSessionsInGo
   ],
   "0.5.0": [
     // A pause has a new wording, and total silence was diagnosed as `slow`.
@@ -146,9 +153,10 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     // A report waited for the next request.
     ["diagnosis_test.go", "TestLossesAreReportedInBatchesAndAgainOnlyIfTheConnectionCloses"],
     ["diagnosis_test.go", "TestCloseReportsALossOnlyToANodeThatAcceptsItAndNeedsNoResponse"],
-    unreadBurstInGo
+    unreadBurstInGo,
+    ...idleSessionsInGo
   ],
-  "0.6.0": [unreadBurstInGo]
+  "0.6.0": [unreadBurstInGo, ...idleSessionsInGo]
 }
 
 /** This example prints the message of a loss, which now states the diagnosis. */

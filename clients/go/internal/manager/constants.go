@@ -38,7 +38,10 @@ const (
 	replaceMillis           = 500
 	extraDials              = 5
 	httpReplaceMillis       = 3_000
-	leaderMillis            = 100
+	repeatMillis            = 300_000
+	followMillis            = 5_000
+	leaderMillis            = 10_000
+	busyLeaderMillis        = 100
 	searchMillis            = 1_000
 	searchSpreadMillisMax   = 10_000
 	backoffMillisMax        = 60_000

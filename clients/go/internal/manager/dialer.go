@@ -39,7 +39,7 @@ func (d *dialer) demote(a *address) {
 	a.usedAt = d.uses
 }
 
-// restoreOrder is called when an idle client disconnects. Otherwise, a periodic job would use its ordered addresses in
+// restoreOrder is called when the client leaves an address that works. Otherwise, it would use its ordered addresses in
 // turn.
 func (d *dialer) restoreOrder() {
 	if d.IsOrdered {

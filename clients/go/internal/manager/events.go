@@ -42,6 +42,7 @@ type Load struct {
 	Waits          int64 // The pending acquires that wait for a lock.
 	Requests       int64 // All other pending requests, without pings.
 	Renewals       int64 // The renewals among Requests.
+	Acquires       int64 // The acquires that a node has answered since the previous tick. A wait counts only if granted.
 	HasProgress    bool  // Whether the active connection has completed a request or a wait since the previous tick.
 	HasNewWait     bool  // Whether a wait was sent since the previous tick, and no request has completed after that.
 	OldestMillis   int64 // The time since the oldest of Requests was first sent.

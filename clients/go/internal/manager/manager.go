@@ -15,6 +15,8 @@ type Manager struct {
 	active, spare    *connection
 	load             Load
 	leader           string
+	followed         string // The leader at the latest acquire.
+	wasRepeated      bool   // Whether the latest acquire came within repeatMillis of the one before.
 	isRenewingInBulk bool
 	wasBroken        bool // Whether the last switch left a connection whose pong took longer than a whole handshake.
 
@@ -26,7 +28,8 @@ type Manager struct {
 	handshakeMillis     int64 // The duration of the handshake with which the client last connected.
 	raisedTimeoutMillis int64
 
-	steppedAt, tickedAt, usedAt, raisedAt, switchedAt, resentAt, newWaitAt, faultySince, unconfirmedSince int64
+	steppedAt, tickedAt, usedAt, acquiredAt, raisedAt, switchedAt, resentAt int64
+	newWaitAt, faultySince, unconfirmedSince                                int64
 }
 
 // New returns a manager without addresses.
@@ -35,7 +38,7 @@ func New(options Options) *Manager {
 	m := &Manager{
 		TickMillis: Never, options: options, load: Load{TTLMillis: Never, LeaseMillis: Never, DeadlineMillis: Never},
 		connecting: unused, replacing: unused, rerouting: unused, following: unused, searching: unused,
-		usedAt: -Never, switchedAt: -Never, resentAt: -Never, newWaitAt: -Never,
+		usedAt: -Never, acquiredAt: -Never, switchedAt: -Never, resentAt: -Never, newWaitAt: -Never,
 		steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
 	}
 	m.dialer = dialer{Options: options, emit: m.emit}
@@ -46,6 +49,9 @@ func New(options Options) *Manager {
 
 // RequestTickMillis returns the interval of ticks while a request is pending.
 func (m *Manager) RequestTickMillis() int64 { return choose(m.isBusy(), busyTickMillis, tickMillis) }
+
+// IsRepeating reports whether the client takes locks repeatedly, so that another acquire is likely.
+func (m *Manager) IsRepeating() bool { return m.wasRepeated && m.now-m.acquiredAt < repeatMillis }
 
 // Step maps an event to the actions that the driver must perform. The time is a monotonic clock in milliseconds.
 func (m *Manager) Step(time int64, event Event) []Action {
@@ -124,6 +130,13 @@ func (m *Manager) tick(load Load) {
 	if m.hasWork() || load.HasProgress {
 		m.usedAt = m.now
 	}
+	if load.Acquires > 0 {
+		m.wasRepeated = load.Acquires > 1 || m.now-m.acquiredAt < repeatMillis
+		m.acquiredAt, m.followed = m.now, ""
+		if m.active != nil {
+			m.followed = m.active.state.Leader
+		}
+	}
 	if load.HasProgress || load.Waits == 0 {
 		m.unconfirmedSince = Never
 	}
@@ -140,6 +153,10 @@ func (m *Manager) opened(c *connection, state NodeState) {
 	m.dialer.opened(m.now, c)
 	if c.kind == Probe {
 		return
+	}
+	// A dial for the leader that identifies the node of an address has narrowed the search, so the next has no delay.
+	if c.address.node == "" && state.Node != "" && c.dialedAt == m.following.since {
+		m.following.since = -Never
 	}
 	c.state, c.address.node = state, state.Node
 	if m.active == nil {
@@ -262,12 +279,15 @@ func (m *Manager) isRedundant(c *connection) bool {
 	return node != "" && active != nil && active.state.Node == node && !active.awaitsPong && !active.isOutdated
 }
 
+// needsLeader is true only after an acquire, so that an election does not move a whole fleet at once.
 func (m *Manager) needsLeader() bool {
-	return m.isBusy() && m.leader != "" && m.active != nil && !m.active.reaches(m.leader)
+	isDue := m.wasRepeated && m.now-m.acquiredAt < followMillis
+	return isDue && m.leader != "" && m.leader == m.followed && m.active != nil && !m.active.reaches(m.leader)
 }
 
 func (m *Manager) mayFollowLeader() bool {
-	return m.needsLeader() && m.now-m.following.since >= m.following.delay(1, leaderMillis, backoffMillisMax)
+	firstMillis := choose(m.isBusy(), busyLeaderMillis, leaderMillis)
+	return m.needsLeader() && m.now-m.following.since >= m.following.delay(1, firstMillis, backoffMillisMax)
 }
 
 func (m *Manager) hasGoodSpare() bool { return m.spare != nil && m.faultsOf(m.spare) < notReady }
@@ -364,6 +384,7 @@ func (m *Manager) selectActive() {
 	case spareFaults+faults == 0 && m.needsLeader() && spare.reaches(m.leader) && (isNew || m.mayFollowLeader()):
 		m.following.record(m.now, m.dialer.random())
 		m.activate(spare, Move)
+		m.dialer.restoreOrder()
 	}
 }
 
@@ -416,7 +437,7 @@ func (m *Manager) closeSurplus() {
 			m.discard(spare)
 		}
 	}
-	if active != nil && unusedMillis >= idleMillis {
+	if active != nil && unusedMillis >= idleMillis && !(active.kind == Stream && m.IsRepeating()) {
 		m.discard(active)
 		m.dialer.restoreOrder()
 	}
@@ -453,7 +474,7 @@ func (m *Manager) dial() {
 	m.connecting.update(m.now, needsConnection, connectMillisMax)
 	m.replacing.update(m.now, needsReplacement, backoffResetMillis)
 	m.rerouting.update(m.now, needsSearch, backoffResetMillis)
-	m.following.update(m.now, m.needsLeader(), backoffResetMillis)
+	m.following.update(m.now, m.needsLeader(), choose(m.isBusy(), backoffResetMillis, repeatMillis))
 	m.searching.updateDeferred(m.now, needsSearch && active.kind == Stream)
 	m.upgrading.updateDeferred(m.now, needsSearch && active.kind == HTTP)
 	switch {
