@@ -169,14 +169,13 @@ async def test_holder_keeps_its_lock_if_only_a_wiped_node_responds_promptly(net:
     assert holder.loss is None
 
 
-@pytest.mark.parametrize(("interval", "node"), [(1, "a"), (0.05, "c")])
 @simulated
-async def test_only_a_busy_client_moves_to_the_leader(net: Network, interval: float, node: str) -> None:
+async def test_reads_do_not_move_a_busy_client_to_the_leader(net: Network) -> None:
     net.leader = "c"
     for _ in range(40):
         await net.engine.holders("lock")
-        await asyncio.sleep(interval)
-    assert net.values("get", "node")[-1] == node
+        await asyncio.sleep(0.05)
+    assert net.values("get", "node")[-1] == "a"
 
 
 @pytest.mark.parametrize(

@@ -169,3 +169,26 @@ def test_forked_child_shares_no_connection_or_idle_session_with_its_parent() -> 
         print(cycle() == session)
     """
     assert output_of(PRELUDE, program) == ["-1", "False", "True"]
+
+
+@pytest.mark.parametrize("kind", ["Client", "AsyncClient"])
+def test_idle_session_keeps_neither_its_client_nor_its_process_alive(kind: str) -> None:
+    program = f"""
+        import pytest, weakref
+        from network import Network
+        Network(pytest.MonkeyPatch())
+        client = {kind}(["http://a"], ttl=60)
+
+        async def cycle():
+            if isinstance(client, Client):
+                client.acquire("a").release()
+            else:
+                await (await client.acquire("a")).release()
+
+        driver, reference = client._engine._driver, weakref.ref(client)
+        eventually(lambda: asyncio.run(cycle()) or (driver.is_repeating and driver.pool._idle))
+        del client
+        eventually(lambda: (gc.collect(), reference())[1] is None)
+        print("collected")
+    """
+    assert output_of(PRELUDE, program) == ["collected"]

@@ -37,8 +37,8 @@ async def test_older_session_is_renewed_with_the_acquire_and_only_that_extends_i
 
 
 @simulated
-async def test_idle_session_serves_only_its_ttl_and_ends_when_its_renewal_is_due(net: Network) -> None:
-    first, second = [await net.release(await net.acquire(ttl=ttl)) for ttl in (30, 15)]
+async def test_idle_session_serves_only_its_ttl_and_a_surplus_ends_when_its_renewal_is_due(net: Network) -> None:
+    first, second, _ = [await net.release(await net.acquire(ttl=ttl)) for ttl in (30, 15, 60)]
     for time, ended in (4.9, []), (5.1, [second.id]), (10.1, [second.id, first.id]):
         await asyncio.sleep(time - now())
         assert net.values("end", "session") == ended
@@ -124,10 +124,10 @@ async def test_reused_session_is_renewed_only_after_2_percent_of_its_ttl(
 
 
 @simulated
-async def test_most_recently_released_session_is_reused_unless_its_renewal_is_due(net: Network) -> None:
+async def test_most_recently_released_session_is_reused_until_half_its_ttl(net: Network) -> None:
     _, second = [await net.release(session) for session in [await net.acquire(name) for name in "xy"]]
     assert (await net.acquire()).id == second.id
-    Simulation.suspend(10)
+    Simulation.suspend(15)
     assert net.engine._pool.take(30) is None
 
 

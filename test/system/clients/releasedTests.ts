@@ -45,6 +45,13 @@ const requiredFiles: Readonly<Record<string, ReadonlyArray<string>>> = {
   "0.6.0": ["credentials_test.go"]
 }
 
+/** Repeated acquires now keep a session and select the leader. The current tests include versions of these. */
+const beforeRepeatedLocksInPython = [
+  "tests/test_session_reuse.py::test_idle_session_serves_only_its_ttl",
+  "tests/test_session_reuse.py::test_most_recently_released_session_is_reused",
+  "tests/test_driver.py::test_only_a_busy_client_moves_to_the_leader"
+]
+
 /** Prefixes of the Python tests that expect a wrong result, or a limit or heuristic that has since changed. */
 const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   // An identity token may now have more than 4,000 bytes.
@@ -52,6 +59,7 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   // Rejecting a result dropped the minimum hold, so the job ran again on another host.
   "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"],
   "0.4.0": [
+    ...beforeRepeatedLocksInPython,
     // Retrying the end of an idle session on another connection could free the lock of a cloned machine's original.
     "tests/test_session_reuse.py::test_end_of_an_idle_session_is_retried_for_10_seconds",
     // These test mechanisms that the connection manager has replaced.
@@ -87,10 +95,12 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
     "tests/test_streaming.py::test_wait_is_resent_only_before"
   ],
   "0.5.0": [
+    ...beforeRepeatedLocksInPython,
     // Total silence was diagnosed as `slow`, and a report waited for the next request.
     "tests/test_diagnosis.py::test_failure_before_the_last_renewal_is_not_blamed",
     "tests/test_diagnosis.py::test_close_writes_a_report_that_a_closed_stream_left_unanswered"
-  ]
+  ],
+  "0.6.0": beforeRepeatedLocksInPython
 }
 
 /** The acquire window now holds back the burst of this test. The current tests include a version of it. */

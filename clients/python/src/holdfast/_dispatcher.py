@@ -64,6 +64,8 @@ class Dispatcher:
         """Whether the node that responded last can renew many sessions at once."""
         self.messages = 0
         """How many messages have arrived on the connection that was active at the time."""
+        self.acquires = 0
+        """How many acquires have been granted, or rejected without a wait, since the last tick."""
         self.undo_calls = asyncio.Semaphore(_MAX_UNDO_CALLS)
         """Duplicates arise when the nodes are slow, so undoing them must add little load."""
         self._driver = driver
@@ -158,6 +160,7 @@ class Dispatcher:
             waits=len(self._waits),
             requests=len(requests),
             renewals=len(lease_ends),
+            acquires=self.acquires,
             has_progress=self._has_progress,
             has_new_wait=self._has_new_wait,
             oldest_millis=_millis(time - min((call.first_sent_at for call in requests), default=time)),
@@ -166,6 +169,7 @@ class Dispatcher:
             deadline_millis=_millis(min(deadlines, default=math.inf) - time),
             undrained=undrained,
         )
+        self.acquires = 0
         self._has_progress = self._has_new_wait = False
         return load
 

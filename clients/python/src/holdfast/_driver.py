@@ -18,6 +18,7 @@ from ._manager.events import Action, Addresses, ConnectionEvent, Event, Failure,
 from ._manager.manager import ConnectionManager
 from ._operation import Channel
 from ._runtime import Tasks, now, warn
+from ._session_pool import SessionPool
 from ._stream import NodeStream
 from ._stream_transport import UPGRADE, StreamTransport, Upgraded
 from ._transport import Node, NoResponse, Request, Response, Transport, Unreachable
@@ -33,6 +34,7 @@ class _Dial(NamedTuple):
 
 class Driver:
     sessions: Sessions
+    pool: SessionPool
 
     def __init__(
         self,
@@ -65,6 +67,11 @@ class Driver:
         self._events: deque[Event] = deque()
         self._timer: asyncio.TimerHandle | None = None
         self._is_closed = self._is_stepping = self._has_warned_of_clusters = False
+
+    @property
+    def is_repeating(self) -> bool:
+        """Whether the client takes locks repeatedly."""
+        return self._manager.is_repeating
 
     def report(self, event: Event) -> None:
         """An event that an action causes is queued until the current step has ended."""
@@ -215,7 +222,9 @@ class Driver:
         if has_failed and self.active is not None:
             self.record_failure(self.active.node, self.failures.get(self.active.node, "no response"))
             self.dispatcher.losses.requeue(self.active)
+        previous = self.dispatcher.stream
         self.active, self.dispatcher.stream = channel, channel if isinstance(channel, NodeStream) else None
+        self.pool.activated(previous, is_move=not has_failed)
         self.dispatcher.switched(resends_unanswered=has_failed)
         if self.dispatcher.stream is not None:  # A stream receives notices only for the sessions that it has used.
             self.sessions.renew_in_use(skips_pending=has_failed)

@@ -30,10 +30,9 @@ class Engine:
         self._driver = driver
         self._dispatcher = driver.dispatcher
         self._lifetime = self._dispatcher.lifetime
-        self._pool = SessionPool(self._dispatcher)
+        self._pool = driver.pool = SessionPool(self._dispatcher, label, lambda: driver.is_repeating)
         self._window = AcquireWindow(self._lifetime, self._dispatcher.backlog)
         self._renewer = driver.sessions = Renewer(self._dispatcher, self._pool)
-        self._label = label
 
     def covers(self, claim: Claim, session: Session) -> bool:
         return session.covers(self._dispatcher, claim.names[0], claim.mode)
@@ -44,7 +43,7 @@ class Engine:
 
     async def acquire(self, claim: Claim, caller: Caller, held_back: float = 0) -> list[Session]:
         """`held_back` is the time since `admit`, which counts toward the timeouts."""
-        acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, self._label, claim, caller, held_back)
+        acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, claim, caller, held_back)
         try:
             return await self._lifetime.while_open(acquisition.run, is_abortable=True)
         except Unauthenticated as error:  # The rejection is final, so the backlog would fail too, one by one.

@@ -72,12 +72,18 @@ class NodeStream(BaseChannel):
             self._dispatcher.losses.answered(self)
         self.flush()
 
-    async def request(self, name: str, fields: Json) -> Response:
-        """Sends a request once, and only on this connection. Raises `NoResponse` if the connection closes."""
-        response: asyncio.Future[Response] = self._loop.create_future()
-        if self.is_closed or not self._append(name, fields, response.set_result):
-            raise NoResponse("the request cannot be sent")
+    def post(self, name: str, fields: Json, handler: Callable[[Response], None] = lambda _: None) -> bool:
+        """Sends a request once, and only on this connection. Returns False if it cannot be sent."""
+        if self.is_closed or not self._append(name, fields, handler):
+            return False
         self._loop.call_soon(self.flush)
+        return True
+
+    async def request(self, name: str, fields: Json) -> Response:
+        """Like `post`, and returns the response. Raises `NoResponse` if the connection closes."""
+        response: asyncio.Future[Response] = self._loop.create_future()
+        if not self.post(name, fields, response.set_result):
+            raise NoResponse("the request cannot be sent")
         await asyncio.wait([response, self._closed], return_when=asyncio.FIRST_COMPLETED)
         if not response.done():
             raise NoResponse("the connection was closed")

@@ -31,6 +31,7 @@ class Load(NamedTuple):
     waits: int = 0
     requests: int = 0
     renewals: int = 0
+    acquires: int = 0
     has_progress: bool = False
     has_new_wait: bool = False
     oldest_millis: int = 0

@@ -33,6 +33,10 @@ class ConnectionManager:
         self._was_broken = False
         """Whether the last switch left a connection whose pong took longer than a whole handshake."""
         self._leader = ""
+        self._followed = ""
+        """The leader at the latest acquire."""
+        self._was_repeated = False
+        """Whether the latest acquire came within `REPEAT_MILLIS` of the one before."""
         self._now = 0
         """The manager's time excludes pauses of the process, which would otherwise look like a slow node."""
         self._stalled_millis = 0
@@ -40,13 +44,18 @@ class ConnectionManager:
         self._handshake_millis = 0
         """The duration of the handshake with which the client last connected."""
         self._ticked_at = self._activity = self._raised_timeout_millis = self._raised_at = 0
-        self._used_at = self._switched_at = self._resent_at = self._new_wait_at = -NEVER
+        self._used_at = self._acquired_at = self._switched_at = self._resent_at = self._new_wait_at = -NEVER
         self._stepped_at = self._faulty_since = self._unconfirmed_since = NEVER
 
     @property
     def request_tick_millis(self) -> int:
         """The interval of ticks while a request is pending."""
         return c.BUSY_TICK_MILLIS if self._is_busy else c.TICK_MILLIS
+
+    @property
+    def is_repeating(self) -> bool:
+        """Whether the client takes locks repeatedly, so that another acquire is likely."""
+        return self._was_repeated and self._now - self._acquired_at < c.REPEAT_MILLIS
 
     def step(self, time: int, event: Event) -> list[Action]:
         """`time` is a monotonic clock in whole milliseconds."""
@@ -107,6 +116,9 @@ class ConnectionManager:
         self._activity = min(max(self._activity - elapsed, 0) + gain, c.ACTIVITY_MILLIS_MAX)
         if self._has_work or load.has_progress:
             self._used_at = now
+        if load.acquires > 0:
+            self._was_repeated = load.acquires > 1 or now - self._acquired_at < c.REPEAT_MILLIS
+            self._acquired_at, self._followed = now, self._active.state.leader if self._active else ""
         if load.has_progress or load.waits == 0:
             self._unconfirmed_since = NEVER
         if load.has_new_wait and load.waits > 0:
@@ -119,6 +131,10 @@ class ConnectionManager:
         self._dialer.opened(self._now, opened)
         if opened.kind == "probe":
             return
+        # A dial for the leader that identifies the node of an address narrows the search, so the next has no delay.
+        is_discovery = opened.address.node == "" and state.node != ""
+        if is_discovery and opened.dialed_at == self._following.since:
+            self._following.since = -NEVER
         opened.state, opened.address.node = state, state.node
         if self._active is None:  # A slow handshake predicts slow responses.
             self._handshake_millis = self._now - opened.dialed_at
@@ -242,12 +258,15 @@ class ConnectionManager:
 
     @property
     def _needs_leader(self) -> bool:
-        active = self._active
-        return self._is_busy and self._leader != "" and active is not None and not active.reaches(self._leader)
+        """Only an acquire starts a move, so an election does not move a whole fleet at once."""
+        active, leader = self._active, self._leader
+        is_due = self._was_repeated and self._now - self._acquired_at < c.FOLLOW_MILLIS
+        return is_due and leader == self._followed != "" and active is not None and not active.reaches(leader)
 
     @property
     def _may_follow_leader(self) -> bool:
-        return self._needs_leader and self._now - self._following.since >= self._following.delay(1, c.LEADER_MILLIS)
+        first_millis = c.BUSY_LEADER_MILLIS if self._is_busy else c.LEADER_MILLIS
+        return self._needs_leader and self._now - self._following.since >= self._following.delay(1, first_millis)
 
     @property
     def _has_good_spare(self) -> bool:
@@ -322,6 +341,7 @@ class ConnectionManager:
             if is_new or self._may_follow_leader:
                 self._following.record(now, self._dialer.random())
                 self._activate(spare, "move")
+                self._dialer.restore_order()
 
     def _activate(self, connection: Connection, action: Literal["switch", "move"]) -> None:
         old = self._spare = self._active
@@ -359,7 +379,7 @@ class ConnectionManager:
             is_temporary = spare.kind == "http" or not self._options.keeps_spare
             if is_idle or spare.is_outdated or self._is_redundant(spare) or (is_temporary and is_healthy):
                 self._discard(spare)
-        if active is not None and idle_millis >= c.IDLE_MILLIS:
+        if active is not None and idle_millis >= c.IDLE_MILLIS and not (active.kind == "stream" and self.is_repeating):
             self._discard(active)
             self._dialer.restore_order()
         if active is None or not is_healthy:
@@ -387,7 +407,7 @@ class ConnectionManager:
         self._connecting.update(now, active is None and has_work, c.CONNECT_MILLIS_MAX)
         self._replacing.update(now, needs_replacement)
         self._rerouting.update(now, searches_from is not None)
-        self._following.update(now, self._needs_leader)
+        self._following.update(now, self._needs_leader, c.BACKOFF_RESET_MILLIS if self._is_busy else c.REPEAT_MILLIS)
         self._searching.update_deferred(now, searches_from == "stream")
         self._upgrading.update_deferred(now, searches_from == "http")
         if active is None:
