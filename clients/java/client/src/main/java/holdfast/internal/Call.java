@@ -161,8 +161,7 @@ final class Call {
             cluster.dispatcher.onAnswered(attempt, response);
             result.complete(response);
             if (response.is("unauthenticated")) {
-                cluster.window.abort(response::rejection);
-                cluster.dispatcher.rejectUnsentWaits(response);
+                cluster.dispatcher.rejectBacklog(response);
             }
         } else if (isLatest(attempt)) {
             cluster.outage.record(attempt.connection, response);

@@ -28,14 +28,14 @@ interface Dialer {
         private static final long serialVersionUID = 1;
 
         final Failure failure;
-        final boolean isKeyKnown;
+        /** Empty unless the response is a node's. */
+        final transient Json problem;
 
-        /** The problem is null unless the response is a node's. */
         HandshakeException(int status, @Nullable Json problem) {
             super("status " + status);
             Failure rejection = status == 401 && problem != null ? Failure.UNAUTHENTICATED : Failure.REFUSED;
             failure = Response.isTransient(status) ? Failure.FAILED : rejection;
-            isKeyKnown = problem != null && problem.isTrue("keyKnown");
+            this.problem = problem != null ? problem : new Json();
         }
     }
 }

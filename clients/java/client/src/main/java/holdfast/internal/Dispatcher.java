@@ -102,8 +102,9 @@ final class Dispatcher {
         forEachRunning(call -> call.resendIfUnansweredFor(call.lane == Lane.WAIT ? Millis.FOREVER : age));
     }
 
-    /** After a final rejection of the credentials, each resend would only need its own connection to fail too. */
-    void rejectUnsentWaits(Response rejection) {
+    /** After a final rejection of the credentials, fails the acquires that have no session, and the unsent waits. */
+    void rejectBacklog(Response rejection) {
+        cluster.window.abort(rejection::rejection);
         window(Lane.WAIT).running.stream()
                 .filter(call -> !call.isUnansweredFor(0))
                 .toList()

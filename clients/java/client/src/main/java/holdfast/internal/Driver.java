@@ -225,7 +225,14 @@ final class Driver {
         if (failure == Event.Failure.REFUSED) {
             onMessage(connection);
         }
-        boolean isKeyKnown = cause instanceof Dialer.HandshakeException rejected && rejected.isKeyKnown;
+        Json problem = cause instanceof Dialer.HandshakeException rejected ? rejected.problem : new Json();
+        boolean isKeyKnown = problem.isTrue("keyKnown");
+        if (failure == Failure.UNAUTHENTICATED && isKeyKnown && active == null) {
+            // Over HTTP, a backlog would need many TLS handshakes to get the same rejection.
+            var rejection = new Response(connection.node, connection.dialedAt, 401, 0, 0, problem, null);
+            cluster.accessFailures.record(Request.WHO_AM_I, rejection);
+            cluster.dispatcher.rejectBacklog(rejection);
+        }
         // The manager must then dial another address, instead of selecting HTTP at this one.
         boolean isInconclusive = failure == Failure.UNAUTHENTICATED && !recordRejection(connection, isKeyKnown);
         abandon(connection, isInconclusive ? Failure.UNREACHABLE : failure);

@@ -259,7 +259,7 @@ final class StreamConnection extends Connection {
 
     private void onReply(Attempt attempt, Request request, Json reply) {
         int status = (int) reply.number("status");
-        if (status == 401 && attempt.call.isLatest(attempt) && overHttp.size() < HttpConnection.HTTP_SOCKETS) {
+        if (status == 401 && attempt.call.isLatest(attempt) && mayConfirmRejection(attempt.call.lane)) {
             // An HTTP request reloads the credentials, and only then is the rejection final.
             sendOverHttp(attempt, request);
         } else if (status == 401) {
@@ -268,6 +268,13 @@ final class StreamConnection extends Connection {
             var response = new Response(node, attempt.sentAt, status, Response.STREAM_API, RETRY_AFTER, reply, null);
             attempt.respond(request, response);
         }
+    }
+
+    /** Each confirmation costs a TLS handshake. For opens and waits one suffices, because it fails the whole backlog. */
+    private boolean mayConfirmRejection(Lane lane) {
+        boolean isBacklog = lane == Lane.OPEN || lane == Lane.WAIT;
+        return overHttp.size() < HttpConnection.HTTP_SOCKETS
+                && !(isBacklog && overHttp.stream().anyMatch(other -> other.call.lane == lane));
     }
 
     @Override

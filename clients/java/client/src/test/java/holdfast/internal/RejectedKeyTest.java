@@ -6,6 +6,7 @@ import holdfast.RejectedException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -76,9 +77,27 @@ class RejectedKeyTest {
     @ValueSource(booleans = {true, false})
     void rejectionOfAKnownKeyIsFinalAtTheFirstAddress(boolean isStreamed) {
         reject(ScriptedStreams.problem(401, "unauthenticated").with("keyKnown", true), "b");
-        var lock = client(isStreamed).acquireAsync("x");
+        var client = client(isStreamed);
+        var lock = client.acquireAsync("x");
         sim.advance(100);
         assertUnauthenticated(lock);
+        assertThat(client.accessFailure()).isPresent();
+        assertThat(sim.sent(Op.OPEN)).hasSize(isStreamed ? 0 : 1);
+    }
+
+    @Test
+    void rejectionOfAKnownKeyForTheSpareFailsNoAcquire() {
+        reject(ScriptedStreams.problem(401, "unauthenticated").with("keyKnown", true), "c", "d");
+        var client = client(true);
+        sim.hold(client, "x");
+        sim.faults.put("a", sim.slow(40));
+        var calls = new ArrayList<CompletableFuture<?>>();
+        for (int i = 0; i < 300; i++) {
+            calls.add(client.acquireAsync("y" + i));
+            sim.advance(25);
+        }
+        assertThat(nodes.dials).hasSizeGreaterThan(1);
+        assertThat(calls).filteredOn(CompletableFuture::isCompletedExceptionally).isEmpty();
     }
 
     @ParameterizedTest

@@ -322,9 +322,20 @@ class WindowDriverTest {
     }
 
     @Test
-    void revocationFailsAllWaitersWithoutResendingEach() {
+    void oneHttpRequestConfirmsTheRejectionOfAllWaitsOnAStream() {
         var calls = burst("busy", 1_000);
-        Json problem = problem(401, "unauthenticated").with("keyKnown", true);
+        Json problem = problem(401, "unauthenticated");
+        nodes.forwardingTo(sim.responding(null, 401, Response.STREAM_API, 0, problem.toString()));
+        nodes.received("acquire").forEach(acquire -> acquire.reply(problem(401, "unauthenticated")));
+        assertThat(calls).allSatisfy(call -> assertThat(sim.failure(call)).hasMessageStartingWith("unauthenticated"));
+        assertThat(nodes.httpRequests).extracting(Request::op).containsOnlyOnce(Op.ACQUIRE);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, 0", "false, 99"})
+    void revocationFailsAllWaitersWithoutResendingEach(boolean isKeyKnown, int maxResends) {
+        var calls = burst("busy", 1_000);
+        Json problem = problem(401, "unauthenticated").with("keyKnown", isKeyKnown);
         List.of("a", "b").forEach(node -> nodes.rejecting.put(node, problem));
         nodes.forwardingTo(sim.responding(null, 401, Response.STREAM_API, 0, problem.toString()));
         List.copyOf(nodes.dials).forEach(ScriptedStreams.Connection::close);
@@ -332,7 +343,7 @@ class WindowDriverTest {
         assertThat(calls).allSatisfy(call -> assertThat(sim.failure(call)).hasMessageStartingWith("unauthenticated"));
         assertThat(nodes.httpRequests)
                 .filteredOn(request -> request.op() == Op.ACQUIRE)
-                .hasSizeLessThan(100);
+                .hasSizeLessThanOrEqualTo(maxResends);
     }
 
     @Test
