@@ -34,6 +34,8 @@ final class Call {
     /** The session that the call renews, or in which it acquires. */
     @Nullable
     Session session;
+    /** Whether the call is an acquire, other than one that fetches its grant again. */
+    boolean isNewAcquire;
     /** Runs whenever an attempt is sent. */
     Runnable sendListener = () -> {};
     /** Receives each 429, and may end the call. */

@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentSkipListSet;
 
 /** The state that all calls of a client share. */
 final class Cluster {
+    final String label;
     final Scheduler scheduler;
     final Transport transport;
     final Driver driver;
@@ -29,7 +30,8 @@ final class Cluster {
     private boolean isClosed;
     private boolean hasWarnedOfRunningWork;
 
-    Cluster(List<URI> urls, Scheduler scheduler, Transport transport) {
+    Cluster(List<URI> urls, String label, Scheduler scheduler, Transport transport) {
+        this.label = label;
         this.scheduler = scheduler;
         this.transport = transport;
         driver = new Driver(this, urls);

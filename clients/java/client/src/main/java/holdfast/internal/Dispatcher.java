@@ -23,6 +23,7 @@ final class Dispatcher {
     private final Map<Lane, Window> windows = new EnumMap<>(Lane.class);
     private boolean hasProgress;
     private boolean hasNewWait;
+    private int acquires;
     private long disconnectedSince = Millis.FOREVER;
     /** From 0 to 1,000. Calls that fail within one tick share it, so that their retries share a message. */
     private long jitter;
@@ -123,6 +124,9 @@ final class Dispatcher {
         cluster.lossReports.onResponse(attempt.connection, response.status());
         cluster.outage.onResponse(attempt.sentAt);
         attempt.connection.hasServed = true;
+        if (attempt.call.isNewAcquire && (attempt.call.lane != Lane.WAIT || !response.isRejection())) {
+            acquires++;
+        }
         if (attempt.connection == cluster.driver.active()) {
             hasProgress = true;
             hasNewWait &= attempt.call.lane == Lane.WAIT;
@@ -173,9 +177,21 @@ final class Dispatcher {
         int renewals = window(Lane.RENEWAL).running.size();
         long deadline = cluster.driver.active() == null ? timeToDeadline(now) : NEVER;
         var load = new Load(
-                sessions, waits, requests, renewals, hasProgress, hasNewWait, oldest, ttl, lease, deadline, undrained);
+                sessions,
+                waits,
+                requests,
+                renewals,
+                acquires,
+                hasProgress,
+                hasNewWait,
+                oldest,
+                ttl,
+                lease,
+                deadline,
+                undrained);
         hasProgress = false;
         hasNewWait = false;
+        acquires = 0;
         jitter = Millis.jitter(1_000);
         return load;
     }

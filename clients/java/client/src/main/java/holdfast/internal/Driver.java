@@ -78,6 +78,11 @@ final class Driver {
         return dialer == null || active instanceof HttpConnection;
     }
 
+    /** Returns whether the client takes locks repeatedly. */
+    boolean isRepeating() {
+        return manager != null && manager.isRepeating();
+    }
+
     /** Returns the unfinished dials, and the connections with unanswered requests. */
     Stream<Connection> awaited() {
         return connections.values().stream().filter(each -> !each.isOpen() || each.hasRequests());
@@ -310,12 +315,16 @@ final class Driver {
                     cluster.renewer.renewAll();
                 }
                 cluster.dispatcher.onActivated(type == Action.Type.MOVE);
+                cluster.idleSessions.onActivated(type == Action.Type.MOVE);
                 cluster.window.onActivated();
             }
             case PING -> ((StreamConnection) connection).ping();
             case DRAIN -> {
-                hasLeftFreely |= connection == active;
-                deactivate(connection);
+                if (connection == active) {
+                    hasLeftFreely = true;
+                    active = null;
+                    cluster.idleSessions.endAll();
+                }
                 connection.drain();
             }
             case CLOSE -> connection.close("no response");

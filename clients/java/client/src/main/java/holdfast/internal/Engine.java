@@ -24,7 +24,6 @@ final class Engine {
     private final Scheduler scheduler;
     private final Cluster cluster;
     private final Renewer renewer;
-    private final String label;
     private final Counters counters = new Counters();
 
     /** Only the event loop uses this set. */
@@ -32,15 +31,14 @@ final class Engine {
 
     Engine(List<URI> urls, String label, Scheduler scheduler, Transport transport) {
         this.scheduler = scheduler;
-        this.cluster = new Cluster(urls, scheduler, transport);
+        this.cluster = new Cluster(urls, label, scheduler, transport);
         this.renewer = cluster.renewer;
-        this.label = label;
         scheduler.recoverWith(this::recover);
     }
 
     /** If the caller completes the result first, a grant that arrives anyway is released. */
     Operation<DefaultLock> acquire(Claim claim) {
-        var acquisition = new Acquisition(cluster, claim, label);
+        var acquisition = new Acquisition(cluster, claim);
         return new Operation<>(
                         cluster,
                         Acquisition.timeout(claim),

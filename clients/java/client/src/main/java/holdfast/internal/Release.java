@@ -30,6 +30,7 @@ final class Release {
     private final Cluster cluster;
     private final Scheduler scheduler;
     private final long keepUntil;
+    private final boolean hasHold;
     private final long confirmBy;
     private final long expiresAt;
     private final long deadline;
@@ -47,6 +48,7 @@ final class Release {
         this.scheduler = cluster.scheduler;
         this.keepUntil = keepUntil;
         this.expiresAt = expiresAt;
+        hasHold = keepUntil > scheduler.now();
         confirmBy = scheduler.now() + TIMEOUT;
         deadline = Math.max(expiresAt, scheduler.now()) + MAX_OUTAGE;
         scheduler.when(finished, (done, error) -> {
@@ -153,6 +155,9 @@ final class Release {
             retryDelay = Math.min(2 * retryDelay, MAX_RETRY_DELAY);
         } else {
             finished.complete(true);
+        }
+        if (!response.isRejection() && !hasHold && session.needsReplacement()) {
+            cluster.idleSessions.replace(session.claim.ttl());
         }
     }
 

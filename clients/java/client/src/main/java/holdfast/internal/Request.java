@@ -5,6 +5,11 @@ record Request(Op op, Json fields) {
     static final Request READY = new Request(Op.READY, new Json());
     static final Request WHO_AM_I = new Request(Op.WHO_AM_I, new Json());
 
+    static Request open(long ttl, String label) {
+        return new Request(
+                Op.OPEN, new Json().with("ttlMs", ttl).with("label", label).with("notices", true));
+    }
+
     static Request renew(String session, Json fields) {
         return new Request(Op.RENEW, fields.with("session", session));
     }

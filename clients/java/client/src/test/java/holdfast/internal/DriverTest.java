@@ -166,13 +166,17 @@ class DriverTest {
     }
 
     @Test
-    void onlyABusyClientMovesToTheLeaderWhichIsNoFailover() {
+    void onlyARepeatedAcquireMovesTheClientToTheLeaderWhichIsNoFailover() {
         nodes.leader = "c";
         holdWithSpare();
         for (int i = 0; i < 100; i++) {
             client.holdersAsync("x");
             sim.advance(20);
         }
+        assertThat(nodes.last("get").nodeId()).isEqualTo("a");
+        sim.hold(client, "y");
+        sim.advance(500);
+        sim.result(client.holdersAsync("x"));
         assertThat(nodes.last("get").nodeId()).isEqualTo("c");
         assertThat(client.statistics().failovers()).isZero();
     }

@@ -243,7 +243,7 @@ class FailoverTest {
 
     @Test
     void watchResumesAfterItsLastEventOnAnotherNode() {
-        var watcher = new Watcher(new Cluster(Simulation.urls("a", "b"), sim, sim.network), "x");
+        var watcher = new Watcher(new Cluster(Simulation.urls("a", "b"), "test", sim, sim.network), "x");
         sim.result(watcher.open());
         var lock = sim.hold(sim.rival, "x");
         assertThat(sim.result(watcher.nextEvent()).type()).isEqualTo("granted");

@@ -96,6 +96,7 @@ class HttpTransportTest {
     @AfterEach
     void stopServers() {
         servers.forEach(server -> server.stop(0));
+        scheduler.retire(); // A thread that starts late would otherwise look like a leak of the next test.
     }
 
     private static KeyStore store(String name) throws Exception {

@@ -195,11 +195,13 @@ class IdleSessionsTest {
         assertThat(nodes.received("renew")).hasSize(renewals);
     }
 
-    @Test
-    void sessionThatBecameDueDuringASuspendIsNotReused() {
+    @ParameterizedTest
+    @CsvSource({"2999, s1", "3000, s2"})
+    void sessionIsReusedAfterASuspendOnlyWithinHalfItsTtl(long suspendedFor, String session) {
         cycle();
-        sim.suspend(TTL / 3);
-        assertNotReused();
+        sim.suspend(suspendedFor);
+        sim.hold(client, "y");
+        assertThat(nodes.last("acquire").session()).isEqualTo(session);
     }
 
     @Test
@@ -210,11 +212,12 @@ class IdleSessionsTest {
     }
 
     @Test
-    void eachIdleSessionEndsAtItsOwnTime() {
+    void eachIdleSessionExceptTheNewestEndsAtItsOwnTime() {
         var first = sim.hold(client, "first");
         sim.advance(500);
         cycle();
         first.releaseAsync();
+        sim.hold(client, "newest", LockOptions.builder().ttl(ofMillis(2 * TTL))).releaseAsync();
         sim.advance(TTL / 3 - 1);
         assertThat(nodes.received("end")).extracting(Received::session).containsExactly("s1");
         sim.advance(1);

@@ -97,7 +97,9 @@ class RejectedKeyTest {
             sim.advance(25);
         }
         assertThat(nodes.dials).hasSizeGreaterThan(1);
-        assertThat(calls).filteredOn(CompletableFuture::isCompletedExceptionally).isEmpty();
+        assertThat(calls)
+                .filteredOn(CompletableFuture::isCompletedExceptionally)
+                .isEmpty();
     }
 
     @ParameterizedTest

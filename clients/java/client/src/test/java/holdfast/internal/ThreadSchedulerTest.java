@@ -59,7 +59,7 @@ class ThreadSchedulerTest {
 
     @Test
     void callEndsByItsDeadlineWhileTheEventLoopIsBlocked() {
-        var cluster = new Cluster(Simulation.urls("a"), scheduler, new MemoryServer(scheduler));
+        var cluster = new Cluster(Simulation.urls("a"), "test", scheduler, new MemoryServer(scheduler));
         var gate = new Semaphore(0);
         scheduler.execute(gate::acquireUninterruptibly);
         var asynchronous = new Operation<Boolean>(cluster, 0, CompletableFuture::new).start();

@@ -37,12 +37,16 @@ public final class ConnectionManager {
     private final Backoff upgrading = new Backoff();
     private @Nullable Connection active;
     private @Nullable Connection spare;
-    private Load load = new Load(0, 0, 0, 0, false, false, 0, NEVER, NEVER, NEVER, List.of());
+    private Load load = new Load(0, 0, 0, 0, 0, false, false, 0, NEVER, NEVER, NEVER, List.of());
     private boolean isRenewingInBulk;
     /** Whether the last switch left a connection whose pong took longer than a whole handshake. */
     private boolean wasBroken;
 
     private String leader = "";
+    /** The leader at the latest acquire. */
+    private String followed = "";
+    /** Whether the latest acquire came within {@link Constants#REPEAT} of the one before. */
+    private boolean wasRepeated;
     /** The manager's time excludes pauses of the process, which would otherwise look like a slow node. */
     private long now;
     /** How long the active connection has left a request unanswered. */
@@ -54,6 +58,7 @@ public final class ConnectionManager {
     private long steppedAt = NEVER;
     private long tickedAt;
     private long usedAt = -NEVER;
+    private long acquiredAt = -NEVER;
     private long activity;
     private long raisedTimeoutMillis;
     private long raisedAt;
@@ -82,6 +87,11 @@ public final class ConnectionManager {
     /** Returns the interval of ticks while a request is pending. */
     public long requestTickMillis() {
         return isBusy() ? Constants.BUSY_TICK : Constants.TICK;
+    }
+
+    /** Returns whether the client takes locks repeatedly, so that another acquire is likely. */
+    public boolean isRepeating() {
+        return wasRepeated && now - acquiredAt < Constants.REPEAT;
     }
 
     /** Applies an event at a time of a monotonic clock. */
@@ -155,6 +165,11 @@ public final class ConnectionManager {
         if (hasWork() || load.hasProgress()) {
             usedAt = now;
         }
+        if (load.acquires() > 0) {
+            wasRepeated = load.acquires() > 1 || now - acquiredAt < Constants.REPEAT;
+            acquiredAt = now;
+            followed = active == null ? "" : active.state.leader();
+        }
         if (load.hasProgress() || load.waits() == 0) {
             unconfirmedSince = NEVER;
         }
@@ -173,6 +188,12 @@ public final class ConnectionManager {
             return;
         }
         opened.state = state;
+        // A dial for the leader that identifies the node of an address has narrowed the search, so the next has no
+        // delay.
+        boolean isDiscovery = opened.address.node.isEmpty() && !state.node().isEmpty();
+        if (isDiscovery && opened.dialedAt == following.since) {
+            following.since = -NEVER;
+        }
         opened.address.node = state.node();
         if (active == null) {
             handshakeMillis = now - opened.dialedAt;
@@ -301,12 +322,15 @@ public final class ConnectionManager {
                 && !active.isOutdated;
     }
 
+    /** Only an acquire starts a move, so an election does not move a whole fleet at once. */
     private boolean needsLeader() {
-        return isBusy() && !leader.isEmpty() && active != null && !active.reaches(leader);
+        boolean isDue = wasRepeated && now - acquiredAt < Constants.FOLLOW;
+        return isDue && !leader.isEmpty() && leader.equals(followed) && active != null && !active.reaches(leader);
     }
 
     private boolean mayFollowLeader() {
-        return needsLeader() && now - following.since >= following.delay(1, Constants.LEADER, Constants.BACKOFF_MAX);
+        long firstMillis = isBusy() ? Constants.BUSY_LEADER : Constants.LEADER;
+        return needsLeader() && now - following.since >= following.delay(1, firstMillis, Constants.BACKOFF_MAX);
     }
 
     private boolean hasGoodSpare() {
@@ -393,6 +417,7 @@ public final class ConnectionManager {
         } else if (spareFaults + faults == 0 && spare.reaches(leader) && (isNew ? needsLeader() : mayFollowLeader())) {
             following.record(now, dialer.random());
             activate(spare, Action.Type.MOVE);
+            dialer.restoreOrder();
         }
     }
 
@@ -447,7 +472,7 @@ public final class ConnectionManager {
         if (spare != null && (isIdle || spare.isOutdated || isRedundant(spare) || (isTemporary(spare) && isHealthy))) {
             discard(spare);
         }
-        if (active != null && now - usedAt >= Constants.IDLE) {
+        if (active != null && now - usedAt >= Constants.IDLE && !(isStreaming && isRepeating())) {
             discard(active);
             dialer.restoreOrder();
         }
@@ -477,7 +502,7 @@ public final class ConnectionManager {
         connecting.update(now, active == null && hasWork(), Constants.CONNECT_MAX);
         replacing.update(now, needsReplacement, Constants.BACKOFF_RESET);
         rerouting.update(now, needsSearch, Constants.BACKOFF_RESET);
-        following.update(now, needsLeader(), Constants.BACKOFF_RESET);
+        following.update(now, needsLeader(), isBusy() ? Constants.BACKOFF_RESET : Constants.REPEAT);
         searching.updateDeferred(now, needsSearch && !isHttp);
         upgrading.updateDeferred(now, needsSearch && isHttp);
         if (active == null) {

@@ -38,7 +38,10 @@ public final class Constants {
     static final long REPLACE = 500;
     static final int EXTRA_DIALS = 5;
     static final long HTTP_REPLACE = 3_000;
-    static final long LEADER = 100;
+    static final long REPEAT = 300_000;
+    static final long FOLLOW = 5_000;
+    static final long LEADER = 10_000;
+    static final long BUSY_LEADER = 100;
     static final long SEARCH = 1_000;
     static final long SEARCH_SPREAD_MAX = 10_000;
     static final long BACKOFF_MAX = 60_000;

@@ -61,7 +61,7 @@ final class Dialer {
         address.usedAt = ++uses;
     }
 
-    /** Called when an idle client disconnects. Otherwise, a periodic job would use its ordered addresses in turn. */
+    /** Called when the client leaves an address that works. Otherwise, it would use its ordered addresses in turn. */
     void restoreOrder() {
         if (options.isOrdered()) {
             addresses.forEach(address -> address.usedAt = 0);

@@ -14,6 +14,7 @@ public sealed interface Event {
             int waits,
             int requests,
             int renewals,
+            int acquires,
             boolean hasProgress,
             boolean hasNewWait,
             long oldestMillis,
