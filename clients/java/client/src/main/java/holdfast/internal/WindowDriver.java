@@ -3,6 +3,7 @@ package holdfast.internal;
 import static holdfast.internal.manager.Constants.NEVER;
 
 import holdfast.RejectedException;
+import holdfast.UnavailableException;
 import holdfast.internal.Scheduler.Timer;
 import holdfast.internal.window.AcquireWindow;
 import holdfast.internal.window.Action;
@@ -62,6 +63,20 @@ final class WindowDriver {
 
     int extraWaits() {
         return window.extraWaits();
+    }
+
+    /**
+     * Returns the error of an acquire whose request has failed. A node rejects a queued acquire only after 2 s, which can
+     * be later than the deadline of a short wait.
+     */
+    Throwable explain(Throwable error) {
+        return error instanceof UnavailableException && window.isCongested() && isAvailable()
+                ? overloaded("The node is queueing this client's acquires. This one was canceled and holds no lock.")
+                : error;
+    }
+
+    private static RejectedException overloaded(String detail) {
+        return new RejectedException("overloaded", detail, "", List.of(), Response.LOAD);
     }
 
     // Events
@@ -168,7 +183,7 @@ final class WindowDriver {
                 start(start.acquire());
             } else if (action instanceof Action.Fail<Acquisition> fail) {
                 String detail = "The node is still queueing this client's earlier acquires. Nothing was sent.";
-                fail.acquire().fail(new RejectedException("overloaded", detail, "", List.of(), Response.LOAD));
+                fail.acquire().fail(overloaded(detail));
             } else if (action instanceof Action.Ping<Acquisition> due) {
                 ping(due.report());
             }

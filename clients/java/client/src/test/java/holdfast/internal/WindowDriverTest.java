@@ -216,6 +216,18 @@ class WindowDriverTest {
                 .hasMessageContaining("cannot connect");
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void acquireWithoutAResponseAtItsDeadlineIsOverloadedOnlyIfTheNodeReportsAQueue(boolean isCongested) {
+        if (isCongested) {
+            congest();
+        }
+        nodes.withheld.add("acquire");
+        assertThat(failureAfter(2_100, acquireWithin(100)))
+                .isInstanceOf(isCongested ? RejectedException.class : UnavailableException.class);
+        assertThat(nodes.last("end").session()).isEqualTo(acquiresOf("x").get(0).string("session"));
+    }
+
     @Test
     void heldBackAcquireIsNotOverloadedIfTheNodeHasBeenSilent() {
         congest();
