@@ -92,7 +92,7 @@ export const releases = [
     peerProtocol: 7,
     httpApi: 6
   },
-  { name: "0.8.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 7, httpApi: 6 }
+  { name: "0.8.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 8, httpApi: 6 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!

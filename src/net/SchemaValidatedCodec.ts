@@ -42,6 +42,10 @@ export const compiled = <S extends Schema.Top>(schema: S): S => {
   return schema
 }
 
+/** Returns a compiled type guard. It costs less than a decoder, which copies the value. */
+export const guardOf = <S extends Schema.Top>(schema: S): (value: unknown) => value is S["Type"] =>
+  Schema.is(compiled(Schema.toType(schema)))
+
 /**
  * Like `Schema.declare`, but the result can be compiled. Effect cannot compile a struct, array or union that contains a
  * declared schema, and falls back to its much slower interpreter.

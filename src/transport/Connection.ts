@@ -1,6 +1,6 @@
 /**
- * One connection between two nodes. Incoming bytes flow through a Stream that splits them into frames and decodes each
- * frame with the Schema of the negotiated protocol version.
+ * One connection between two nodes. Incoming bytes flow through a Stream that splits them into frames. Each frame is
+ * parsed as the negotiated protocol version defines it, and validated by a Schema.
  *
  * Bytes are read only on demand. A connection ends once, with one reason, and emits no frames afterward.
  */
@@ -15,6 +15,9 @@ import { type Version, versionOf } from "./ProtocolVersions.ts"
 
 /** Independent of the settings, because the peer may have the shortest idle timeout, which is one second. */
 const keepAliveMillis = 250
+
+/** A node sends on the `outbound` connection, which it dials, and receives on the `inbound` connection. */
+export type Direction = "inbound" | "outbound"
 
 type ReadError = ConnectionEnded | Framing.FramingError
 
@@ -32,6 +35,8 @@ export class Connection {
   #readCount = 0
   /** Whether anything was written since the last keep-alive tick. */
   #hasWritten = false
+  /** The only direction in which keep-alives flow; null while they flow in both. */
+  #onlyDirection: Direction | null = null
 
   static open(openWire: OpenWire): Effect.Effect<Connection, ConnectionEnded, Scope.Scope> {
     return Effect.map(openWire, (wire) => new Connection(wire))
@@ -125,13 +130,23 @@ export class Connection {
       let readCount = 0
       while (idleTicks < idleTicksMax) {
         yield* CoalescedTimers.pause(keepAliveMillis)
-        idleTicks = this.#isReading && this.#readCount === readCount ? idleTicks + 1 : 0
+        const awaitsInput = this.#isReading && this.#onlyDirection !== "outbound"
+        idleTicks = awaitsInput && this.#readCount === readCount ? idleTicks + 1 : 0
         readCount = this.#readCount
-        if (!this.#hasWritten && this.backlogBytes === 0) this.send(Frame.KeepAlive())
+        const isQuiet = !this.#hasWritten && this.backlogBytes === 0
+        if (isQuiet && this.#onlyDirection !== "inbound") this.send(Frame.KeepAlive())
         this.#hasWritten = false
       }
       this.close("idle-timeout")
     })
+  }
+
+  /**
+   * Makes this connection one half of a link. Each node then monitors only its inbound connection. That suffices,
+   * because the node that detects a failure closes both connections.
+   */
+  linkAs(direction: Direction): void {
+    if (!this.version.hasReverseKeepAlives) this.#onlyDirection = direction
   }
 
   close(reason: EndReason): void {

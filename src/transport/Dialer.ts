@@ -107,7 +107,7 @@ const withConnectTimeout = (openWire: OpenWire, { timeouts }: LinkOptions): Open
     orElse: () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code: "timed out" }))
   })
 
-/** Runs an outbound connection. The peer sends only keep-alives here; reading them detects a peer failure promptly. */
+/** Runs an outbound connection. The peer sends at most keep-alives here, but reading detects a close promptly. */
 const serve = Effect.fnUntraced(function*(peer: Peer, connection: Connection, handshake: HandshakeResult) {
   peer.attach("outbound", connection, handshake, () => connection.send(Frame.Ready()))
   const ended = yield* connection.untilEnded(

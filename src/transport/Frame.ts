@@ -1,5 +1,5 @@
 /**
- * The frames that follow the preamble on a peer connection, and the Schema that decodes and validates them.
+ * The frames that follow the preamble on a peer connection, and the Schema that validates them.
  *
  *     4 bytes  length of the body, big-endian
  *     4 bytes  CRC-32 of kind and body
@@ -13,9 +13,9 @@ import { Data, Result, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import * as Framing from "../net/Framing.ts"
-import { fromBytes, type Layout } from "../net/SchemaValidatedCodec.ts"
-import { Bytes, ReplicationMessage } from "./AppendEntriesCodec.ts"
+import { guardOf, type Layout } from "../net/SchemaValidatedCodec.ts"
 import { ConnectionEnded } from "./ByteTransport.ts"
+import { FrequentMessage } from "./FixedLayout.ts"
 import { PeerMessage } from "./PeerMessage.ts"
 import { Hello, Refusal } from "./Transport.ts"
 
@@ -41,21 +41,10 @@ const FrameSchema = Schema.TaggedUnion({
   Messages: { messages: Schema.Array(PeerMessage) }
 })
 
-const FrequentMessage = Schema.Union([
-  ReplicationMessage,
-  Schema.Struct({ ...PeerMessage.cases.Propose.fields, command: Bytes }),
-  Schema.Struct({ ...PeerMessage.cases.Answer.fields, answer: Bytes })
-])
+const isFrame = Schema.is(FrameSchema)
 
-/**
- * The Schema for received frames. The first union member covers replication and forwarding, which are almost all of the
- * traffic. It is a subset of the general `Messages` frame, but validates much faster. The union is flat, so that Effect
- * selects its members with one lookup of `_tag`.
- */
-const ReceivedFrame = Schema.toType(Schema.Union([
-  Schema.TaggedStruct("Messages", { messages: Schema.Array(FrequentMessage) }),
-  ...Object.values(FrameSchema.cases)
-]))
+/** A subset of `Messages` frames that covers almost all of the traffic, and validates much faster. */
+const isFrequentFrame = guardOf(Schema.TaggedStruct("Messages", { messages: Schema.Array(FrequentMessage) }))
 
 export type Frame = typeof FrameSchema.Type
 export const Frame = Data.taggedEnum<Frame>()
@@ -84,31 +73,24 @@ export interface BodyLayouts {
   readonly exchangesKeys: boolean
 }
 
-export interface FrameCodec extends BodyLayouts {
-  readonly decode: (bytes: Uint8Array) => Result.Result<Frame, Schema.SchemaError>
-}
-
-export const frameCodec = (bodies: BodyLayouts): FrameCodec => {
-  const FrameFromBytes = fromBytes<Frame, Frame>(
-    ReceivedFrame,
-    (bytes) => parseBody(bytes[kindOffset], bytes.subarray(frameHeaderBytes), bodies)
-  )
-  return { ...bodies, decode: Schema.decodeResult(FrameFromBytes) }
-}
-
-/** Verifies the checksum and the kind of one complete frame, and then decodes it with the Schema. */
-export const decodeFrame = (bytes: Uint8Array, codec: FrameCodec): Result.Result<Frame, ConnectionEnded> => {
-  if (crc32(bytes.subarray(kindOffset)) !== Framing.uint32At(bytes, checksumOffset)) return Result.fail(malformed())
+/** Verifies the checksum and the kind of one complete frame, parses its body, and validates it with the Schema. */
+export const decodeFrame = (bytes: Uint8Array, bodies: BodyLayouts): Result.Result<Frame, ConnectionEnded> => {
+  if (crc32(bytes.subarray(kindOffset)) !== Framing.uint32At(bytes, checksumOffset)) return malformed()
   const kind = bytes[kindOffset]!
-  if (kind < kinds.Hello || kind > (codec.exchangesKeys ? kinds.Keys : kinds.Messages)) {
+  if (kind < kinds.Hello || kind > (bodies.exchangesKeys ? kinds.Keys : kinds.Messages)) {
     return Result.fail(new ConnectionEnded({ reason: "unknown-kind" }))
   }
-  return Result.mapError(codec.decode(bytes), malformed)
+  try {
+    const frame: unknown = parseBody(kind, bytes.subarray(frameHeaderBytes), bodies)
+    return isFrequentFrame(frame) || isFrame(frame) ? Result.succeed(frame) : malformed()
+  } catch {
+    return malformed()
+  }
 }
 
-const malformed = () => new ConnectionEnded({ reason: "malformed" })
+const malformed = () => Result.fail(new ConnectionEnded({ reason: "malformed" }))
 
-const parseBody = (kind: number | undefined, body: Uint8Array, bodies: BodyLayouts): Frame => {
+const parseBody = (kind: number, body: Uint8Array, bodies: BodyLayouts): Frame => {
   switch (kind) {
     case kinds.Messages:
       return { _tag: "Messages", messages: bodies.messages.decode(body) }

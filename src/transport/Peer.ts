@@ -9,14 +9,11 @@ import { Effect, Latch, Option, Semaphore } from "effect"
 import { formatAddress, parseAddress } from "../config/PeerList.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { ConnectionEnded } from "./ByteTransport.ts"
-import type { Connection } from "./Connection.ts"
+import type { Connection, Direction } from "./Connection.ts"
 import type { HandshakeRejected, HandshakeResult } from "./Handshake.ts"
 import type { PeerMessage } from "./PeerMessage.ts"
 import { type Address, type Hello, type OpenOptions, TransportEvent } from "./Transport.ts"
 import { makeWarningDedup, type WarningDedup } from "./WarningDedup.ts"
-
-/** This node sends on the `outbound` connection, which it dials, and receives on the `inbound` connection. */
-export type Direction = "inbound" | "outbound"
 
 export interface Link extends Readonly<Record<Direction, Connection>>, HandshakeResult {}
 
@@ -88,6 +85,8 @@ export class Peer {
     const { inbound, outbound } = this.#connections
     if (inbound !== null && outbound !== null) {
       this.#link = { inbound, outbound, ...handshake }
+      inbound.linkAs("inbound")
+      outbound.linkAs("outbound")
       this.warnings.reset()
     }
     onAttached?.()

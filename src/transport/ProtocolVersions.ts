@@ -11,13 +11,15 @@ import { Buffer } from "node:buffer"
 import { currentRelease } from "../data/Releases.ts"
 import type { Layout } from "../net/SchemaValidatedCodec.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
-import * as AppendEntriesCodec from "./AppendEntriesCodec.ts"
-import { type BodyLayouts, type FrameCodec, frameCodec } from "./Frame.ts"
+import * as FixedLayout from "./FixedLayout.ts"
+import type { BodyLayouts } from "./Frame.ts"
 import { PeerMessage } from "./PeerMessage.ts"
 import type { Versions } from "./Preamble.ts"
 import { Hello, Refusal } from "./Transport.ts"
 
-export interface Version extends FrameCodec {
+export interface Version extends BodyLayouts {
+  /** Whether the accepted connection of a link carries keep-alives back to the dialer. */
+  readonly hasReverseKeepAlives: boolean
   /** Whether this version can encode the message. */
   readonly supports: (message: PeerMessage) => boolean
 }
@@ -29,25 +31,29 @@ const schemaBinary = <A, E>(schema: Schema.Codec<A, E>): Layout<A> => {
 }
 
 /** The first byte of a `Messages` body selects the encoding of the rest. */
-const encodings = { schemaBinary: 0, replication: 1 } as const
+const encodings = { schemaBinary: 0, fixed: 1 } as const
 
 const anyMessages = schemaBinary(Schema.Array(PeerMessage))
 
-const messages: Layout<ReadonlyArray<PeerMessage>> = {
+type Messages = ReadonlyArray<PeerMessage>
+
+/** The body of a `Messages` frame, in a version that permits the fixed layout for the lists that `mayBeFixed`. */
+const messagesWith = (mayBeFixed: (all: Messages) => boolean): Layout<Messages> => ({
   encode: (all) => {
-    const size = AppendEntriesCodec.sizeOf(all)
+    const size = mayBeFixed(all) ? FixedLayout.sizeOf(all) : null
     if (size === null) return withEncoding(encodings.schemaBinary, anyMessages.encode(all))
     const body = Buffer.allocUnsafe(1 + size)
-    body[0] = encodings.replication
-    AppendEntriesCodec.encode(all, body, 1)
+    body[0] = encodings.fixed
+    FixedLayout.encode(all, body, 1)
     return body
   },
   decode: (body) => {
-    if (body[0] === encodings.replication) return AppendEntriesCodec.decode(body, 1)
     if (body[0] === encodings.schemaBinary) return anyMessages.decode(body.subarray(1))
-    throw new Error("unknown message encoding")
+    const all = body[0] === encodings.fixed ? FixedLayout.decode(body, 1) : null
+    if (all === null || !mayBeFixed(all)) throw new Error("unknown message encoding")
+    return all
   }
-}
+})
 
 const withEncoding = (encoding: number, bytes: Uint8Array): Uint8Array => {
   const body = new Uint8Array(1 + bytes.length)
@@ -67,7 +73,7 @@ const version2: BodyLayouts = {
     decode: (body) => ({ ...hello2.decode(body), listed: null, memoryLimit: 0, processId: "" })
   },
   refusal: schemaBinary(Refusal),
-  messages,
+  messages: messagesWith((all) => all.every(({ _tag }) => _tag === "Raft")),
   exchangesKeys: false
 }
 
@@ -76,6 +82,9 @@ const version3: BodyLayouts = { ...version2, exchangesKeys: true }
 
 /** Protocol version 4 adds the sender's configured peers, memory limit and process ID to the hello. */
 const version4: BodyLayouts = { ...version3, hello: schemaBinary(Hello) }
+
+/** Protocol version 8 extends the fixed layout to forwarded commands, their responses and probes. */
+const version8: BodyLayouts = { ...version4, messages: messagesWith(() => true) }
 
 const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cases), ...Object.keys(RaftMessage.cases)])
 
@@ -88,7 +97,8 @@ const tagsSince6 = new Set(["Health", "MemberVersions", "CompareAt", "StateHash"
 const tagsBefore6 = new Set([...tagsBefore7].filter((tag) => !tagsSince6.has(tag)))
 
 const makeVersion = (bodies: BodyLayouts, tags: ReadonlySet<string> = tagsBefore6): Version => ({
-  ...frameCodec(bodies),
+  ...bodies,
+  hasReverseKeepAlives: true,
   supports: (message) => tags.has(messageTag(message))
 })
 
@@ -101,7 +111,8 @@ const definitions: ReadonlyArray<readonly [since: number, Version]> = [
   [3, makeVersion(version3)],
   [4, makeVersion(version4)],
   [6, makeVersion(version4, tagsBefore7)],
-  [7, makeVersion(version4, messageTags)]
+  [7, makeVersion(version4, messageTags)],
+  [8, { ...makeVersion(version8, messageTags), hasReverseKeepAlives: false }]
 ]
 
 export const ourVersions: Versions = { oldest: 2, newest: currentRelease.peerProtocol }
@@ -119,6 +130,9 @@ export const oldestWithComparison = 6
 export const oldestWithProbes = 7
 export const oldestWithCampaignReports = 7
 export const oldestWithAddresses = 7
+
+/** The first version that can decode the compact bodies of `Propose` and `Answer`. */
+export const oldestWithCompactForwarding = 8
 
 /** Returns the codec for a protocol version. Throws if the version is outside `ourVersions`. */
 export const versionOf = (number: number): Version => {

@@ -8,10 +8,12 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import type { ConnectionEnded, Medium, Wire } from "../../src/transport/ByteTransport.ts"
 import type { Connection } from "../../src/transport/Connection.ts"
 import { bodyBytesMax } from "../../src/transport/Frame.ts"
+import type { Versions } from "../../src/transport/Preamble.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import type { TransportEvent } from "../../src/transport/Transport.ts"
 import { acceptAsPeer, connectTo, listenFor } from "./FakePeer.ts"
 import { type Logs, makeLogs } from "./Logs.ts"
-import { type MemoryHarness, memoryHarness, pass, until } from "./MemoryHarness.ts"
+import { type MemoryHarness, memoryHarnessOf, pass, until } from "./MemoryHarness.ts"
 import { numbered, type TestNode } from "./Node.ts"
 
 export const [n1, n2, n3] = [NodeId.make("n1"), NodeId.make("n2"), NodeId.make("n3")]
@@ -27,9 +29,11 @@ export interface Fixture {
 }
 
 /** n1 and n3 are linked. The fake peer n2 has not responded yet. */
-export const makeFixture: Effect.Effect<Fixture, never, Scope.Scope> = Effect.gen(function*() {
+export const makeFixtureWith = Effect.fnUntraced(function*(
+  versions: Versions
+): Effect.fn.Return<Fixture, never, Scope.Scope> {
   const logs = makeLogs()
-  const harness = yield* logs.keep(memoryHarness)
+  const harness = yield* logs.keep(memoryHarnessOf(() => versions))
   const medium = harness.network.medium(n2)
   const dialed = yield* listenFor(medium, n1)
   const node = yield* logs.keep(Effect.orDie(harness.open(n1)))
@@ -40,6 +44,8 @@ export const makeFixture: Effect.Effect<Fixture, never, Scope.Scope> = Effect.ge
   logs.lines.length = 0
   return { logs, harness, node, bystander, medium, dialed }
 })
+
+export const makeFixture: Effect.Effect<Fixture, never, Scope.Scope> = makeFixtureWith(ourVersions)
 
 export const tags = (node: TestNode): Effect.Effect<ReadonlyArray<TransportEvent["_tag"]>> =>
   Effect.map(Queue.clear(node.events), (events) => events.map(({ _tag }) => _tag))

@@ -21,6 +21,13 @@ const invalid: ReadonlyArray<readonly [string, PeerMessage]> = [
   ["an Appended with an unsafe index", raft({ _tag: "Appended", term: 1, matchIndex: unsafe, round: 0 })],
   ["a heartbeat with an unsafe term", raft({ ...append, term: unsafe, entries: [] })],
   ["an entry with an unsafe time", raft({ ...append, entries: [{ ...entry, time: unsafe }] })],
+  ["a forwarded command with an unsafe term", {
+    _tag: "Propose",
+    request: "r",
+    command: new Uint8Array(1),
+    term: unsafe as never
+  }],
+  ["a probe with an unsafe time", { _tag: "Probe", sentAt: unsafe }],
   [
     "an entry whose implied index is unsafe",
     raft({ ...append, prevLogIndex: unsafe - 1, entries: [{ ...entry, index: unsafe }] })

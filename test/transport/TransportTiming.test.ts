@@ -7,11 +7,12 @@ import { Clock, Effect, FiberSet, Latch, Random } from "effect"
 import { TestClock } from "effect/testing"
 import type { OpenWire, Wire } from "../../src/transport/ByteTransport.ts"
 import { Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { timeoutsFor } from "../../src/transport/Timeouts.ts"
 import { bytesOf, opening } from "./Bytes.ts"
 import { dial } from "./FakePeer.ts"
-import { link, makeFixture, n1, n2, tags } from "./Fixture.ts"
-import { memoryHarness, pass } from "./MemoryHarness.ts"
+import { link, makeFixture, makeFixtureWith, n1, n2, tags } from "./Fixture.ts"
+import { memoryHarness, pass, until } from "./MemoryHarness.ts"
 import { helloOf, numbered, timeouts } from "./Node.ts"
 
 /** Returns a function that reports whether the node has closed the connection. */
@@ -150,24 +151,39 @@ describe("a dial without a response", () => {
 })
 
 describe("keep-alives", () => {
-  it.effect("keep-alives are sent every 250 ms on both connections of an idle link", () =>
+  it.effect("on an idle link, a node sends a keep-alive every 250 ms, and only on the connection that it dialed", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
-      const { inbound, outbound } = yield* link(fixture)
-      const frames: Array<Frame["_tag"]> = []
-      for (const connection of [inbound, outbound]) {
+      const connections = yield* link(fixture)
+      const frames: Array<string> = []
+      for (const direction of ["inbound", "outbound"] as const) {
         yield* Effect.forkChild(Effect.forever(Effect.tap(
-          connection.readFrame(smallBodyBytesMax),
-          ({ _tag }) => Effect.sync(() => frames.push(_tag))
+          connections[direction].readFrame(smallBodyBytesMax),
+          ({ _tag }) => Effect.sync(() => frames.push(`${direction} ${_tag}`))
         )))
-        yield* Effect.forkScoped(connection.keepAlive(timeouts.idleMillis))
       }
+      yield* Effect.forkScoped(Effect.forever(Effect.andThen(
+        Effect.sleep(250),
+        Effect.sync(() => connections.outbound.write(keepAlive))
+      )))
       yield* pass("249 millis")
       assert.deepStrictEqual(frames, [])
       yield* pass("10 seconds")
-      assert.strictEqual(new Set(frames).size, 1)
-      assert.isTrue(frames.length >= 78 && frames.length <= 82, String(frames.length))
+      assert.deepStrictEqual([...new Set(frames)], ["inbound KeepAlive"])
+      assert.closeTo(frames.length, 40, 1)
       assert.deepStrictEqual(yield* tags(fixture.node), [])
+    }))
+
+  it.effect("a peer with protocol version 7 must send keep-alives on both connections, and receives them on both", () =>
+    Effect.gen(function*() {
+      const fixture = yield* makeFixtureWith({ ...ourVersions, newest: 7 })
+      const { inbound, outbound } = yield* link(fixture)
+      yield* Effect.forkScoped(outbound.keepAlive(timeouts.idleMillis))
+      assert.strictEqual((yield* until(outbound.readFrame(smallBodyBytesMax)))._tag, "KeepAlive")
+      assert.strictEqual((yield* until(inbound.readFrame(smallBodyBytesMax)))._tag, "KeepAlive")
+      assert.deepStrictEqual(yield* tags(fixture.node), [])
+      yield* pass("1250 millis")
+      assert.deepStrictEqual(yield* tags(fixture.node), ["Disconnected"])
     }))
 
   it.effect("keep-alives are not sent while messages are being sent", () =>

@@ -1,13 +1,13 @@
 /**
- * The fixed layout for replication messages. It preserves every message that it accepts, and leaves all others to
+ * The fixed layout for frequent messages. It preserves every message that it accepts, and leaves all others to
  * `SchemaBinary`.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Result, Schema } from "effect"
-import { LogIndex } from "../../src/raft/Entry.ts"
+import { Result, Schema, Struct } from "effect"
+import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { RaftMessage } from "../../src/raft/RaftMessage.ts"
-import * as AppendEntriesCodec from "../../src/transport/AppendEntriesCodec.ts"
-import { decodeFrame, encodeFrame } from "../../src/transport/Frame.ts"
+import * as FixedLayout from "../../src/transport/FixedLayout.ts"
+import { decodeFrame, encodeFrame, Frame } from "../../src/transport/Frame.ts"
 import { PeerMessage } from "../../src/transport/PeerMessage.ts"
 import { versionOf } from "../../src/transport/ProtocolVersions.ts"
 
@@ -27,10 +27,10 @@ const replicated = (message: RaftMessage): PeerMessage => {
 
 const Replicated = Schema.Union([RaftMessage.cases.AppendEntries, RaftMessage.cases.Appended])
 
-describe("a message in the replication layout", () => {
+describe("a message in the fixed layout", () => {
   it.prop("a replication message survives a round trip", { all: Schema.Array(Replicated) }, ({ all }) => {
     const messages = all.map(replicated)
-    assert.isNotNull(AppendEntriesCodec.sizeOf(messages))
+    assert.isNotNull(FixedLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)
   })
 
@@ -51,7 +51,50 @@ describe("a message in the replication layout", () => {
   })
 })
 
-describe("a list that the replication layout cannot represent", () => {
+describe("a forwarded command, a response or a probe", () => {
+  const { messages: current } = versionOf(8)
+  const body = Uint8Array.of(1, 2, 3)
+  const propose = {
+    _tag: "Propose",
+    request: "\u{feff}é/\u{1f512}/1",
+    command: body,
+    term: Term.make(2 ** 40)
+  } as const
+  const messages: ReadonlyArray<PeerMessage> = [
+    propose,
+    { ...propose, request: "", isPrompt: true },
+    { _tag: "Answer", request: "n1/3f9a/17", answer: body },
+    { _tag: "Probe", sentAt: 2 ** 33 },
+    { _tag: "ProbeResponse", sentAt: 1, term: Term.make(2), commitIndex: LogIndex.make(3) }
+  ]
+  const encodingOf = (version: number, message: PeerMessage) => versionOf(version).messages.encode([message])[0]
+
+  it("the messages survive a round trip in one frame", () => {
+    const frame = Frame.Messages({ messages })
+    assert.deepStrictEqual(decodeFrame(encodeFrame(frame, versionOf(8)), versionOf(8)), Result.succeed(frame))
+  })
+
+  it.each(messages)("$_tag has the fixed layout from protocol version 8 on, and not before", (message) => {
+    assert.deepStrictEqual([encodingOf(7, message), encodingOf(8, message)], [0, 1])
+    assert.throws(() => versionOf(7).messages.decode(current.encode([message])))
+  })
+
+  it.each(messages)("a truncated $_tag is rejected", (message) => {
+    const bytes = current.encode([message])
+    for (let length = 2; length < bytes.length; length++) assert.throws(() => current.decode(bytes.subarray(0, length)))
+  })
+
+  it.each<readonly [string, PeerMessage]>([
+    ["a traced command", { ...propose, traceparent: "00-1-2-01" }],
+    ["a command without a term", Struct.omit(propose, ["term"])],
+    ["a probe with a negative time", { _tag: "Probe", sentAt: -1 }]
+  ])("encoding falls back to SchemaBinary for %s", (_, message) => {
+    assert.strictEqual(encodingOf(8, message), 0)
+    assert.deepStrictEqual(current.decode(current.encode([message])), [message])
+  })
+})
+
+describe("a list that the fixed layout cannot represent", () => {
   const entry = { index: 5, term: 1, time: 0, payload: { _tag: "Noop" } }
   const append = (entries: ReadonlyArray<object>): PeerMessage => ({
     _tag: "Raft",
@@ -73,7 +116,7 @@ describe("a list that the replication layout cannot represent", () => {
     ["another message", PeerMessage.cases.Refuse.make({ request: "r", reason: "overloaded" })]
   ])("encoding falls back to SchemaBinary for a list that contains %s", (_, message) => {
     const messages = [append([entry]), message]
-    assert.isNull(AppendEntriesCodec.sizeOf(messages))
+    assert.isNull(FixedLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)
   })
 })
