@@ -27,6 +27,12 @@ const clientsPerRow = 10
 /** The pauses before the acquires that are not measured, in which a client connects and moves to the leader. */
 const warmUpSeconds = [0, 2, 2]
 
+/**
+ * The clients start within this time, which keeps the load low. It is a prime multiple of the shortest pause, so no two
+ * clients are due at once.
+ */
+const staggerMillis = 11 * 2_000
+
 /** Leader placement would do the same, but only later. */
 const withNearLeader = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const isNear = ({ leader }: Cluster.Roles) => leader !== nodes.at(-1)
@@ -77,7 +83,7 @@ export const measure = Effect.fnUntraced(function*({ languages: selected, percen
   }
   const clients = yield* Effect.forEach(rows, ({ open }) => Effect.replicateEffect(open, clientsPerRow))
   const pauses = [...warmUpSeconds, ...pauseSeconds.map((seconds) => Math.max(2, seconds * percent / 100))]
-  const [startAt, turnMillis] = [nowMillis(), 2_000 / (rows.length * clientsPerRow)]
+  const [startAt, turnMillis] = [nowMillis(), staggerMillis / (rows.length * clientsPerRow)]
   const seriesOf = (row: number) => (client: Adapter.Client, copy: number) =>
     timeSeries(client, `bench/${row}/${copy}`, startAt + turnMillis * (copy * rows.length + row), pauses)
   const concurrently = { concurrency: "unbounded" } as const
