@@ -154,6 +154,15 @@ async def test_failed_idle_renewal_drops_the_session_silently(
     assert (requests(net), net.handshakes, warnings) == (["renew a", "open a", "acquire a", "release a"], 1, [])
 
 
+@simulated
+async def test_idle_renewal_with_a_notice_ends_the_session(net: Network) -> None:
+    await repeat(net)
+    notice = {"lock": "lock", "token": 2, "endsInMs": 0, "by": "operator"}
+    net.reject_once("renew", {"status": 200, "expiresInMs": 30_000, "notices": [notice]})
+    await sleep_until(100)
+    assert requests(net) == ["renew a", "end a"]
+
+
 @pytest.mark.parametrize("fault", ["closed", "frozen"])
 @simulated
 async def test_idle_session_causes_no_dial_when_its_stream_fails(net: Network, warnings: list[str], fault: str) -> None:
