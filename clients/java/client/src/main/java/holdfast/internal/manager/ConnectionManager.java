@@ -188,8 +188,7 @@ public final class ConnectionManager {
             return;
         }
         opened.state = state;
-        // A dial for the leader that identifies the node of an address has narrowed the search, so the next has no
-        // delay.
+        // A dial for the leader that identifies an address's node has narrowed the search, so the next has no delay.
         boolean isDiscovery = opened.address.node.isEmpty() && !state.node().isEmpty();
         if (isDiscovery && opened.dialedAt == following.since) {
             following.since = -NEVER;
