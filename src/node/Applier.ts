@@ -39,6 +39,7 @@ export class Applier {
   #term: Term
   #time: number
   #bytes = 0
+  #hasBacklog = false
   #awaited: { readonly index: LogIndex; readonly callback: () => void } | null = null
 
   /** `snapshot` is the snapshot from which the lock store was restored, if any. */
@@ -71,6 +72,11 @@ export class Applier {
     return this.#bytes
   }
 
+  /** Whether the latest `apply` stopped at its time limit. */
+  get hasBacklog(): boolean {
+    return this.#hasBacklog
+  }
+
   /** Calls the listener for each session that has a new revocation notice. Returns an unsubscribe function. */
   onNotice(listener: (session: SessionHash) => void): () => void {
     this.#noticeListeners.add(listener)
@@ -93,11 +99,13 @@ export class Applier {
    * as it is, so that it produces no more replies or events.
    */
   apply(state: RaftState): void {
+    this.#hasBacklog = false
     if (this.#index >= state.commitIndex || state.isDiverged) return
     const { env, inbox } = this.#deps
     const deadline = env.now() + applyMillisMax
     while (this.#index < state.commitIndex) {
       if (env.now() >= deadline) {
+        this.#hasBacklog = true
         Queue.offerUnsafe(inbox, { _tag: "ApplyDue" })
         break
       }

@@ -89,6 +89,8 @@ const processInbox = Effect.fnUntraced(function*(replica: Replica, role: Role, l
   const observe = yield* TaskObserver
   const nextBatch = Queue.takeAll(replica.inbox)
   while (replica.state.role._tag === role._tag && replica.state.term === role.term) {
+    // The applier has reached its time limit and has enqueued an event, so the loop would not wait for I/O and timers.
+    if (replica.applier.hasBacklog) yield* Effect.yieldNow
     yield* runTurn(replica, leaderFibers, observe, yield* nextBatch)
   }
   return roleOf(replica.state)
