@@ -191,13 +191,20 @@ describe("The order of admission", () => {
       assert.deepStrictEqual([yield* drain(), outcomes], [["old", "release", "new"], {}])
     }))
 
-  it.effect.each([[99, true, ["a", "b", "c"]], [100, true, ["c", "b", "a"]], [100, false, ["a", "b", "c"]]] as const)(
-    "opens that have waited %d ms, of a flow that resends (%s), are admitted in the order %j",
+  it.effect.each(
+    [
+      [0, true, ["c", "b", "a"]],
+      [0, false, ["a", "b", "c"]],
+      [resendingQueueMillisMax, true, ["a", "b", "c"]]
+    ] as const
+  )(
+    "%d ms after a rejection, the opens of a flow that resends (%s) are admitted in the order %j",
     ([millis, resends, expected]) =>
       Effect.gen(function*() {
         const [{ drain, offer }, flow] = [yield* setUp(), busyFlow({ resends })]
+        offer(open("expired", 1_000), busyFlow({ resends: true }))
+        yield* TestClock.adjust(resendingQueueMillisMax + sweepMillis + millis)
         for (const session of ["a", "b", "c"]) offer(open(session, 1_000, session), flow)
-        yield* TestClock.adjust(millis)
         assert.deepStrictEqual(yield* drain(), [...expected])
       })
   )
