@@ -1,15 +1,41 @@
 /**
- * Makes V8 optimize a node's code sooner.
+ * Makes V8 optimize a node's code sooner while the node has time to spare.
  *
- * V8 compiles a function with TurboFan after about 3,000 complete runs. A node at low load needs many minutes for that,
- * and meanwhile takes half as long again for each request. The thresholds are set at runtime because a container or
- * service may start `node` without flags. They affect the whole process, so only `holdfast start` sets them.
+ * V8 compiles a function with TurboFan after about 3,000 complete runs, which takes many minutes at low load. A busy
+ * node keeps V8's defaults: it soon reaches them where that matters, and compiling all its other functions would take
+ * the CPU from its requests. The thresholds affect the whole process, so only `holdfast start` sets them.
  */
 import { Effect } from "effect"
+import { performance } from "node:perf_hooks"
 import { setFlagsFromString } from "node:v8"
+import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 
-export const lower: Effect.Effect<void> = Effect.sync(() => {
-  setFlagsFromString("--invocation-count-for-maglev=20")
-  setFlagsFromString("--invocation-count-for-turbofan=200")
-  setFlagsFromString("--minimum-invocations-after-ic-update=20")
+export interface Compiler {
+  /** The total time for which the event loop has been idle. */
+  readonly idleMillis: () => number
+  readonly setEager: (isEager: boolean) => void
+}
+
+/** Controls this process's compilers. V8 rereads the flags whenever a function starts to count toward a tier. */
+export const processCompiler: Compiler = {
+  idleMillis: () => performance.nodeTiming.idleTime,
+  setEager: (isEager) => {
+    setFlagsFromString(`--invocation-count-for-maglev=${isEager ? 20 : 400}`)
+    setFlagsFromString(`--invocation-count-for-turbofan=${isEager ? 200 : 3_000}`)
+    setFlagsFromString(`--minimum-invocations-after-ic-update=${isEager ? 20 : 500}`)
+  }
+}
+
+/** Checks the load periodically. Never completes. */
+export const watch = Effect.fnUntraced(function*(compiler: Compiler = processCompiler): Effect.fn.Return<never> {
+  let isEager = false
+  while (true) {
+    const idleBefore = compiler.idleMillis()
+    yield* CoalescedTimers.pause(pollMillis)
+    const wasEager: boolean = isEager
+    isEager = compiler.idleMillis() - idleBefore >= idleMillisMin
+    if (isEager !== wasEager) compiler.setEager(isEager)
+  }
 })
+
+const [pollMillis, idleMillisMin] = [1_000, 750]
