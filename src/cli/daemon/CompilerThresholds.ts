@@ -1,7 +1,7 @@
 /**
  * Makes V8 optimize a node's code sooner while the node has time to spare.
  *
- * V8 compiles a function with TurboFan after about 3,000 complete runs, which takes many minutes at low load. A busy
+ * V8 compiles a function with TurboFan after thousands of complete runs, which takes many minutes at low load. A busy
  * node keeps V8's defaults: it soon reaches them where that matters, and compiling all its other functions would take
  * the CPU from its requests. The thresholds affect the whole process, so only `holdfast start` sets them.
  */
@@ -16,12 +16,16 @@ export interface Compiler {
   readonly setEager: (isEager: boolean) => void
 }
 
+/** V8 has no function that reads or resets a flag. */
+const major = Number.parseInt(process.versions.node)
+const turbofanDefault = major >= 26 ? 16_000 : major >= 24 ? 10_000 : 3_000
+
 /** Controls this process's compilers. V8 rereads the flags whenever a function starts to count toward a tier. */
 export const processCompiler: Compiler = {
   idleMillis: () => performance.nodeTiming.idleTime,
   setEager: (isEager) => {
     setFlagsFromString(`--invocation-count-for-maglev=${isEager ? 20 : 400}`)
-    setFlagsFromString(`--invocation-count-for-turbofan=${isEager ? 200 : 3_000}`)
+    setFlagsFromString(`--invocation-count-for-turbofan=${isEager ? 200 : turbofanDefault}`)
     setFlagsFromString(`--minimum-invocations-after-ic-update=${isEager ? 20 : 500}`)
   }
 }
