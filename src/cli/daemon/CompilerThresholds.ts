@@ -20,14 +20,16 @@ export interface Compiler {
 const major = Number.parseInt(process.versions.node)
 const turbofanDefault = major >= 26 ? 16_000 : major >= 24 ? 10_000 : 3_000
 
+export const flagsFor = (isEager: boolean): ReadonlyArray<string> => [
+  `--invocation-count-for-maglev=${isEager ? 20 : 400}`,
+  `--invocation-count-for-turbofan=${isEager ? 200 : turbofanDefault}`,
+  `--minimum-invocations-after-ic-update=${isEager ? 20 : 500}`
+]
+
 /** Controls this process's compilers. V8 rereads the flags whenever a function starts to count toward a tier. */
-export const processCompiler: Compiler = {
+const processCompiler: Compiler = {
   idleMillis: () => performance.nodeTiming.idleTime,
-  setEager: (isEager) => {
-    setFlagsFromString(`--invocation-count-for-maglev=${isEager ? 20 : 400}`)
-    setFlagsFromString(`--invocation-count-for-turbofan=${isEager ? 200 : turbofanDefault}`)
-    setFlagsFromString(`--minimum-invocations-after-ic-update=${isEager ? 20 : 500}`)
-  }
+  setEager: (isEager) => setFlagsFromString(flagsFor(isEager).join(" "))
 }
 
 /** Checks the load periodically. Never completes. */
