@@ -276,6 +276,22 @@ describe("A read", () => {
       expect(checks).toEqual(["get a"])
     }))
 
+  it.effect("a listing and a search omit a scope that is revoked while they wait for the leader's confirmation", () =>
+    Effect.gen(function*() {
+      const read = vi.fn((_: { readonly prefix?: string }) => Effect.succeed({ locks: [], cursor: null }))
+      const { guard, locks } = yield* setUp(null, { list: read, search: read })
+      guard.isConfirmed.mockImplementation(() => {
+        guard.permissionsOf.mockReturnValue(new Permissions(["look:a*"]))
+        return false
+      })
+      const both = new Permissions(["look:a*", "look:b*"])
+      guard.permissionsOf.mockReturnValue(both)
+      yield* locks.list(stub({ limit: 10 }))
+      guard.permissionsOf.mockReturnValue(both)
+      yield* locks.search(stub({ limit: 10 }))
+      expect(read.mock.calls).toEqual([[{ limit: 10, prefix: "a" }], [{ limit: 10, within: ["a*"] }]])
+    }))
+
   it.effect.each([1, 2, 3, 4, 9])(
     "pages of %d locks list each permitted lock once, and no other lock",
     (size) =>
