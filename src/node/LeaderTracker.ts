@@ -18,7 +18,7 @@ export class LeaderTracker {
     return this.#leaderlessSince
   }
 
-  /** When the leader or the term last changed. For display only. */
+  /** When the leader or the term last changed. */
   get changedAt(): number {
     return this.#changedAt
   }

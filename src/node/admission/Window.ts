@@ -4,6 +4,7 @@
  */
 import { Context } from "effect"
 import type { HealthExchange } from "../health/HealthExchange.ts"
+import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { Pending } from "../requests/PendingRequests.ts"
 import { weightOf } from "./Priority.ts"
 import { roundMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
@@ -27,6 +28,7 @@ const slotsOf = ({ operation }: Pending): number =>
 interface Dependencies {
   readonly size: WindowSize
   readonly health: Pick<HealthExchange, "isCpuSaturated">
+  readonly leaderTracker: Pick<LeaderTracker, "changedAt">
   readonly now: () => number
   /** The number of requests that are waiting for admission. */
   readonly queued: () => number
@@ -48,6 +50,7 @@ export class Window {
   #slots = 0
   #requests = 0
   #round: CurrentRound | null = null
+  #leaderChangedAt = -Infinity
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -93,7 +96,11 @@ export class Window {
   #startRoundIfDue(first: Pending): void {
     const [nowMillis, round] = [this.#deps.now(), this.#round]
     if (round !== null && nowMillis < round.startedAtMillis + roundMillis) return
-    if (round !== null) {
+    const { changedAt } = this.#deps.leaderTracker
+    if (changedAt !== this.#leaderChangedAt) this.#estimator.leaderChanged()
+    this.#leaderChangedAt = changedAt
+    // A round that includes an election does not measure the latency of commits.
+    if (round !== null && round.startedAtMillis >= changedAt) {
       this.#estimator.observe({
         latencyMillis: round.latencyMillis!,
         demand: round.demand,

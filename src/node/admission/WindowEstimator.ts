@@ -46,6 +46,7 @@ export class WindowEstimator {
   readonly #size: WindowSize
   #targetMillis = targetMillis.min
   #latencyMillisMin = Infinity
+  #isFirstRound = true
   #delayLimit: number
   #cpuLimit: number
 
@@ -61,7 +62,6 @@ export class WindowEstimator {
 
   observe(round: Round): void {
     const { max, min } = this.#size
-    const isFirst = this.#latencyMillisMin === Infinity
     this.#latencyMillisMin = Math.min(this.#latencyMillisMin, round.latencyMillis)
     if (round.isCpuSaturated) {
       this.#cpuLimit = Math.max(
@@ -72,9 +72,15 @@ export class WindowEstimator {
       )
     } else {
       this.#observeDelay(round)
-      if (isFirst) this.#scaleInitialLimit(round)
+      if (this.#isFirstRound) this.#scaleInitialLimit(round)
       this.#cpuLimit = Math.min(max, this.#cpuLimit * cpuStep)
     }
+    this.#isFirstRound = false
+  }
+
+  /** Commits take longer if the new leader is more distant. */
+  leaderChanged(): void {
+    this.#latencyMillisMin = Infinity
   }
 
   /** The window grows once per commit, so with slow commits, a backlog would form before it is large enough. */

@@ -28,7 +28,7 @@ const leaderWaitMillis = 3_000
 const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
   const clock = yield* Clock.Clock
   const now = () => monotonicMillis(clock)
-  const leaderTracker = { leaderlessSince: null as number | null }
+  const leaderTracker = { changedAt: -Infinity, leaderlessSince: null as number | null }
   const unread = new Map<object, number>()
   const control = new AdmissionControl({
     busyMillis: () => 0,

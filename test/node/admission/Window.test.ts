@@ -6,8 +6,8 @@ import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
 const periods = 3
 const periodMillis = 10_000
 
-const windowOf = (now: () => number, health = { isCpuSaturated: false }) =>
-  new Window({ size: defaultWindowSize, health, now, queued: () => 100_000 })
+const windowOf = (now: () => number, health = { isCpuSaturated: false }, leaderTracker = { changedAt: 0 }) =>
+  new Window({ size: defaultWindowSize, health, leaderTracker, now, queued: () => 100_000 })
 
 const pendingOf = (_tag: string) => ({ operation: { command: { _tag } } }) as Pending
 
@@ -91,3 +91,41 @@ it("an open occupies four slots until it leaves the window", () => {
   window.leave(open, true)
   assert.strictEqual(window.inProgress, 0)
 })
+
+/** A window whose rounds each have `count` requests, which all take the given time. */
+const roundsOf = () => {
+  let now = 0
+  const [health, leaderTracker] = [{ isCpuSaturated: false }, { changedAt: 0 }]
+  const window = windowOf(() => now, health, leaderTracker)
+  const run = (latencyMillis: number, count = 1) => {
+    const requests = Array.from({ length: count }, () => pendingOf("Acquire"))
+    for (const pending of requests) window.enter(pending)
+    now += latencyMillis
+    for (const pending of requests) window.leave(pending, true)
+    now += Math.max(0, 100 - latencyMillis)
+  }
+  return { health, run, window, electIn: (millis: number) => void (leaderTracker.changedAt = now + millis) }
+}
+
+it.each([[false, 2_560], [true, 256]])(
+  "a slow first round with an election (%s) leaves a limit of %i",
+  (elects, limit) => {
+    const { electIn, run, window } = roundsOf()
+    if (elects) electIn(300)
+    run(400)
+    run(2)
+    assert.strictEqual(window.limit, limit)
+  }
+)
+
+it.each([[false, 96], [true, 250]])(
+  "with slower commits and a new leader (%s), the CPU limit falls to %i",
+  (elects, limit) => {
+    const { electIn, health, run, window } = roundsOf()
+    for (let round = 0; round < 2; round++) run(2)
+    if (elects) electIn(0)
+    health.isCpuSaturated = true
+    for (let round = 0; round < 20; round++) run(120, 200)
+    assert.closeTo(window.limit, limit, 1)
+  }
+)
