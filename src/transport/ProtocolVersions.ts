@@ -37,7 +37,7 @@ const anyMessages = schemaBinary(Schema.Array(PeerMessage))
 
 type Messages = ReadonlyArray<PeerMessage>
 
-/** The body of a `Messages` frame, in a version that permits the fixed layout for the lists that `mayBeFixed`. */
+/** The body of a `Messages` frame, in a version that permits the fixed layout if `mayBeFixed` is true. */
 const messagesWith = (mayBeFixed: (all: Messages) => boolean): Layout<Messages> => ({
   encode: (all) => {
     const size = mayBeFixed(all) ? FixedLayout.sizeOf(all) : null
