@@ -278,7 +278,7 @@ describe("A read", () => {
 
   it.effect("a listing and a search omit a scope that is revoked while they wait for the leader's confirmation", () =>
     Effect.gen(function*() {
-      const read = vi.fn((_: { readonly prefix?: string }) => Effect.succeed({ locks: [], cursor: null }))
+      const read = vi.fn(() => Effect.succeed({ locks: [], cursor: null }))
       const { guard, locks } = yield* setUp(null, { list: read, search: read })
       guard.isConfirmed.mockImplementation(() => {
         guard.permissionsOf.mockReturnValue(new Permissions(["look:a*"]))
