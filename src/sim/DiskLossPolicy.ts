@@ -2,7 +2,7 @@
  * Decides which disk losses the simulator may inject. Neither Raft nor Holdfast guarantees anything once a majority of
  * the disks is lost, so only losses that the cluster must survive are allowed.
  */
-import type { Membership, NodeId } from "../raft/Membership.ts"
+import type { Member, Membership, NodeId } from "../raft/Membership.ts"
 import { majorityOf, type ObservedNode, type World } from "./World.ts"
 
 /**
@@ -13,13 +13,11 @@ import { majorityOf, type ObservedNode, type World } from "./World.ts"
 export const mayLose = (world: World, node: ObservedNode): boolean => {
   const others = world.nodes.filter((other) => other !== node)
   const memberships = effectiveMemberships(world)
+  // A paused leader may promote any learner based on stale progress. Those whose disks are lost are the worst case.
   const isSurvivable = (membership: Membership): boolean =>
-    keepsMajority(membership, others) &&
-    // A paused leader may promote this learner based on stale progress, before or after the other learners.
-    (!includes(membership, node) ||
-      [[node], world.nodes].every((promoted) => keepsMajority(withVoters(membership, promoted), others)))
+    keepsMajority(withLostStoresVoting(membership, others), others)
   // A store counts as soon as a membership includes it, even while it is empty.
-  const counts = hasRaftState(node) || memberships.some((membership) => includes(membership, node))
+  const counts = hasRaftState(node) || memberships.some(({ members }) => members.some((one) => hasStore(one, [node])))
   return !counts || (memberships.length > 0 && memberships.every(isSurvivable))
 }
 
@@ -28,19 +26,16 @@ export const hasRaftState = ({ disk }: ObservedNode): boolean => disk.log.lastIn
 /** Whether every member other than `but` still has its recorded disk. If so, `but` can safely be removed. */
 export const hasAllStores = (world: World, but: NodeId): boolean =>
   effectiveMemberships(world).every(({ members }) =>
-    members.every(({ nodeId, storeId }) =>
-      storeId === null || nodeId === but ||
-      world.nodes.some(({ disk, id }) => id === nodeId && disk.storeId === storeId)
-    )
+    members.every((member) => member.storeId === null || member.nodeId === but || hasStore(member, world.nodes))
   )
 
-const includes = ({ members }: Membership, { disk, id }: ObservedNode): boolean =>
-  members.some(({ nodeId, storeId }) => nodeId === id && storeId === disk.storeId)
+const hasStore = ({ nodeId, storeId }: Member, nodes: ReadonlyArray<ObservedNode>): boolean =>
+  nodes.some(({ disk, id }) => id === nodeId && disk.storeId === storeId)
 
-const withVoters = (membership: Membership, nodes: ReadonlyArray<ObservedNode>): Membership => ({
+const withLostStoresVoting = (membership: Membership, nodes: ReadonlyArray<ObservedNode>): Membership => ({
   ...membership,
   members: membership.members.map((member) =>
-    nodes.some(({ id }) => id === member.nodeId) ? { ...member, voter: true } : member
+    member.storeId === null || hasStore(member, nodes) ? member : { ...member, voter: true }
   )
 })
 
@@ -57,6 +52,4 @@ const effectiveMemberships = ({ configs, nodes }: World): ReadonlyArray<Membersh
 }
 
 const keepsMajority = (membership: Membership, nodes: ReadonlyArray<ObservedNode>): boolean =>
-  membership.members.filter(({ nodeId, storeId, voter }) =>
-    voter && nodes.some(({ disk, id }) => id === nodeId && disk.storeId === storeId)
-  ).length >= majorityOf(membership)
+  membership.members.filter((member) => member.voter && hasStore(member, nodes)).length >= majorityOf(membership)
