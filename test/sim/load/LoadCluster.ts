@@ -56,8 +56,10 @@ const ids = ["node1", "node2", "node3"].map((id) => NodeId.make(id))
 const peers = new Map(ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }]))
 
 export class LoadCluster {
-  /** The leader is first. */
+  /** The first leader is first. */
   nodes: ReadonlyArray<LoadNode> = []
+  /** The machine of the current leader, which is the first to apply an entry of its term. */
+  #leader: { readonly term: number; readonly machine?: Machine } = { term: 0 }
   readonly #scenario: LoadScenario
   readonly #time: VirtualTime
   /** When the scenario's time begins. Until then, the cluster elects a leader with fast disks. */
@@ -70,6 +72,9 @@ export class LoadCluster {
 
   /** The time in the scenario. */
   readonly now = (): number => this.#time.now() - this.#startedAt
+
+  /** The CPU time that the leader has been charged and not yet spent. */
+  readonly leaderBacklogMillis = (): number => this.#leader.machine!.backlogMillis
 
   start(size: WindowSize) {
     return Effect.gen({ self: this }, function*() {
@@ -126,7 +131,8 @@ export class LoadCluster {
       ...store,
       apply: (entry) => {
         const applied = store.apply(entry)
-        const share = machine === this.nodes[0]?.machine ? cpuShares.leader : cpuShares.follower
+        if (entry.term > this.#leader.term) this.#leader = { term: entry.term, machine }
+        const share = machine === this.#leader.machine ? cpuShares.leader : cpuShares.follower
         machine.charge(applied.requests.length * share * this.#millisOn("cpu"))
         return applied
       }

@@ -60,7 +60,7 @@ class LoadRun {
   constructor(scenario: LoadScenario, cluster: LoadCluster) {
     this.#scenario = scenario
     this.#cluster = cluster
-    const replyMillis = () => cluster.nodes[0]!.machine.backlogMillis
+    const replyMillis = cluster.leaderBacklogMillis
     this.#recorder = { now: cluster.now, replyMillis, rejections: [], hasQueued: false, lastId: 0 }
     this.#rng = new Rng(scenario.seed + 1).fork()
   }
@@ -139,6 +139,8 @@ class LoadRun {
       const session = yield* client.open(60_000)
       const first = renewalMillis + (load === "waves" ? 0 : offset)
       for (let due = first; due <= loadMillis; due += renewalMillis) {
+        // Like a real client, the holder sends one late renewal after a stall, and not one for each missed period.
+        if (warmUpMillis + due + renewalMillis <= this.#cluster.now()) continue
         yield* this.#sleepUntil(warmUpMillis + due)
         yield* this.#record(client.renew(session), this.#calls)
       }
