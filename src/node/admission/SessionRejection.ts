@@ -22,6 +22,7 @@ interface Dependencies {
   /** The total times for which the event loop has been busy, and for which requests have been queued. */
   readonly busyMillis: () => number
   readonly backlogMillis: (nowMillis: number) => number
+  readonly isCatchingUp: () => boolean
   readonly size: { readonly initial: number }
 }
 
@@ -79,8 +80,8 @@ export class SessionRejection {
     const next = this.#sample = new Sample(this.#deps, nowMillis)
     const hasManyRenewals = ended.renewals >= busyWindowsMin * this.#deps.size.initial
     const busyMillis = hasManyRenewals ? next.busyMillis - ended.busyMillis : 0
-    // The load of other work does not count, nor does a stall, in which nothing is admitted.
-    const isByRenewals = ended.renewals > ended.requests / 2
+    // The load of other work does not count. Neither does a stall, in which nothing is admitted, or its backlog.
+    const isByRenewals = ended.renewals > ended.requests / 2 && !this.#deps.isCatchingUp()
     const load = isByRenewals ? Math.max(busyMillis, next.backlogMillis - ended.backlogMillis) / millis : 0
     this.#loads.shift()
     this.#loads.push(load)

@@ -7,7 +7,7 @@ import type { HealthExchange } from "../health/HealthExchange.ts"
 import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { Pending } from "../requests/PendingRequests.ts"
 import { weightOf } from "./Priority.ts"
-import { roundMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
+import { roundMillis, targetMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
 
 export type WindowSize = Size
 
@@ -21,6 +21,9 @@ export const WindowSize = Context.Reference("node/admission/WindowSize", { defau
  * they have no priority, so an open reserves their slots too.
  */
 const slotsPerOpen = 4
+
+/** A longer stall leaves no larger backlog, because its requests time out. */
+const catchUpMillisMax = 10_000
 
 const slotsOf = ({ operation }: Pending): number =>
   "command" in operation && operation.command._tag === "OpenSession" ? slotsPerOpen : weightOf(operation)
@@ -51,6 +54,9 @@ export class Window {
   #requests = 0
   #round: CurrentRound | null = null
   #leaderChangedAt = -Infinity
+  /** When a request was last decided, or entered the empty window. */
+  #progressedAtMillis = 0
+  #catchUpEndsAtMillis = -Infinity
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -70,7 +76,13 @@ export class Window {
     return this.#slots < this.#limit
   }
 
+  /** Whether a stall has just ended, so that the load includes its backlog. That state lasts as long as the stall. */
+  get isCatchingUp(): boolean {
+    return this.#deps.now() < this.#catchUpEndsAtMillis
+  }
+
   enter(pending: Pending): void {
+    if (this.#requests === 0) this.#progressedAtMillis = this.#deps.now()
     if (this.#round?.latencyMillis !== null) this.#startRoundIfDue(pending)
     this.#slots += slotsOf(pending)
     this.#requests += 1
@@ -84,12 +96,21 @@ export class Window {
     if (this.#requests < 0 || (this.#requests === 0 && this.#slots !== 0)) {
       throw new Error("each request frees the slots that it took, once")
     }
+    if (isDecided) this.#recordProgress()
     const round = this.#round
     if (round === null) return
     if (isDecided) round.freedSlots += slots
     if (pending !== round.first) return
     if (isDecided) round.latencyMillis = this.#deps.now() - round.startedAtMillis
     else this.#round = null
+  }
+
+  #recordProgress(): void {
+    const nowMillis = this.#deps.now()
+    const stalledMillis = nowMillis - this.#progressedAtMillis
+    this.#progressedAtMillis = nowMillis
+    if (stalledMillis <= targetMillis.max) return
+    this.#catchUpEndsAtMillis = nowMillis + Math.min(stalledMillis, catchUpMillisMax)
   }
 
   /** A round ends when the next one starts, so that it includes the whole batch in which its first request finished. */

@@ -47,6 +47,7 @@ export class WindowEstimator {
   #targetMillis = targetMillis.min
   #latencyMillisMin = Infinity
   #isFirstRound = true
+  #wasLate = false
   #delayLimit: number
   #cpuLimit: number
 
@@ -64,6 +65,7 @@ export class WindowEstimator {
     const { max, min } = this.#size
     this.#latencyMillisMin = Math.min(this.#latencyMillisMin, round.latencyMillis)
     if (round.isCpuSaturated) {
+      this.#wasLate = false
       this.#cpuLimit = Math.max(
         min,
         // Requests that are waiting for a disk or a link use no CPU.
@@ -100,7 +102,10 @@ export class WindowEstimator {
       this.#targetMillis = Math.min(targetMillis.max, Math.max(targetMillis.min, target))
     }
     const finishedInTarget = throughput * this.#targetMillis
-    const isSaturated = !isBase && latencyMillis > this.#targetMillis
+    // One late round may be a stall, or saturation of the CPU, whose evidence arrives a round later.
+    const isLate = !isBase && latencyMillis > this.#targetMillis
+    const isSaturated = isLate && this.#wasLate
+    this.#wasLate = isLate
     const limit = Math.max(finishedInTarget, isSaturated ? this.#delayLimit / 2 : this.#delayLimit)
     this.#delayLimit = Math.min(max, Math.max(initial, limit))
   }

@@ -6,13 +6,18 @@ import { sampleMillis, SessionRejection } from "../../../src/node/admission/Sess
 import { defaultWindowSize } from "../../../src/node/admission/Window.ts"
 
 /** `busy` and `backlog` are fractions of the sample. */
-const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900 }
+const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900, isCatchingUp: false }
 type Sample = Partial<typeof saturated>
 
 /** Returns, for the end of each sample, whether the first sender and a new client are rejected. */
 const run = (samples: ReadonlyArray<Sample>, senders = 1) => {
   let [now, busyMillis, backlogMillis] = [0, 0, 0]
-  const deps = { busyMillis: () => busyMillis, backlogMillis: () => backlogMillis, size: defaultWindowSize }
+  const deps = {
+    busyMillis: () => busyMillis,
+    backlogMillis: () => backlogMillis,
+    isCatchingUp: () => samples[now / sampleMillis - 1]!.isCatchingUp === true,
+    size: defaultWindowSize
+  }
   const [rejection, flows] = [new SessionRejection(deps, now), Arr.makeBy(senders, () => new Flow())]
   return samples.map((sample) => {
     const { backlog, busy, others, renewals } = { ...saturated, ...sample }
@@ -34,7 +39,8 @@ it.each<[string, ReadonlyArray<Sample>, string]>([
   ["few renewals on a busy node", lasting({ busy: 1, renewals: 2_000, others: 0 }), "-----"],
   ["waves of renewals", [1, 1, 1, 0, 0, 1, 1, 1].map((busy) => ({ busy })), "--------"],
   ["a wave after other work", [...lasting({ busy: 1, others: 3_000 }), { busy: 1 }], "------"],
-  ["a stall", [...lasting({ busy: 0, backlog: 1, renewals: 0, others: 0 }), { busy: 1 }], "------"]
+  ["a stall", [...lasting({ busy: 0, backlog: 1, renewals: 0, others: 0 }), { busy: 1 }], "------"],
+  ["the backlog of a stall", [...lasting({ busy: 1, isCatchingUp: true }), ...lasting({ busy: 1 })], "--------xx"]
 ])("with %s, the sender's sessions are rejected only after the marked samples", (_, samples, expected) => {
   assert.strictEqual(run(samples).map(({ sender }) => sender ? "x" : "-").join(""), expected)
 })

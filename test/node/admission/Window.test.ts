@@ -104,7 +104,8 @@ const roundsOf = () => {
     for (const pending of requests) window.leave(pending, true)
     now += Math.max(0, 100 - latencyMillis)
   }
-  return { health, run, window, electIn: (millis: number) => void (leaderTracker.changedAt = now + millis) }
+  const sleep = (millis: number) => void (now += millis)
+  return { health, run, sleep, window, electIn: (millis: number) => void (leaderTracker.changedAt = now + millis) }
 }
 
 it.each([[false, 2_560], [true, 256]])(
@@ -129,3 +130,22 @@ it.each([[false, 96], [true, 250]])(
     assert.closeTo(window.limit, limit, 1)
   }
 )
+
+it.each([[1_001, 1_001], [3_000, 3_000], [3_600_000, 10_000]])(
+  "after a stall of %i ms, the window is catching up for %i ms",
+  (stallMillis, catchUpMillis) => {
+    const { run, sleep, window } = roundsOf()
+    run(stallMillis, 2)
+    sleep(catchUpMillis - 1)
+    assert.isTrue(window.isCatchingUp)
+    sleep(1)
+    assert.isFalse(window.isCatchingUp)
+  }
+)
+
+it("an idle period and a commit of a second are no stall", () => {
+  const { run, sleep, window } = roundsOf()
+  sleep(5_000)
+  run(1_000)
+  assert.isFalse(window.isCatchingUp)
+})

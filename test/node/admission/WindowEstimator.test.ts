@@ -39,9 +39,14 @@ describe("The delay limit", () => {
     ["a stall", { latencyMillis: 8_000, throughput: 0.3 }, [3_000, 3_000]],
     ["a slow commit behind few requests", { latencyMillis: 300, demand: 750 }, [6_750, 6_750]],
     ["a full window that meets the target", { latencyMillis: 400, demand: 3_000, throughput: 1 }, [3_000, 3_000]],
-    ["a full window that misses the target", { latencyMillis: 401, demand: 3_000, throughput: 3 }, [1_500, 1_200]]
+    ["a full window that misses the target", { latencyMillis: 401, demand: 3_000, throughput: 3 }, [3_000, 1_500]]
   ])("after %s (%j), the limits are %j", (_, round, expected) => {
     assert.deepStrictEqual(limitsAfter(round, round), expected)
+  })
+
+  it("late rounds shrink it only while they are consecutive, and to no less than what has finished in time", () => {
+    const late = { latencyMillis: 401, demand: 3_000, throughput: 3 }
+    assert.deepStrictEqual(limitsAfter(late, {}, late, late, late), [3_000, 3_000, 3_000, 1_500, 1_200])
   })
 
   it("if commits become slow during a backlog, the limit recovers from its floor", () => {
