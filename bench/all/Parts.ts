@@ -45,9 +45,6 @@ const checked = <R, E, S>(measure: Effect.Effect<R, E, S>, missesOf: (results: R
 
 const noTargets = (): ReadonlyArray<string> => []
 
-/** The clients that arrive per second. A slow core cannot complete more handshakes. */
-const arrivalRate = 50
-
 const standingFleet = (
   clients: number,
   clientNames: Standing.Options["clientNames"],
@@ -56,7 +53,7 @@ const standingFleet = (
   repeats: true,
   measure: (runs) =>
     checked(
-      Standing.measure({ ...Standing.defaults, rate: arrivalRate, clients, clientNames, scenarioNames, runs }),
+      Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, runs }),
       StandingReport.misses
     )
 })
@@ -124,8 +121,8 @@ export const measurements: { readonly [P in Part]: Measurement<Results[P]> } = {
       checked(Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds: 3, runs }), Ratios.misses)
   },
   standing: standingFleet(3_000, ["go", "etcd"], ["killed-leader"]),
-  active: standingFleet(1_500, ["go"], ["active-killed-leader", "active-frozen-leader"]),
-  restarts: standingFleet(1_500, ["go"], ["rolling-restart"]),
+  active: standingFleet(3_000, ["go"], ["active-killed-leader", "active-frozen-leader"]),
+  restarts: standingFleet(3_000, ["go"], ["rolling-restart"]),
   reconnects: standingFleet(1_000, ["go"], ["balancer-restart"]),
   backlog: { measure: () => backlog },
   failover: { measure: () => failover },
