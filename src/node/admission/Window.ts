@@ -6,6 +6,7 @@ import { Context } from "effect"
 import type { HealthExchange } from "../health/HealthExchange.ts"
 import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { Pending } from "../requests/PendingRequests.ts"
+import type { Backlog } from "./Backlog.ts"
 import { weightOf } from "./Priority.ts"
 import { roundMillis, targetMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
 
@@ -33,8 +34,7 @@ interface Dependencies {
   readonly health: Pick<HealthExchange, "isCpuSaturated">
   readonly leaderTracker: Pick<LeaderTracker, "changedAt">
   readonly now: () => number
-  /** The number of requests that are waiting for admission. */
-  readonly queued: () => number
+  readonly backlog: Pick<Backlog, "flows" | "size">
 }
 
 interface CurrentRound {
@@ -126,11 +126,12 @@ export class Window {
         latencyMillis: round.latencyMillis!,
         demand: round.demand,
         throughput: round.freedSlots / (nowMillis - round.startedAtMillis),
+        queuedFlows: this.#deps.backlog.flows,
         isCpuSaturated: this.#deps.health.isCpuSaturated
       })
       this.#limit = this.#estimator.limit
     }
-    const demand = this.#slots + this.#deps.queued()
+    const demand = this.#slots + this.#deps.backlog.size
     this.#round = { first, startedAtMillis: nowMillis, demand, latencyMillis: null, freedSlots: 0 }
   }
 }

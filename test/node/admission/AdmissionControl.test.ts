@@ -13,7 +13,7 @@ import { requestBytes } from "../../../src/node/admission/Backlog.ts"
 import { backlogMemoryMillis, Flow } from "../../../src/node/admission/Flow.ts"
 import { shares } from "../../../src/node/admission/Priority.ts"
 import { sampleMillis, samplesKept } from "../../../src/node/admission/SessionRejection.ts"
-import { targetMillis } from "../../../src/node/admission/WindowEstimator.ts"
+import { roundMillis, targetMillis } from "../../../src/node/admission/WindowEstimator.ts"
 import type { Command, Query } from "../../../src/node/Command.ts"
 import { makePending, type Outcome, type Pending, waitMillisOf } from "../../../src/node/requests/PendingRequests.ts"
 import { monotonicMillis } from "../../../src/time/Timer.ts"
@@ -25,14 +25,17 @@ const leaderWaitMillis = 3_000
  * The window starts full. The session `resumed` has a claim, `renewed` is being renewed through another node, and every
  * session has acknowledged `seq` 1.
  */
-const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
+const setUp = Effect.fnUntraced(function*(
+  requestsMax = 100_000,
+  { isCpuSaturated = false, size = { min: 1, initial: 1, max: 1 } } = {}
+) {
   const clock = yield* Clock.Clock
   const now = () => monotonicMillis(clock)
   const leaderTracker = { changedAt: -Infinity, leaderlessSince: null as number | null }
   const unread = new Map<object, number>()
   const control = new AdmissionControl({
     busyMillis: () => 0,
-    health: { isCpuSaturated: false },
+    health: { isCpuSaturated },
     leaderTracker,
     leaderWaitMillis,
     lockStore: {
@@ -42,7 +45,7 @@ const setUp = Effect.fnUntraced(function*(requestsMax = 100_000) {
     },
     now,
     queueBytesMax: requestsMax * requestBytes,
-    size: { min: 1, initial: 1, max: 1 },
+    size,
     unread
   })
   const inProgress: Array<Pending> = []
@@ -332,6 +335,19 @@ describe("A flow is quiet", () => {
       })
   )
 })
+
+it.effect.each([[1, 1], [6, 6]] as const)(
+  "a saturated node with a backlog from %i flows shrinks its window to %i",
+  ([flowCount, expected]) =>
+    Effect.gen(function*() {
+      const size = { min: 1, initial: 16, max: 16 }
+      const { control, drain, offer } = yield* setUp(undefined, { isCpuSaturated: true, size })
+      const flows = Arr.makeBy(flowCount, () => busyFlow())
+      for (let at = 0; at < 600; at++) offer(acquire("acquire", `a${at}`), flows[at % flowCount])
+      for (let round = 0; round < 20; round++) yield* Effect.andThen(drain(1), TestClock.adjust(roundMillis))
+      assert.strictEqual(control.windowSize, expected)
+    })
+)
 
 describe("The limits of the queue", () => {
   it.effect.each(

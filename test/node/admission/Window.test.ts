@@ -6,8 +6,10 @@ import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
 const periods = 3
 const periodMillis = 10_000
 
+const backlog = { size: 100_000, flows: 1 }
+
 const windowOf = (now: () => number, health = { isCpuSaturated: false }, leaderTracker = { changedAt: 0 }) =>
-  new Window({ size: defaultWindowSize, health, leaderTracker, now, queued: () => 100_000 })
+  new Window({ size: defaultWindowSize, backlog, health, leaderTracker, now })
 
 const pendingOf = (_tag: string) => ({ operation: { command: { _tag } } }) as Pending
 

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { type Round, WindowEstimator } from "../../../src/node/admission/WindowEstimator.ts"
 
 const size = { min: 96, initial: 256, max: 8_192 }
-const light: Round = { latencyMillis: 5, demand: 0, throughput: 7.5, isCpuSaturated: false }
+const light: Round = { latencyMillis: 5, demand: 0, throughput: 7.5, queuedFlows: 1, isCpuSaturated: false }
 
 /** Returns the limit after each round. The cluster has already finished 7.5 requests per ms, for a limit of 3,000. */
 const limitsAfter = (...rounds: ReadonlyArray<Partial<Round>>): ReadonlyArray<number> => {
@@ -67,6 +67,14 @@ describe("The CPU limit", () => {
     const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1 }))
     assert.deepStrictEqual([limits.slice(0, 2), limits.slice(-3)], [[2_250, 1_688], [127, 96, 96]])
   })
+
+  it.each([[50, 96], [1_000, 1_000], [5_000, 3_000]])(
+    "with queued requests from %i flows, it shrinks to %i, which never exceeds the delay limit",
+    (queuedFlows, expected) => {
+      const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1, queuedFlows }))
+      assert.strictEqual(limits.at(-1), expected)
+    }
+  )
 
   it("a fast machine keeps 30 ms of work beyond the lowest latency, even if the latency has risen", () => {
     const rounds = times(10, { isCpuSaturated: true, latencyMillis: 200, throughput: 30 })
