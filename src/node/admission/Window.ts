@@ -23,7 +23,7 @@ export const WindowSize = Context.Reference("node/admission/WindowSize", { defau
  */
 const slotsPerOpen = 4
 
-/** A longer stall leaves no larger backlog, because its requests time out. */
+/** Limits how long a stall suspends the rejection of sessions. */
 const catchUpMillisMax = 10_000
 
 const slotsOf = ({ operation }: Pending): number =>
@@ -34,7 +34,7 @@ interface Dependencies {
   readonly health: Pick<HealthExchange, "isCpuSaturated">
   readonly leaderTracker: Pick<LeaderTracker, "changedAt">
   readonly now: () => number
-  readonly backlog: Pick<Backlog, "flows" | "size">
+  readonly backlog: Pick<Backlog, "resendingFlows" | "size">
 }
 
 interface CurrentRound {
@@ -56,6 +56,7 @@ export class Window {
   #leaderChangedAt = -Infinity
   /** When a request was last decided, or entered the empty window. */
   #progressedAtMillis = 0
+  #stallEndedAtMillis = -Infinity
   #catchUpEndsAtMillis = -Infinity
 
   constructor(deps: Dependencies) {
@@ -106,11 +107,15 @@ export class Window {
   }
 
   #recordProgress(): void {
-    const nowMillis = this.#deps.now()
-    const stalledMillis = nowMillis - this.#progressedAtMillis
+    const [sinceMillis, nowMillis] = [this.#progressedAtMillis, this.#deps.now()]
     this.#progressedAtMillis = nowMillis
-    if (stalledMillis <= targetMillis.max) return
-    this.#catchUpEndsAtMillis = nowMillis + Math.min(stalledMillis, catchUpMillisMax)
+    if (nowMillis - sinceMillis <= targetMillis.max) return
+    // Consecutive stalls are slow commits, which must not suspend the rejection of sessions indefinitely.
+    if (sinceMillis - this.#stallEndedAtMillis > targetMillis.max) {
+      const endsAtMillis = nowMillis + Math.min(nowMillis - sinceMillis, catchUpMillisMax)
+      this.#catchUpEndsAtMillis = Math.max(this.#catchUpEndsAtMillis, endsAtMillis)
+    }
+    this.#stallEndedAtMillis = nowMillis
   }
 
   /** A round ends when the next one starts, so that it includes the whole batch in which its first request finished. */
@@ -126,7 +131,7 @@ export class Window {
         latencyMillis: round.latencyMillis!,
         demand: round.demand,
         throughput: round.freedSlots / (nowMillis - round.startedAtMillis),
-        queuedFlows: this.#deps.backlog.flows,
+        queuedClients: this.#deps.backlog.resendingFlows,
         isCpuSaturated: this.#deps.health.isCpuSaturated
       })
       this.#limit = this.#estimator.limit

@@ -24,8 +24,8 @@ export interface Round {
   readonly demand: number
   /** The slots that were freed, per millisecond. */
   readonly throughput: number
-  /** The flows that had a queued request at the end of the round. */
-  readonly queuedFlows: number
+  /** The stream and RPC connections that had a queued request at the end of the round. */
+  readonly queuedClients: number
   readonly isCpuSaturated: boolean
 }
 
@@ -72,7 +72,7 @@ export class WindowEstimator {
         min,
         // A client whose request is queued sends pings and retries, which cost more than the request. With a smaller
         // window, thousands of such clients would keep the node saturated, and their requests queued.
-        round.queuedFlows,
+        Math.min(max, round.queuedClients),
         // Requests that are waiting for a disk or a link use no CPU.
         round.throughput * (this.#latencyMillisMin + saturatedWorkMillis),
         Math.min(this.#delayLimit, this.#cpuLimit) / cpuStep

@@ -336,13 +336,13 @@ describe("A flow is quiet", () => {
   )
 })
 
-it.effect.each([[1, 1], [6, 6]] as const)(
-  "a saturated node with a backlog from %i flows shrinks its window to %i",
-  ([flowCount, expected]) =>
+it.effect.each([[1, true, 1], [6, true, 6], [6, false, 1]] as const)(
+  "a saturated node with a backlog from %i flows (resending: %s) shrinks its window to %i",
+  ([flowCount, resends, expected]) =>
     Effect.gen(function*() {
       const size = { min: 1, initial: 16, max: 16 }
       const { control, drain, offer } = yield* setUp(undefined, { isCpuSaturated: true, size })
-      const flows = Arr.makeBy(flowCount, () => busyFlow())
+      const flows = Arr.makeBy(flowCount, () => busyFlow({ resends }))
       for (let at = 0; at < 600; at++) offer(acquire("acquire", `a${at}`), flows[at % flowCount])
       for (let round = 0; round < 20; round++) yield* Effect.andThen(drain(1), TestClock.adjust(roundMillis))
       assert.strictEqual(control.windowSize, expected)

@@ -6,7 +6,7 @@ import type { Pending } from "../../../src/node/requests/PendingRequests.ts"
 const periods = 3
 const periodMillis = 10_000
 
-const backlog = { size: 100_000, flows: 1 }
+const backlog = { size: 100_000, resendingFlows: 1 }
 
 const windowOf = (now: () => number, health = { isCpuSaturated: false }, leaderTracker = { changedAt: 0 }) =>
   new Window({ size: defaultWindowSize, backlog, health, leaderTracker, now })
@@ -145,7 +145,22 @@ it.each([[1_001, 1_001], [3_000, 3_000], [3_600_000, 10_000]])(
   }
 )
 
-it("an idle period and a commit of a second are no stall", () => {
+it("a short stall does not end the catch-up after a long stall", () => {
+  const { run, sleep, window } = roundsOf()
+  run(10_000)
+  sleep(2_000)
+  run(1_100)
+  sleep(5_000)
+  assert.isTrue(window.isCatchingUp)
+})
+
+it("if every commit takes over a second, the window is not catching up", () => {
+  const { run, window } = roundsOf()
+  for (let round = 0; round < 2; round++) run(1_200)
+  assert.isFalse(window.isCatchingUp)
+})
+
+it("an idle period and a commit of a second are not stalls", () => {
   const { run, sleep, window } = roundsOf()
   sleep(5_000)
   run(1_000)

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { type Round, WindowEstimator } from "../../../src/node/admission/WindowEstimator.ts"
 
 const size = { min: 96, initial: 256, max: 8_192 }
-const light: Round = { latencyMillis: 5, demand: 0, throughput: 7.5, queuedFlows: 1, isCpuSaturated: false }
+const light: Round = { latencyMillis: 5, demand: 0, throughput: 7.5, queuedClients: 1, isCpuSaturated: false }
 
 /** Returns the limit after each round. The cluster has already finished 7.5 requests per ms, for a limit of 3,000. */
 const limitsAfter = (...rounds: ReadonlyArray<Partial<Round>>): ReadonlyArray<number> => {
@@ -69,9 +69,9 @@ describe("The CPU limit", () => {
   })
 
   it.each([[50, 96], [1_000, 1_000], [5_000, 3_000]])(
-    "with queued requests from %i flows, it shrinks to %i, which never exceeds the delay limit",
-    (queuedFlows, expected) => {
-      const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1, queuedFlows }))
+    "with queued requests from %i clients, it shrinks to %i, which never exceeds the delay limit",
+    (queuedClients, expected) => {
+      const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1, queuedClients }))
       assert.strictEqual(limits.at(-1), expected)
     }
   )
