@@ -6,7 +6,7 @@ import { scaled, unlimited, violationsOf } from "./load/Properties.ts"
 
 const timeoutMillis = 120_000
 
-for (const seed of [7, 11, 157, 313, 361, 424, 24, 36]) {
+for (const seed of [7, 11, 29, 157, 313, 361, 424, 24, 36]) {
   const scenario = drawScenario(seed)
   const { bottleneck, latency, load } = scenario
   it.live(

@@ -56,7 +56,7 @@ const ids = ["node1", "node2", "node3"].map((id) => NodeId.make(id))
 const peers = new Map(ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }]))
 
 export class LoadCluster {
-  /** The first leader is first. */
+  /** The initial leader comes first. */
   nodes: ReadonlyArray<LoadNode> = []
   /** The machine of the current leader, which is the first to apply an entry of its term. */
   #leader: { readonly term: number; readonly machine?: Machine } = { term: 0 }

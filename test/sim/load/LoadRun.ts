@@ -1,6 +1,7 @@
 /**
  * Runs the load of a scenario on complete nodes in virtual time, and returns what the clients have observed. A run is
- * deterministic, and its calls arrive at the same times whatever the size of the window.
+ * deterministic, and its calls arrive at the same times whatever the size of the window. Only a holder that is a whole
+ * period late skips a renewal.
  */
 import { Array as Arr, Effect, Fiber, Logger, Random } from "effect"
 import type { WindowSize } from "../../../src/node/admission/Window.ts"
