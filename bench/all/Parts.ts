@@ -48,12 +48,13 @@ const noTargets = (): ReadonlyArray<string> => []
 const standingFleet = (
   clients: number,
   clientNames: Standing.Options["clientNames"],
-  scenarioNames: Standing.Options["scenarioNames"]
+  scenarioNames: Standing.Options["scenarioNames"],
+  rate: number = Standing.defaults.rate
 ): Measurement<Results["standing"]> => ({
   repeats: true,
   measure: (runs) =>
     checked(
-      Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, runs }),
+      Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, rate, runs }),
       StandingReport.misses
     )
 })
@@ -121,7 +122,8 @@ export const measurements: { readonly [P in Part]: Measurement<Results[P]> } = {
       checked(Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds: 3, runs }), Ratios.misses)
   },
   standing: standingFleet(3_000, ["go", "etcd"], ["killed-leader"]),
-  active: standingFleet(3_000, ["go"], ["active-killed-leader", "active-frozen-leader"]),
+  // One slow core for all nodes cannot serve 3,000 active holders, even without a fault.
+  active: standingFleet(1_500, ["go"], ["active-killed-leader", "active-frozen-leader"], 50),
   restarts: standingFleet(3_000, ["go"], ["rolling-restart"]),
   reconnects: standingFleet(1_000, ["go"], ["balancer-restart"]),
   backlog: { measure: () => backlog },
