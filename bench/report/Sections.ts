@@ -118,12 +118,22 @@ const backlogScenarios: Readonly<Record<string, string>> = {
 
 const backlog = (rows: Results["backlog"]): string =>
   table(
-    ["scenario", "system", "goodput", "failed calls", "normal after, s", "bystanders: locks lost", "p99 ms"],
+    [
+      "scenario",
+      "system",
+      "goodput",
+      "failed calls",
+      "locks lost",
+      "normal after, s",
+      "bystanders: locks lost",
+      "p99 ms"
+    ],
     rows.map((row) => [
       backlogScenarios[row.scenario]!,
       systemOf(row.client),
       row.shareOfCapacity === null ? "" : `${number(100 * row.shareOfCapacity, 0)}%`,
       number(row.failed, 0),
+      number(row.lost, 0),
       row.recoverySeconds === null ? "over 25" : number(row.recoverySeconds, 0),
       number(row.bystandersLost, 0),
       // JSON stores an infinite latency as null.
