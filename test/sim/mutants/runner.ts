@@ -49,7 +49,8 @@ const runWithTest = Effect.fnUntraced(function*(mutant: Mutant, test: string) {
   for (const part of copied) cpSync(join(root, part), join(cwd, part), { recursive: true })
   symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"))
   writeFileSync(join(cwd, "src", mutant.file), mutatedFile(mutant))
-  const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", "--project=unit", "--project=real-time", test]
+  const projects = ["unit", "schedules", "real-time"].map((name) => `--project=${name}`)
+  const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...projects, test]
   // CI must not count the expected failures.
   const env = { ...process.env, TEST_RESULTS_FILE: "" }
   const { code, stderr } = yield* runProgram(process.execPath, args, "", { cwd, env })
