@@ -107,7 +107,8 @@ export class Window {
   }
 
   #recordProgress(): void {
-    const [sinceMillis, nowMillis] = [this.#progressedAtMillis, this.#deps.now()]
+    const sinceMillis = this.#progressedAtMillis
+    const nowMillis = this.#deps.now()
     this.#progressedAtMillis = nowMillis
     if (nowMillis - sinceMillis <= targetMillis.max) return
     // Consecutive stalls are slow commits, which must not suspend the rejection of sessions indefinitely.
