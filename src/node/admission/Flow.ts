@@ -2,6 +2,9 @@
  * The unit of fairness in the admission queue: one connection, or all requests of one plain HTTP client.
  */
 
+/** A client without a backlog can have two, for example if it opens a session while it replaces another. */
+export const quietRequestsMax = 2
+
 /** A client with flow control keeps most of its backlog to itself, so its queue at the node is often empty. */
 export const backlogMemoryMillis = 5_000
 
@@ -25,7 +28,7 @@ export class Flow {
   queuedAcquires = 0
   /** The total number of requests that the queue has rejected. */
   rejected = 0
-  /** When the flow last had several acquires or opens in the queue. */
+  /** When the flow last had more than `quietRequestsMax` of them in the queue. */
   backloggedAtMillis = -Infinity
   /** When its input was last read late. */
   readLateAtMillis = -Infinity
@@ -51,9 +54,9 @@ export class Flow {
     this.#sessionRejectedAtMillis = nowMillis
   }
 
-  /** Whether the flow has no acquire or open in the queue, and has had no recent backlog. */
+  /** Whether the flow has had no recent backlog, and would have none with another acquire or open. */
   isQuiet(nowMillis: number): boolean {
-    return this.queuedAcquires === 0 && nowMillis - this.backloggedAtMillis >= backlogMemoryMillis
+    return this.queuedAcquires < quietRequestsMax && nowMillis - this.backloggedAtMillis >= backlogMemoryMillis
   }
 
   close(state: "detached" | "gone"): void {

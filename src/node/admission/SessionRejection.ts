@@ -4,6 +4,8 @@
  *
  * A node rejects sessions while most of its requests are renewals and it is loaded most of the time, both in the latest
  * sample and on average. A wave of renewals or a stall raises only some samples, and so rejects nothing.
+ *
+ * When the load falls only slightly, the node admits sessions gradually, because all rejected clients are retrying.
  */
 import type { Flow } from "./Flow.ts"
 
@@ -18,6 +20,11 @@ const threshold = 3 / 4
 /** Fewer renewals in a sample than this many initial windows cannot be what keeps an event loop busy. */
 const busyWindowsMin = 8
 
+/** After a saturated sample, the next one may open a session for every this many renewals. That limit then doubles. */
+const renewalsPerOpen = 32
+
+export type RequestKind = "renewal" | "open" | "other"
+
 interface Dependencies {
   /** The total times for which the event loop has been busy, and for which requests have been queued. */
   readonly busyMillis: () => number
@@ -29,6 +36,7 @@ interface Dependencies {
 class Sample {
   readonly renewalsByFlow = new Map<Flow, number>()
   renewals = 0
+  opens = 0
   requests = 0
   readonly startedAtMillis: number
   readonly busyMillis: number
@@ -46,18 +54,20 @@ export class SessionRejection {
   /** The fraction of each recent sample in which renewals kept the node loaded. */
   readonly #loads = Array<number>(samplesKept).fill(0)
   #sample: Sample
-  /** The previous sample, if it calls for rejections. */
-  #saturated: Sample | null = null
+  #previous: Sample
+  /** The number of sessions that may be opened in the current sample. */
+  #opensMax = Infinity
 
   constructor(deps: Dependencies, nowMillis: number) {
     this.#deps = deps
-    this.#sample = new Sample(deps, nowMillis)
+    this.#previous = this.#sample = new Sample(deps, nowMillis)
   }
 
-  admitted(flow: Flow, isRenewal: boolean, nowMillis: number): void {
+  admitted(flow: Flow, kind: RequestKind, nowMillis: number): void {
     const sample = this.#sampleAt(nowMillis)
     sample.requests += 1
-    if (!isRenewal) return
+    if (kind === "open") sample.opens += 1
+    if (kind !== "renewal") return
     sample.renewals += 1
     sample.renewalsByFlow.set(flow, (sample.renewalsByFlow.get(flow) ?? 0) + 1)
   }
@@ -67,9 +77,8 @@ export class SessionRejection {
    * thousands of sessions, a client with a few is exempt. In a fleet with one session each, no client is.
    */
   rejects(flow: Flow, nowMillis: number): boolean {
-    this.#sampleAt(nowMillis)
-    if (this.#saturated === null) return false
-    const { renewals, renewalsByFlow } = this.#saturated
+    if (this.#sampleAt(nowMillis).opens < this.#opensMax) return false
+    const { renewals, renewalsByFlow } = this.#previous
     return (renewalsByFlow.get(flow) ?? 0) + 1 >= renewals / renewalsByFlow.size / 2
   }
 
@@ -86,7 +95,11 @@ export class SessionRejection {
     this.#loads.shift()
     this.#loads.push(load)
     const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept
-    this.#saturated = Math.min(load, meanLoad, ended.renewals / ended.requests) >= threshold ? ended : null
+    const isSaturated = Math.min(load, meanLoad, ended.renewals / ended.requests) >= threshold
+    const isLimited = load > 1 / 2 && ended.opens >= this.#opensMax
+    const raisedMax = isLimited ? Math.max(2 * this.#opensMax, ended.renewals / renewalsPerOpen) : Infinity
+    this.#opensMax = isSaturated ? 0 : raisedMax
+    this.#previous = ended
     return next
   }
 }

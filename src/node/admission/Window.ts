@@ -6,6 +6,7 @@ import { Context } from "effect"
 import type { HealthExchange } from "../health/HealthExchange.ts"
 import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { Pending } from "../requests/PendingRequests.ts"
+import { isRenewal } from "../requests/RenewalPace.ts"
 import type { Backlog } from "./Backlog.ts"
 import { weightOf } from "./Priority.ts"
 import { roundMillis, targetMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
@@ -23,11 +24,20 @@ export const WindowSize = Context.Reference("node/admission/WindowSize", { defau
  */
 const slotsPerOpen = 4
 
+/**
+ * Renewals are merged, so starting one costs little more than queueing it. If they took whole slots, a small window
+ * would reduce the capacity for renewals when that is needed most.
+ */
+const slotsPerRenewal = 1 / 4
+
 /** Limits how long a stall suspends the rejection of sessions. */
 const catchUpMillisMax = 10_000
 
-const slotsOf = ({ operation }: Pending): number =>
-  "command" in operation && operation.command._tag === "OpenSession" ? slotsPerOpen : weightOf(operation)
+const slotsOf = (pending: Pending): number => {
+  const { operation } = pending
+  if (isRenewal(pending)) return slotsPerRenewal
+  return "command" in operation && operation.command._tag === "OpenSession" ? slotsPerOpen : weightOf(operation)
+}
 
 interface Dependencies {
   readonly size: WindowSize
@@ -70,7 +80,7 @@ export class Window {
   }
 
   get inProgress(): number {
-    return this.#slots
+    return Math.ceil(this.#slots)
   }
 
   get hasCapacity(): boolean {

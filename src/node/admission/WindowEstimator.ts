@@ -4,7 +4,8 @@
  *
  * - The *delay limit* is what the cluster has shown that it can finish within a target delay. It shrinks when a request
  *   behind many others misses that target, as with a saturated disk or link.
- * - The *CPU limit* shrinks while the event loop of this node or of the leader is saturated, and otherwise grows.
+ * - The *CPU limit* shrinks while the event loop of this node or of the leader is saturated. It otherwise grows
+ *   while it is in use.
  *
  * A request that is slow although few others are ahead of it shows the base latency, and raises the target.
  */
@@ -44,6 +45,9 @@ const saturatedWorkMillis = 30
 /** The evidence of saturation is a few rounds old, so a larger step would leave the event loop idle. */
 const cpuStep = 4 / 3
 
+/** A limit is in use if the demand exceeds this fraction of it. */
+const usedFraction = 1 / 4
+
 export class WindowEstimator {
   readonly #size: WindowSize
   #targetMillis = targetMillis.min
@@ -64,7 +68,7 @@ export class WindowEstimator {
   }
 
   observe(round: Round): void {
-    const { max, min } = this.#size
+    const { initial, max, min } = this.#size
     this.#latencyMillisMin = Math.min(this.#latencyMillisMin, round.latencyMillis)
     if (round.isCpuSaturated) {
       this.#wasLate = false
@@ -80,7 +84,9 @@ export class WindowEstimator {
     } else {
       this.#observeDelay(round)
       if (this.#isFirstRound) this.#scaleInitialLimit(round)
-      this.#cpuLimit = Math.min(max, this.#cpuLimit * cpuStep)
+      // A light load is no evidence that a larger limit is safe. With one, the next burst would bypass the queue.
+      const isNeeded = this.#cpuLimit < Math.max(initial, round.demand / usedFraction)
+      if (isNeeded) this.#cpuLimit = Math.min(max, this.#cpuLimit * cpuStep)
     }
     this.#isFirstRound = false
   }
@@ -100,7 +106,7 @@ export class WindowEstimator {
   #observeDelay({ latencyMillis, demand, throughput }: Round): void {
     const { initial, max } = this.#size
     // At its floor, the limit cannot shrink further to reveal a lower latency.
-    const isBase = demand <= this.limit / 4 || this.#delayLimit === initial
+    const isBase = demand <= this.limit * usedFraction || this.#delayLimit === initial
     if (isBase) {
       // The target rises at once and falls by halves, because a single fast request says little.
       const target = Math.max(targetFor(latencyMillis), (targetFor(latencyMillis) + this.#targetMillis) / 2)

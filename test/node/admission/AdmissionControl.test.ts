@@ -78,7 +78,7 @@ const setUp = Effect.fnUntraced(function*(
     return admitted
   })
   yield* Effect.forkScoped(control.run(start), { startImmediately: true })
-  offer(renew("first"))
+  offer(release("first", "first", 1))
   return { control, drain, inProgress, leaderTracker, offer, unread, outcomes }
 })
 
@@ -122,13 +122,22 @@ describe("The order of admission", () => {
       assert.deepStrictEqual(counts, Object.values(shares))
     }))
 
-  it.effect("the acquires of a flow keep their order, although its first one is behind other quiet flows", () =>
+  it.effect("the acquires of a flow keep their order, although its first ones were queued as quiet", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
       for (let at = 0; at < 3 * shares.quiet; at++) offer(acquire("unrelated", `t${at}`), new Flow())
       const flow = new Flow()
-      for (const session of ["a", "b"]) offer(acquire(session, session), flow)
-      assert.deepStrictEqual((yield* drain()).filter((request) => request !== "unrelated"), ["a", "b"])
+      for (const session of ["a", "b", "c"]) offer(acquire(session, session), flow)
+      assert.deepStrictEqual((yield* drain()).filter((request) => request !== "unrelated"), ["a", "b", "c"])
+    }))
+
+  it.effect("the acquires of a flow keep their order, although the flow has become quiet again", () =>
+    Effect.gen(function*() {
+      const [{ drain, offer }, flow] = [yield* setUp(), busyFlow()]
+      offer(acquire("a", "a"), flow)
+      yield* TestClock.adjust(backlogMemoryMillis)
+      offer(acquire("b", "b"), flow)
+      assert.deepStrictEqual(yield* drain(), ["a", "b"])
     }))
 
   it.effect("queries and changes of accounts bypass a full window", () =>
@@ -287,6 +296,17 @@ describe("A quiet flow behind the backlogs of other flows", () => {
       assert.includeMembers(yield* drain(40), own)
     }))
 
+  it.effect("its two opens do not wait for the first opens of a fleet's bursts", () =>
+    Effect.gen(function*() {
+      const { drain, offer } = yield* setUp()
+      for (const [name, flow] of Arr.makeBy(100, () => new Flow()).entries()) {
+        for (let at = 0; at < 4; at++) offer(open(`s${name}/${at}`, 1_000, "fleet"), flow)
+      }
+      const quiet = new Flow()
+      for (const session of ["a", "b"]) offer(open(session, 1_000, session), quiet)
+      assert.deepStrictEqual(yield* drain(2), ["a", "b"])
+    }))
+
   it.effect("its acquire does not wait for acquires that follow long backlogs of releases", () =>
     Effect.gen(function*() {
       const { drain, offer } = yield* setUp()
@@ -328,8 +348,8 @@ describe("A flow is quiet", () => {
     ([millis, expected]) =>
       Effect.gen(function*() {
         const [queued, flow] = [yield* setUp(), new Flow()]
-        for (const session of ["a", "b"]) queued.offer(acquire(session, session), flow)
-        yield* queued.drain(2)
+        for (const session of ["a", "b", "c"]) queued.offer(acquire(session, session), flow)
+        yield* queued.drain(3)
         yield* TestClock.adjust(millis)
         assert.strictEqual(yield* isFirst(queued, acquire("a", "s"), flow), expected)
       })

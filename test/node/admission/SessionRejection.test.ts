@@ -6,7 +6,7 @@ import { sampleMillis, SessionRejection } from "../../../src/node/admission/Sess
 import { defaultWindowSize } from "../../../src/node/admission/Window.ts"
 
 /** `busy` and `backlog` are fractions of the sample. */
-const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900, isCatchingUp: false }
+const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900, opens: 0, isCatchingUp: false }
 type Sample = Partial<typeof saturated>
 
 /** Returns, for the end of each sample, whether the first sender and a new client are rejected. */
@@ -20,12 +20,16 @@ const run = (samples: ReadonlyArray<Sample>, senders = 1) => {
   }
   const [rejection, flows] = [new SessionRejection(deps, now), Arr.makeBy(senders, () => new Flow())]
   return samples.map((sample) => {
-    const { backlog, busy, others, renewals } = { ...saturated, ...sample }
-    for (let at = 0; at < renewals + others; at++) rejection.admitted(flows[at % senders]!, at < renewals, now)
+    const { backlog, busy, opens, others, renewals } = { ...saturated, ...sample }
+    for (let at = 0; at < renewals + others; at++) {
+      rejection.admitted(flows[at % senders]!, at < renewals ? "renewal" : "other", now)
+    }
+    let opened = 0
+    for (; opened < opens && !rejection.rejects(flows[0], now); opened++) rejection.admitted(flows[0], "open", now)
     now += sampleMillis
     busyMillis += busy * sampleMillis
     backlogMillis += backlog * sampleMillis
-    return { sender: rejection.rejects(flows[0], now), newcomer: rejection.rejects(new Flow(), now) }
+    return { opened, sender: rejection.rejects(flows[0], now), newcomer: rejection.rejects(new Flow(), now) }
   })
 }
 const lasting = (sample: Sample) => Arr.replicate(sample, 5)
@@ -46,7 +50,18 @@ it.each<[string, ReadonlyArray<Sample>, string]>([
 })
 
 it.each([[10, false], [3_000, true]])("if %d clients saturate a node, a new client is rejected: %s", (senders, is) => {
-  assert.deepStrictEqual(run(lasting({}), senders).at(-1), { sender: true, newcomer: is })
+  assert.deepStrictEqual(run(lasting({}), senders).at(-1), { opened: 0, sender: true, newcomer: is })
+})
+
+it("after a saturation, the limit on new sessions doubles in each sample until it is no longer reached", () => {
+  const recovering = [1_000, 1_000, 1_000, 1_000, 10, 1_000].map((opens) => ({ busy: 0.6, renewals: 3_200, opens }))
+  const opened = run([...lasting({}), ...recovering]).slice(5).map((result) => result.opened)
+  assert.deepStrictEqual(opened, [0, 100, 200, 400, 10, 1_000])
+})
+
+it("after a saturation, new sessions have no limit if the load has fallen below half", () => {
+  const recovered = { busy: 0.4, renewals: 3_200, opens: 1_000 }
+  assert.strictEqual(run([...lasting({}), recovered, recovered]).at(-1)!.opened, 1_000)
 })
 
 it("a flow reports its rejected sessions as a backlog until its client has retried", () => {

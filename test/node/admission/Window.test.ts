@@ -94,6 +94,12 @@ it("an open occupies four slots until it leaves the window", () => {
   assert.strictEqual(window.inProgress, 0)
 })
 
+it("four renewals occupy one slot", () => {
+  const window = windowOf(() => 0)
+  for (let count = 0; count < 8; count++) window.enter(pendingOf("RenewSession"))
+  assert.strictEqual(window.inProgress, 2)
+})
+
 /** A window whose rounds each have `count` requests, which all take the given time. */
 const roundsOf = () => {
   let now = 0

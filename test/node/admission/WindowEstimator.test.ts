@@ -88,8 +88,16 @@ describe("The CPU limit", () => {
     assert.strictEqual(estimator.limit, 8 * (120 + 30))
   })
 
-  it("after the saturation, it returns to the earlier delay limit", () => {
-    const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, { throughput: 0 })]
-    assert.deepStrictEqual(limitsAfter(...rounds), [2_250, 1_688, 2_250, 3_000, 3_000])
+  it.each([[400, [1_688, 1_688, 1_688]], [500, [2_250, 2_250, 2_250]], [3_000, [2_250, 3_000, 3_000]]])(
+    "after the saturation, a demand of %d raises it to %j",
+    (demand, expected) => {
+      const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, { demand, throughput: 0 })]
+      assert.deepStrictEqual(limitsAfter(...rounds), [2_250, 1_688, ...expected])
+    }
+  )
+
+  it("after the saturation, it reaches the initial size even without demand", () => {
+    const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1 }), ...times(5, {}))
+    assert.deepStrictEqual(limits.slice(-6), [96, 128, 171, 228, 304, 304])
   })
 })
