@@ -26,26 +26,27 @@ interface Programs {
   readonly bystanders: Command
 }
 
-const closedLoop = { workers: 256, roundMs: 2_500, roundsMin: 3 }
+const closedLoop = { workers: 256, roundMs: 2_500, flatRounds: 3 }
 const recoveryMillisMax = 25_000
 
 /** A fault includes the calls in flight when it starts, and the election and the reconnections after it. */
 const faultMargins = { beforeMs: 1_000, afterMs: 3_000 }
 
 /**
- * Runs a closed loop in rounds until its rate stops rising, because cold nodes would understate the capacity. With a
- * known capacity, it only warms them up.
+ * Runs a closed loop until its rate has stopped rising for several rounds, because cold nodes and connecting clients
+ * would understate the capacity. With a known capacity, it only warms the nodes up.
  */
 const measureCapacity = Effect.fnUntraced(function*(service: Generator.Generator, { call }: Scenario, known?: number) {
-  const { roundMs, roundsMin, workers } = closedLoop
+  const { flatRounds, roundMs, workers } = closedLoop
   const runRound = Effect.andThen(
     service.send({ ...call, count: workers, holdMs: 0, repeatMs: roundMs }),
     waitFor(() => service.backlog() === 0, 10 * roundMs)
   )
-  for (let round = 1, best = 0;; round++) {
+  for (let flat = 0, best = 0;;) {
     const rate = yield* goodputDuring(service, runRound)
     if (rate === 0) return yield* Effect.die(new Error(`no call succeeded: ${service.totals.failures[0] ?? "timeout"}`))
-    const isWarm = rate >= 0.8 * (known ?? Infinity) || (round >= roundsMin && rate < 1.1 * best)
+    flat = rate < 1.1 * best ? flat + 1 : 0
+    const isWarm = rate >= 0.8 * (known ?? Infinity) || flat === flatRounds
     best = Math.max(best, rate)
     if (isWarm) return known ?? best
   }
