@@ -165,7 +165,7 @@ export class Driver {
     if (this.#active === null && this.#hasWork && (!hadWork || this.#nodes.length === 0)) this.#resolve()
     // Completing the dispatcher's event avoids a copy, which would be the largest cost of a tick.
     load.requests += Number(this.#isStarting)
-    load.waits += this.#sessions.window.extraWaits
+    load.allowanceMillis = this.#sessions.window.allowanceMillis
     // A session that is still being opened has no lease at risk.
     load.sessions = inUse.reduce((count, { lostAt }) => count + Number(lostAt < Infinity), 0)
     load.ttlMillis = Math.floor(inUse.reduce((least, { ttlMillis }) => Math.min(least, ttlMillis), load.ttlMillis))

@@ -47,8 +47,8 @@ export class WindowDriver {
     this.#fork = fork
   }
 
-  get extraWaits(): number {
-    return this.#window.extraWaits
+  get allowanceMillis(): number {
+    return this.#window.allowanceMillis
   }
 
   /**

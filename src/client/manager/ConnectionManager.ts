@@ -24,6 +24,7 @@ export const noLoad: Load = {
   ttlMillis: never,
   leaseMillis: never,
   deadlineMillis: never,
+  allowanceMillis: 0,
   undrained: []
 }
 
@@ -204,12 +205,14 @@ export class ConnectionManager {
     return requests > renewals || waits > 0 || this.#isBusy
   }
 
-  /** Limits a timeout to a fraction of the TTL, and adds the time that resending all pending requests would take. */
+  /** Limits a timeout to a fraction of the TTL. Adds the time to resend all pending requests, and the allowance. */
   #scaled(millis: number, ttlDivisor: number): number {
-    const { requests, ttlMillis, waits } = this.#load
+    const { allowanceMillis, requests, ttlMillis, waits } = this.#load
     const millisMax = Math.min(constants.timeoutMillisMax, divide(ttlMillis, ttlDivisor))
     const backlog = requests + waits * (this.#active?.kind === "http" ? constants.httpWaitMillis : 1)
-    return Math.min(millis, millisMax) + Math.min(backlog, divide(ttlMillis, 6))
+    const backlogMax = divide(ttlMillis, 6)
+    const extendedMillis = Math.min(millis, millisMax) + Math.min(backlog, backlogMax) + allowanceMillis
+    return Math.min(extendedMillis, millisMax + backlogMax)
   }
 
   get #decayedTimeoutMillis(): number {
@@ -329,7 +332,8 @@ export class ConnectionManager {
       for (const address of this.#dialer.addresses) address.probeId = 0
     }
     let intervalMillis = divide(2 * connection.state.idleMillis, 3)
-    if (connection === this.#active && this.#load.waits > 0) {
+    // Most new waits are granted at once, and a renewal confirms the others.
+    if (connection === this.#active && this.#load.waits > 0 && this.#unconfirmedSince === never) {
       intervalMillis = Math.min(intervalMillis, Math.max(this.#waitDelayMillis, constants.pingMillis))
     }
     // Before a switch is due, pings show which connections work at all.

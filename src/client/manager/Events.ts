@@ -54,6 +54,8 @@ export interface Load {
   readonly leaseMillis: number
   /** While no connection is active, the least time until a caller's deadline. Otherwise `never`. Not negative. */
   readonly deadlineMillis: number
+  /** The time by which the acquire window extends the timeouts, because the client or its node has a backlog. */
+  readonly allowanceMillis: number
   /** The connections that have not responded to a request other than a wait or a ping. */
   readonly undrained: ReadonlyArray<number>
 }

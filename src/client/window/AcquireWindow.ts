@@ -27,8 +27,10 @@ export const constants = {
   overloadMillis: 2_000,
   /** The interval of reports, and the longest delay between the pings of a congested window. */
   pingIntervalMillis: 1_000,
-  /** Extends the manager's timeout. A congested node is working, and a switch would only add duplicates to its load. */
-  congestionWaits: 2_500
+  /** The time for the first pong of a burst, which is late if a whole fleet has started one. */
+  burstAllowanceMillis: 400,
+  /** A congested node is working, and queues an open for up to 2 s. A switch would only add duplicates to its load. */
+  congestionAllowanceMillis: 5_000
 }
 
 export interface Report {
@@ -84,9 +86,10 @@ export class AcquireWindow<A> {
     return this.#congestedSince !== null
   }
 
-  /** The waits to add to the manager's tick, each of which extends its timeout by a millisecond. */
-  get extraWaits(): number {
-    return this.heldBack + (this.isCongested ? constants.congestionWaits : 0)
+  /** The time by which the manager extends its timeouts. */
+  get allowanceMillis(): number {
+    if (this.isCongested) return constants.congestionAllowanceMillis
+    return this.heldBack > 0 ? constants.burstAllowanceMillis : 0
   }
 
   /** When `tick` must be called. Every event can change this time, also to one in the past. */

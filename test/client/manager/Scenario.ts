@@ -14,3 +14,10 @@ export const scenario = async (file: string, setup: Setup, run: (world: World, s
     `../../../clients/transcripts/${file}.jsonl`
   )
 }
+
+/** Holds a lock until the client has a spare, and returns the active node. */
+export const establish = (world: World, ttlMillis = 15_000) => {
+  world.hold(ttlMillis)
+  world.run(Math.min(ttlMillis, 12_000) + 1_000)
+  return world.active!.node
+}

@@ -85,6 +85,8 @@ export class World {
   actions: ReadonlyArray<Action> = []
   active: Socket | null = null
   leader = "a"
+  /** What the acquire window would report. */
+  allowanceMillis = 0
   completed = 0
   dials = 0
   isLost = false
@@ -253,6 +255,7 @@ export class World {
       ttlMillis: this.#ttlMillis,
       leaseMillis: renewals > 0 ? leaseMillis : never,
       deadlineMillis: this.active === null ? Math.min(never, ...requests.map(this.#timeLeftOf, this)) : never,
+      allowanceMillis: this.allowanceMillis,
       undrained: [...this.sockets.values()].filter(({ unanswered }) => unanswered > 0).map(({ id }) => id)
     })
   }

@@ -3,7 +3,7 @@ import { assert, expect, it } from "vitest"
 import { constants, type Report } from "../../../src/client/window/AcquireWindow.ts"
 import { type Event, Recorder, transcriptPath } from "./Recorder.ts"
 
-const { congestionWaits, limitMillisMin, overdueFactor, overloadMillis, overtakesMax } = constants
+const { limitMillisMin, overdueFactor, overloadMillis, overtakesMax } = constants
 const { pingIntervalMillis, sizeHealthy, sizeInitial, sizeMin } = constants
 
 const range = (from: number, count: number) => Array.from({ length: count }, (_, index) => from + index)
@@ -135,8 +135,17 @@ it("during a stall, the window shrinks once and the pings back off", async () =>
   driver.runUntil(3_500, sizeInitial)
   expect([driver.started.length, driver.window.size]).toEqual([sizeInitial, sizeInitial / 2])
   expect(driver.pings).toEqual([0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 1_000, 2_000, 3_000])
-  expect(driver.window.extraWaits).toBe(40 - sizeInitial + congestionWaits)
   await expect(driver.transcript).toMatchFileSnapshot(transcriptPath("stall"))
+})
+
+it("the manager's allowance is short while acquires are held back, and long once the node reports a queue", () => {
+  const driver = new Driver()
+  driver.enter(sizeInitial)
+  expect(driver.window.allowanceMillis).toBe(0)
+  driver.enter(1)
+  expect(driver.window.allowanceMillis).toBe(constants.burstAllowanceMillis)
+  driver.pong(1)
+  expect(driver.window.allowanceMillis).toBe(constants.congestionAllowanceMillis)
 })
 
 it("congestion ends with the first pong that finds no queue and leaves no backlog", async () => {
@@ -146,7 +155,7 @@ it("congestion ends with the first pong that finds no queue and leaves no backlo
   driver.pong(0)
   expect([driver.window.size, driver.window.isCongested]).toEqual([sizeInitial, true])
   driver.pong(0)
-  expect([driver.window.isCongested, driver.window.extraWaits, driver.window.dueAt]).toEqual([false, 0, Infinity])
+  expect([driver.window.isCongested, driver.window.allowanceMillis, driver.window.dueAt]).toEqual([false, 0, Infinity])
   await expect(driver.transcript).toMatchFileSnapshot(transcriptPath("recovery"))
 })
 
@@ -273,7 +282,7 @@ it("without a stream no acquire is held back, until a stream is active again", a
   driver.pong(sizeInitial)
   driver.report({ type: "connected", isStream: false }, { type: "pong", queued: 5 }, { type: "rejected" })
   driver.enter(30)
-  expect([driver.started.length, driver.window.extraWaits, driver.window.dueAt]).toEqual([60, 0, Infinity])
+  expect([driver.started.length, driver.window.allowanceMillis, driver.window.dueAt]).toEqual([60, 0, Infinity])
   driver.report({ type: "connected", isStream: true })
   driver.enter(30)
   expect(driver.started).toHaveLength(60 + sizeInitial / 2)

@@ -34,8 +34,8 @@ export class Recorder {
 
   step(now: number, event: Event): Actions {
     const actions = this.#apply(now, event) ?? []
-    const { dueAt, extraWaits, size } = this.window
-    this.#lines.push(toJson([now, event, actions, dueAt, size, extraWaits]))
+    const { allowanceMillis, dueAt, size } = this.window
+    this.#lines.push(toJson([now, event, actions, dueAt, size, allowanceMillis]))
     return actions
   }
 

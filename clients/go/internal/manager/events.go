@@ -38,18 +38,19 @@ var UnknownNode = NodeState{IsReady: true, IdleMillis: Never}
 
 // A Load is a summary of the client's work. The manager does not track single requests, so a request costs no step.
 type Load struct {
-	Sessions       int64 // The sessions that hold or await a lock.
-	Waits          int64 // The pending acquires that wait for a lock.
-	Requests       int64 // All other pending requests, without pings.
-	Renewals       int64 // The renewals among Requests.
-	Acquires       int64 // The acquires that a node has answered since the previous tick. A wait counts only if granted.
-	HasProgress    bool  // Whether the active connection has completed a request or a wait since the previous tick.
-	HasNewWait     bool  // Whether a wait was sent since the previous tick, and no request has completed after that.
-	OldestMillis   int64 // The time since the oldest of Requests was first sent.
-	TTLMillis      int64 // The shortest TTL of the sessions and requests.
-	LeaseMillis    int64 // The least time that is left of a lease whose renewal is pending.
-	DeadlineMillis int64 // While no connection is active, the least time until a caller's deadline.
-	Undrained      []int // The connections that have not responded to a request other than a wait or a ping.
+	Sessions        int64 // The sessions that hold or await a lock.
+	Waits           int64 // The pending acquires that wait for a lock.
+	Requests        int64 // All other pending requests, without pings.
+	Renewals        int64 // The renewals among Requests.
+	Acquires        int64 // The acquires that a node has answered since the previous tick. A wait counts only if granted.
+	HasProgress     bool  // Whether the active connection has completed a request or a wait since the previous tick.
+	HasNewWait      bool  // Whether a wait was sent since the previous tick, and no request has completed after that.
+	OldestMillis    int64 // The time since the oldest of Requests was first sent.
+	TTLMillis       int64 // The shortest TTL of the sessions and requests.
+	LeaseMillis     int64 // The least time that is left of a lease whose renewal is pending.
+	DeadlineMillis  int64 // While no connection is active, the least time until a caller's deadline.
+	AllowanceMillis int64 // The time by which the acquire window extends the timeouts.
+	Undrained       []int // The connections that have not responded to a request other than a wait or a ping.
 }
 
 // An Event is an input of the manager. Its type determines which fields are set.

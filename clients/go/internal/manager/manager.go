@@ -197,11 +197,11 @@ func (m *Manager) hasCaller() bool {
 	return m.load.Requests > m.load.Renewals || m.load.Waits > 0 || m.isBusy()
 }
 
-// scaled limits a timeout to a fraction of the TTL, and adds the time that resending all pending requests would take.
+// scaled limits a timeout to a fraction of the TTL. It adds the time to resend all pending requests, and the allowance.
 func (m *Manager) scaled(millis, ttlDivisor int64) int64 {
-	millisMax := min(timeoutMillisMax, m.load.TTLMillis/ttlDivisor)
+	millisMax, backlogMax := min(timeoutMillisMax, m.load.TTLMillis/ttlDivisor), m.load.TTLMillis/6
 	backlog := m.load.Requests + m.load.Waits*choose(m.active != nil && m.active.kind == HTTP, httpWaitMillis, 1)
-	return min(millis, millisMax) + min(backlog, m.load.TTLMillis/6)
+	return min(min(millis, millisMax)+min(backlog, backlogMax)+m.load.AllowanceMillis, millisMax+backlogMax)
 }
 
 func (m *Manager) decayedTimeoutMillis() int64 {
@@ -325,7 +325,8 @@ func (m *Manager) monitor(c *connection) {
 		}
 	}
 	intervalMillis := 2 * c.state.IdleMillis / 3
-	if c == m.active && m.load.Waits > 0 {
+	// Most new waits are granted at once, and a renewal confirms the others.
+	if c == m.active && m.load.Waits > 0 && m.unconfirmedSince == Never {
 		intervalMillis = min(intervalMillis, max(m.waitDelayMillis(), pingMillis))
 	}
 	// Before a switch is due, pings show which connections work at all.

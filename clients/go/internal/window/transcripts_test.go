@@ -17,9 +17,10 @@ type event struct {
 }
 
 type outcome struct {
-	actions          []Action[int]
-	dueAt            int64
-	size, extraWaits int
+	actions         []Action[int]
+	dueAt           int64
+	size            int
+	allowanceMillis int64
 }
 
 func TestWindowReproducesEveryTranscript(t *testing.T) {
@@ -49,12 +50,12 @@ func replay(t *testing.T, file string) {
 	w, tickets := New[int](options.SizeMax), map[int]*Ticket[int]{}
 	for line := 2; decoder.More(); line++ {
 		now, e, want := int64(0), event{}, outcome{}
-		decode(&[]any{&now, &e, &want.actions, &want.dueAt, &want.size, &want.extraWaits})
+		decode(&[]any{&now, &e, &want.actions, &want.dueAt, &want.size, &want.allowanceMillis})
 		if e.Type == "enter" {
 			tickets[e.ID] = &Ticket[int]{Acquire: e.ID}
 		}
 		actions := append([]Action[int]{}, apply(w, now, e, tickets[e.ID])...)
-		if got := (outcome{actions, w.DueAt(), w.size, w.ExtraWaits()}); !reflect.DeepEqual(got, want) {
+		if got := (outcome{actions, w.DueAt(), w.size, w.AllowanceMillis()}); !reflect.DeepEqual(got, want) {
 			t.Fatalf("line %d: got %+v, want %+v", line, got, want)
 		}
 	}

@@ -22,7 +22,9 @@ const (
 	limitMillisMin     = 500
 	overloadMillis     = 2_000
 	pingIntervalMillis = 1_000
-	congestionWaits    = 2_500
+
+	burstAllowanceMillis      = 400
+	congestionAllowanceMillis = 5_000
 )
 
 // An ActionType is what the driver must do.
@@ -84,12 +86,15 @@ func (w *Window[A]) HeldBack() int { return len(w.limits) }
 // IsCongested reports whether the node has reported a queue or rejected a request, and the backlog has not drained.
 func (w *Window[A]) IsCongested() bool { return w.congestedSince != Never }
 
-// ExtraWaits returns the waits to add to the manager's tick, each of which extends its timeout by a millisecond.
-func (w *Window[A]) ExtraWaits() int {
-	if w.IsCongested() {
-		return w.HeldBack() + congestionWaits
+// AllowanceMillis returns the time by which the manager extends its timeouts.
+func (w *Window[A]) AllowanceMillis() int64 {
+	switch {
+	case w.IsCongested():
+		return congestionAllowanceMillis
+	case w.HeldBack() > 0:
+		return burstAllowanceMillis
 	}
-	return w.HeldBack()
+	return 0
 }
 
 // DueAt returns when Tick must be called. Every event can change this time, also to one in the past.

@@ -38,6 +38,7 @@ class Load(NamedTuple):
     ttl_millis: int = NEVER
     lease_millis: int = NEVER
     deadline_millis: int = NEVER
+    allowance_millis: int = 0
     undrained: Sequence[int] = ()
 
 

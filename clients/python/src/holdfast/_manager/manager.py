@@ -177,10 +177,12 @@ class ConnectionManager:
         return self._load.requests > self._load.renewals or self._load.waits > 0 or self._is_busy
 
     def _scaled(self, millis: int, ttl_divisor: int) -> int:
-        """Limits a timeout to a fraction of the TTL, and adds the time that resending all requests would take."""
+        """Limits a timeout to a fraction of the TTL. Adds the time to resend all requests, and the allowance."""
         load, is_http = self._load, self._active is not None and self._active.kind == "http"
+        millis_max, backlog_max = min(c.TIMEOUT_MILLIS_MAX, load.ttl_millis // ttl_divisor), load.ttl_millis // 6
         backlog = load.requests + load.waits * (c.HTTP_WAIT_MILLIS if is_http else 1)
-        return min(millis, c.TIMEOUT_MILLIS_MAX, load.ttl_millis // ttl_divisor) + min(backlog, load.ttl_millis // 6)
+        extended_millis = min(millis, millis_max) + min(backlog, backlog_max) + load.allowance_millis
+        return min(extended_millis, millis_max + backlog_max)
 
     @property
     def _decayed_timeout_millis(self) -> int:
@@ -297,7 +299,8 @@ class ConnectionManager:
             for address in self._dialer.addresses:
                 address.probe_id = 0
         interval = 2 * connection.state.idle_millis // 3
-        if connection is self._active and self._load.waits > 0:
+        # Most new waits are granted at once, and a renewal confirms the others.
+        if connection is self._active and self._load.waits > 0 and self._unconfirmed_since == NEVER:
             interval = min(interval, max(self._wait_delay_millis, c.PING_MILLIS))
         # Before a switch is due, pings show which connections work at all.
         is_in_doubt = self._active is not None and 2 * self._stalled_millis > self._timeout_millis

@@ -173,7 +173,6 @@ final class Dispatcher {
         long pingedAt = cluster.window.awaitsPongSince();
         requests += pingedAt < Millis.FOREVER ? 1 : 0;
         oldest = Math.max(oldest, now - pingedAt);
-        waits += pending.isEmpty() ? 0 : cluster.window.extraWaits();
         int renewals = window(Lane.RENEWAL).running.size();
         long deadline = cluster.driver.active() == null ? timeToDeadline(now) : NEVER;
         var load = new Load(
@@ -188,6 +187,7 @@ final class Dispatcher {
                 ttl,
                 lease,
                 deadline,
+                cluster.window.allowanceMillis(),
                 undrained);
         hasProgress = false;
         hasNewWait = false;

@@ -61,8 +61,8 @@ final class WindowDriver {
         return ping != null && ping.stream == cluster.driver.stream() ? ping.sentAt : Millis.FOREVER;
     }
 
-    int extraWaits() {
-        return window.extraWaits();
+    long allowanceMillis() {
+        return window.allowanceMillis();
     }
 
     /**

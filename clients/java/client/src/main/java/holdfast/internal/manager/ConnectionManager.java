@@ -37,7 +37,7 @@ public final class ConnectionManager {
     private final Backoff upgrading = new Backoff();
     private @Nullable Connection active;
     private @Nullable Connection spare;
-    private Load load = new Load(0, 0, 0, 0, 0, false, false, 0, NEVER, NEVER, NEVER, List.of());
+    private Load load = new Load(0, 0, 0, 0, 0, false, false, 0, NEVER, NEVER, NEVER, 0, List.of());
     private boolean isRenewingInBulk;
     /** Whether the last switch left a connection whose pong took longer than a whole handshake. */
     private boolean wasBroken;
@@ -236,11 +236,13 @@ public final class ConnectionManager {
         return load.requests() > load.renewals() || load.waits() > 0 || isBusy();
     }
 
-    /** Limits a timeout to a fraction of the TTL, and adds the time that resending all pending requests would take. */
+    /** Limits a timeout to a fraction of the TTL. Adds the time to resend all pending requests, and the allowance. */
     private long scaled(long millis, int ttlDivisor) {
         long millisMax = Math.min(Constants.TIMEOUT_MAX, load.ttlMillis() / ttlDivisor);
         long perWait = active != null && active.kind == Kind.HTTP ? Constants.HTTP_WAIT : 1;
-        return Math.min(millis, millisMax) + Math.min(load.requests() + load.waits() * perWait, load.ttlMillis() / 6);
+        long backlogMax = load.ttlMillis() / 6;
+        long backlog = Math.min(load.requests() + load.waits() * perWait, backlogMax);
+        return Math.min(Math.min(millis, millisMax) + backlog + load.allowanceMillis(), millisMax + backlogMax);
     }
 
     private long decayedTimeoutMillis() {
@@ -355,7 +357,8 @@ public final class ConnectionManager {
             dialer.addresses.forEach(address -> address.probeId = 0);
         }
         long interval = 2 * stream.state.idleMillis() / 3;
-        if (stream == active && load.waits() > 0) {
+        // Most new waits are granted at once, and a renewal confirms the others.
+        if (stream == active && load.waits() > 0 && unconfirmedSince == NEVER) {
             interval = Math.min(interval, Math.max(waitDelayMillis(), Constants.PING));
         }
         // Before a switch is due, pings show which connections work at all.

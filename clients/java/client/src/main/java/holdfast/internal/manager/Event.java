@@ -21,6 +21,7 @@ public sealed interface Event {
             long ttlMillis,
             long leaseMillis,
             long deadlineMillis,
+            long allowanceMillis,
             List<Long> undrained)
             implements Event {}
 

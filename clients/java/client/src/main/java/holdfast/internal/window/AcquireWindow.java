@@ -28,7 +28,8 @@ public final class AcquireWindow<A> {
     private static final int OVERDUE_FACTOR = 4;
     private static final int OVERTAKES_MAX = 32;
     private static final long LIMIT_MILLIS_MIN = 500;
-    private static final int CONGESTION_WAITS = 2_500;
+    private static final long BURST_ALLOWANCE_MILLIS = 400;
+    private static final long CONGESTION_ALLOWANCE_MILLIS = 5_000;
 
     private record Limit<A>(long at, long order, A acquire) {}
 
@@ -73,9 +74,12 @@ public final class AcquireWindow<A> {
         return congestedSince < NEVER;
     }
 
-    /** Returns the waits to add to the manager's tick, each of which extends its timeout by a millisecond. */
-    public int extraWaits() {
-        return heldBack() + (isCongested() ? CONGESTION_WAITS : 0);
+    /** Returns the time by which the manager extends its timeouts. */
+    public long allowanceMillis() {
+        if (isCongested()) {
+            return CONGESTION_ALLOWANCE_MILLIS;
+        }
+        return heldBack() > 0 ? BURST_ALLOWANCE_MILLIS : 0;
     }
 
     /** Returns when {@link #tick} must be called. Every event can change this time, also to one in the past. */

@@ -33,7 +33,8 @@ class TranscriptsTest {
         for (String line : lines.subList(1, lines.size())) {
             JsonArray step = JsonParser.parseString(line).getAsJsonArray();
             List<?> actions = apply(window, step.get(0).getAsLong(), GSON.fromJson(step.get(1), Event.class));
-            var actual = List.of(step.get(0), step.get(1), actions, window.dueAt(), window.size(), window.extraWaits());
+            var actual =
+                    List.of(step.get(0), step.get(1), actions, window.dueAt(), window.size(), window.allowanceMillis());
             assertThat(GSON.toJsonTree(actual)).isEqualTo(step);
         }
     }
