@@ -2,7 +2,7 @@
  * The unit of fairness in the admission queue: one connection, or all requests of one plain HTTP client.
  */
 
-/** A client without a backlog can have two, for example if it opens a session while it replaces another. */
+/** A client without a backlog can have two acquires or opens queued, such as an open and that of an idle session. */
 export const quietRequestsMax = 2
 
 /** A client with flow control keeps most of its backlog to itself, so its queue at the node is often empty. */
@@ -54,7 +54,7 @@ export class Flow {
     this.#sessionRejectedAtMillis = nowMillis
   }
 
-  /** Whether the flow has had no recent backlog, and would have none with another acquire or open. */
+  /** Whether the flow has had no recent backlog, and another acquire or open would not create one. */
   isQuiet(nowMillis: number): boolean {
     return this.queuedAcquires < quietRequestsMax && nowMillis - this.backloggedAtMillis >= backlogMemoryMillis
   }

@@ -20,7 +20,7 @@ const threshold = 3 / 4
 /** Fewer renewals in a sample than this many initial windows cannot be what keeps an event loop busy. */
 const busyWindowsMin = 8
 
-/** After a saturated sample, the next one may open a session for every this many renewals. That limit then doubles. */
+/** After the first unsaturated sample, the node admits one open per this many renewals. That limit then doubles. */
 const renewalsPerOpen = 32
 
 export type RequestKind = "renewal" | "open" | "other"

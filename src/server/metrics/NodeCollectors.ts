@@ -84,7 +84,7 @@ export const collectNode = (to: Exposition, readings: Readings): void => {
 
 const collectAdmission = (to: Exposition, { admission }: Readings): void => {
   const { delayMillis, inProgress, queued, rejected, window } = admission
-  to.gauge("admission_in_progress", "Admitted requests in progress, without the waiters of locks.", inProgress)
+  to.gauge("admission_in_progress", "Window slots that admitted requests use; waiters of locks use none.", inProgress)
   to.gauge("admission_window", "The current limit on admitted requests in progress.", window)
   to.gauge("admission_queue_length", "Requests that wait for admission.", queued)
   to.gauge("admission_queue_delay_seconds", "How long the oldest request has waited for admission.", delayMillis / 1000)

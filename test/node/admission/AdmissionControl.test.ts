@@ -122,14 +122,19 @@ describe("The order of admission", () => {
       assert.deepStrictEqual(counts, Object.values(shares))
     }))
 
-  it.effect("the acquires of a flow keep their order, although its first ones were queued as quiet", () =>
-    Effect.gen(function*() {
-      const { drain, offer } = yield* setUp()
-      for (let at = 0; at < 3 * shares.quiet; at++) offer(acquire("unrelated", `t${at}`), new Flow())
-      const flow = new Flow()
-      for (const session of ["a", "b", "c"]) offer(acquire(session, session), flow)
-      assert.deepStrictEqual((yield* drain()).filter((request) => request !== "unrelated"), ["a", "b", "c"])
-    }))
+  it.effect.each([0, requestsPerFlowMin])(
+    "a quiet acquire precedes later ones of its flow, after %d renewals",
+    (count) =>
+      Effect.gen(function*() {
+        const { drain, offer } = yield* setUp()
+        for (let at = 0; at < 3 * shares.quiet; at++) offer(acquire("unrelated", `t${at}`), new Flow())
+        const flow = new Flow()
+        offer(acquire("a", "a"), flow)
+        for (let at = 0; at < count; at++) offer(renew(`r${at}`, "unrelated"), flow)
+        for (const session of ["b", "c"]) offer(acquire(session, session), flow)
+        assert.deepStrictEqual((yield* drain()).filter((request) => request !== "unrelated"), ["a", "b", "c"])
+      })
+  )
 
   it.effect("the acquires of a flow keep their order, although the flow has become quiet again", () =>
     Effect.gen(function*() {

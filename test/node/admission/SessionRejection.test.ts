@@ -53,13 +53,13 @@ it.each([[10, false], [3_000, true]])("if %d clients saturate a node, a new clie
   assert.deepStrictEqual(run(lasting({}), senders).at(-1), { opened: 0, sender: true, newcomer: is })
 })
 
-it("after a saturation, the limit on new sessions doubles in each sample until it is no longer reached", () => {
+it("after saturation, the limit on new sessions doubles in each sample until it is no longer reached", () => {
   const recovering = [1_000, 1_000, 1_000, 1_000, 10, 1_000].map((opens) => ({ busy: 0.6, renewals: 3_200, opens }))
   const opened = run([...lasting({}), ...recovering]).slice(5).map((result) => result.opened)
   assert.deepStrictEqual(opened, [0, 100, 200, 400, 10, 1_000])
 })
 
-it("after a saturation, new sessions have no limit if the load has fallen below half", () => {
+it("after saturation, new sessions have no limit if the load has fallen below half", () => {
   const recovered = { busy: 0.4, renewals: 3_200, opens: 1_000 }
   assert.strictEqual(run([...lasting({}), recovered, recovered]).at(-1)!.opened, 1_000)
 })
