@@ -18,6 +18,8 @@ export class Connection {
   measuredAt = -never
   pingedAt = -never
   awaitsPong = false
+  /** How long the latest pong took. */
+  pongMillis = 0
   failedAt = -never
   /** Whether the stream has been open for a while, and has responded to a request. */
   isStable = false

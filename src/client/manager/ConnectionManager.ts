@@ -121,6 +121,7 @@ export class ConnectionManager {
     else if (event.type === "outdated") connection.isOutdated = true
     else {
       connection.awaitsPong = false
+      connection.pongMillis = this.#now - connection.pingedAt
       connection.respondedAt = this.#now
     }
   }
@@ -207,12 +208,13 @@ export class ConnectionManager {
 
   /** Limits a timeout to a fraction of the TTL. Adds the time to resend all pending requests, and the allowance. */
   #scaled(millis: number, ttlDivisor: number): number {
-    const { allowanceMillis, requests, ttlMillis, waits } = this.#load
+    const { allowanceMillis, leaseMillis, requests, ttlMillis, waits } = this.#load
     const millisMax = Math.min(constants.timeoutMillisMax, divide(ttlMillis, ttlDivisor))
     const backlog = requests + waits * (this.#active?.kind === "http" ? constants.httpWaitMillis : 1)
     const backlogMax = divide(ttlMillis, 6)
-    const extendedMillis = Math.min(millis, millisMax) + Math.min(backlog, backlogMax) + allowanceMillis
-    return Math.min(extendedMillis, millisMax + backlogMax)
+    // A lease must leave time to try further nodes.
+    const extraMillis = Math.min(backlog, backlogMax) + Math.min(allowanceMillis, divide(leaseMillis, 2))
+    return Math.min(Math.min(millis, millisMax) + extraMillis, millisMax + backlogMax)
   }
 
   get #decayedTimeoutMillis(): number {
@@ -331,6 +333,9 @@ export class ConnectionManager {
       connection.address.clearEvidence()
       for (const address of this.#dialer.addresses) address.probeId = 0
     }
+    // A late pong indicates an overload, which frequent pings from a fleet would sustain.
+    const spacingMillis = Math.min(constants.pingSpacing * connection.pongMillis, constants.silentMillisMax)
+    if (this.#now - pingedAt < spacingMillis) return
     let intervalMillis = divide(2 * connection.state.idleMillis, 3)
     // Most new waits are granted at once, and a renewal confirms the others.
     if (connection === this.#active && this.#load.waits > 0 && this.#unconfirmedSince === never) {

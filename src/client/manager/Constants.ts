@@ -40,6 +40,8 @@ export const constants = {
    * unless the node has been silent since `pingMillis` before the renewal.
    */
   waitPingMillisMax: 4_500,
+  /** A stream's shortest ping interval is this multiple of its latest pong's delay, up to `silentMillisMax`. */
+  pingSpacing: 16,
   /** A silent stream is closed after this time. */
   silentMillisMax: 10_000,
   /** An idle client closes its spare after this time. */

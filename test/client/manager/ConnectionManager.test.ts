@@ -7,11 +7,11 @@ import { establish, scenario } from "./Scenario.ts"
 import { frozen, healthy, World } from "./World.ts"
 
 describe("a faulty node", () => {
-  it.each([[400, 900], [5_000, 5_000]])(
+  it.each([[400, 900], [5_000, 5_500]])(
     "with an allowance of %d ms, a slow node is left after %d ms",
     (millis, delay) =>
       scenario(`allowance-${millis}`, {}, (world) => {
-        establish(world)
+        establish(world, 600_000)
         world.allowanceMillis = millis
         world.change([world.active!.node], { responseMillis: never })
         world.request()
@@ -21,6 +21,15 @@ describe("a faulty node", () => {
         expect(world.count("switch")).toBe(1)
       })
   )
+
+  it("a holder with a congested window keeps its lock if its node and its spare's node are slow", () =>
+    scenario("allowance-lease", { nodes: 5 }, (world) => {
+      establish(world)
+      world.allowanceMillis = 5_000
+      world.change(world.connected, { responseMillis: never })
+      world.run(30_000)
+      expect(world.isLost).toBe(false)
+    }))
 
   it("a holder switches from a dead connection to a spare whose pongs are slow", () =>
     scenario("slow-pongs", {}, (world) => {

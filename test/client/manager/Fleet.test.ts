@@ -50,14 +50,16 @@ const scenarios = {
   }
 }
 
-const managerWith = async (original: string, replacement: string): Promise<Manager> => {
+const managerWith = async (replacements: Readonly<Record<string, string>>): Promise<Manager> => {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-manager-"))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   cpSync(new URL("../../../src/client/manager", import.meta.url), folder, { recursive: true })
   const file = join(folder, "ConnectionManager.ts")
-  const source = readFileSync(file, "utf8")
-  expect(source).toContain(original)
-  writeFileSync(file, source.replace(original, replacement))
+  for (const [original, replacement] of Object.entries(replacements)) {
+    const source = readFileSync(file, "utf8")
+    expect(source).toContain(original)
+    writeFileSync(file, source.replace(original, replacement))
+  }
   return (await import(file) as { readonly ConnectionManager: Manager }).ConnectionManager
 }
 
@@ -89,11 +91,14 @@ it.each([
 }, 600_000)
 
 it("without the spacing of dials, the fleet collapses when its balancer restarts", async () => {
-  const Manager = await managerWith("(dueMillis > 0 && !isEarly)", "now - dialer.lastDialAt < 250")
+  const Manager = await managerWith({ "(dueMillis > 0 && !isEarly)": "now - dialer.lastDialAt < 250" })
   expect(scenarios["a balancer restarts"](Manager).hasCollapsed).toBe(true)
 })
 
-it("without the limit on pings, the fleet collapses after a stall", async () => {
-  const Manager = await managerWith(">= this.#repeatedPingMillis", ">= constants.pingMillis")
+it("without the limits on pings, the fleet collapses after a stall", async () => {
+  const Manager = await managerWith({
+    ">= this.#repeatedPingMillis": ">= constants.pingMillis",
+    "constants.pingSpacing": "0"
+  })
   expect(scenarios["the nodes stall for 2 s"](Manager).hasCollapsed).toBe(true)
 })

@@ -81,6 +81,19 @@ describe("a healthy cluster", () => {
       expect(world.count("ping")).toBe(0)
     }))
 
+  it.each([[250, 3], [900, 1]])(
+    "if pongs take %d ms, a new waiter pings at most %d times",
+    (millis, count) =>
+      scenario(`pong-spacing-${millis}`, { nodes: 1 }, (world) => {
+        establish(world, 600_000)
+        world.change(world.nodes, { pongMillis: millis })
+        world.wait()
+        world.run(10_000)
+        expect(world.count("ping")).toBeGreaterThan(count / 2)
+        expect(world.count("ping")).toBeLessThanOrEqual(count)
+      })
+  )
+
   it("a pause of the process causes no switch", () =>
     scenario("pause", {}, (world) => {
       establish(world)

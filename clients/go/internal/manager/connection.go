@@ -12,7 +12,8 @@ type connection struct {
 	responseMillis int64 // A moving average of the response time while the connection was active.
 
 	awaitsPong bool
-	isStable   bool // Whether the stream has been open for a while, and has responded to a request.
+	pongMillis int64 // How long the latest pong took.
+	isStable   bool  // Whether the stream has been open for a while, and has responded to a request.
 	isOutdated bool
 	isDrained  bool
 	isHung     bool // Whether the dial has hung for long enough to select HTTP.

@@ -22,6 +22,7 @@ const (
 	confirmWaitMillis       = 500
 	pingMillis              = 1_000
 	waitPingMillisMax       = 4_500
+	pingSpacing             = 16
 	silentMillisMax         = 10_000
 	spareIdleMillis         = 20_000
 	idleMillis              = 60_000

@@ -107,7 +107,7 @@ func (m *Manager) applyTo(c *connection, event Event) {
 	case Outdated:
 		c.isOutdated = true
 	case Pong:
-		c.awaitsPong, c.respondedAt = false, m.now
+		c.awaitsPong, c.respondedAt, c.pongMillis = false, m.now, m.now-c.pingedAt
 	}
 }
 
@@ -201,7 +201,9 @@ func (m *Manager) hasCaller() bool {
 func (m *Manager) scaled(millis, ttlDivisor int64) int64 {
 	millisMax, backlogMax := min(timeoutMillisMax, m.load.TTLMillis/ttlDivisor), m.load.TTLMillis/6
 	backlog := m.load.Requests + m.load.Waits*choose(m.active != nil && m.active.kind == HTTP, httpWaitMillis, 1)
-	return min(min(millis, millisMax)+min(backlog, backlogMax)+m.load.AllowanceMillis, millisMax+backlogMax)
+	// A lease must leave time to try further nodes.
+	extraMillis := min(backlog, backlogMax) + min(m.load.AllowanceMillis, m.load.LeaseMillis/2)
+	return min(min(millis, millisMax)+extraMillis, millisMax+backlogMax)
 }
 
 func (m *Manager) decayedTimeoutMillis() int64 {
@@ -323,6 +325,10 @@ func (m *Manager) monitor(c *connection) {
 		for _, a := range m.dialer.addresses {
 			a.probeID = 0
 		}
+	}
+	// A late pong indicates an overload, which frequent pings from a fleet would sustain.
+	if m.now-c.pingedAt < min(pingSpacing*c.pongMillis, silentMillisMax) {
+		return
 	}
 	intervalMillis := 2 * c.state.IdleMillis / 3
 	// Most new waits are granted at once, and a renewal confirms the others.

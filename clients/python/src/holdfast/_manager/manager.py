@@ -98,6 +98,7 @@ class ConnectionManager:
                 connection.is_outdated = True
             case "pong":
                 connection.awaits_pong, connection.responded_at = False, self._now
+                connection.pong_millis = self._now - connection.pinged_at
 
     def _tick(self, load: Load) -> None:
         now, elapsed = self._now, self._now - self._ticked_at
@@ -181,8 +182,9 @@ class ConnectionManager:
         load, is_http = self._load, self._active is not None and self._active.kind == "http"
         millis_max, backlog_max = min(c.TIMEOUT_MILLIS_MAX, load.ttl_millis // ttl_divisor), load.ttl_millis // 6
         backlog = load.requests + load.waits * (c.HTTP_WAIT_MILLIS if is_http else 1)
-        extended_millis = min(millis, millis_max) + min(backlog, backlog_max) + load.allowance_millis
-        return min(extended_millis, millis_max + backlog_max)
+        # A lease must leave time to try further nodes.
+        extra_millis = min(backlog, backlog_max) + min(load.allowance_millis, load.lease_millis // 2)
+        return min(min(millis, millis_max) + extra_millis, millis_max + backlog_max)
 
     @property
     def _decayed_timeout_millis(self) -> int:
@@ -298,6 +300,8 @@ class ConnectionManager:
             connection.address.clear_evidence()
             for address in self._dialer.addresses:
                 address.probe_id = 0
+        if now - connection.pinged_at < min(c.PING_SPACING * connection.pong_millis, c.SILENT_MILLIS_MAX):
+            return  # A late pong indicates an overload, which frequent pings from a fleet would sustain.
         interval = 2 * connection.state.idle_millis // 3
         # Most new waits are granted at once, and a renewal confirms the others.
         if connection is self._active and self._load.waits > 0 and self._unconfirmed_since == NEVER:

@@ -71,6 +71,8 @@ class Connection:
     measured_at: int = -NEVER
     pinged_at: int = -NEVER
     awaits_pong: bool = False
+    pong_millis: int = 0
+    """How long the latest pong took."""
     failed_at: int = -NEVER
     is_stable: bool = False
     """Whether the stream has been open for a while, and has responded to a request."""

@@ -20,6 +20,9 @@ final class Connection {
     /** A moving average of the response time while the connection was active. */
     private long responseMillis;
 
+    /** How long the latest pong took. */
+    long pongMillis;
+
     boolean awaitsPong;
     boolean isOutdated;
     boolean isDrained = true;

@@ -137,6 +137,7 @@ public final class ConnectionManager {
             connection.isOutdated = true;
         } else if (event instanceof Event.Pong) {
             connection.awaitsPong = false;
+            connection.pongMillis = now - connection.pingedAt;
             connection.respondedAt = now;
         } else if (event instanceof Event.Failing && (connection.kind == Kind.HTTP || hasCaller())) {
             // Renewals alone do not count: an election fails those of every client, and must not move them all.
@@ -242,7 +243,9 @@ public final class ConnectionManager {
         long perWait = active != null && active.kind == Kind.HTTP ? Constants.HTTP_WAIT : 1;
         long backlogMax = load.ttlMillis() / 6;
         long backlog = Math.min(load.requests() + load.waits() * perWait, backlogMax);
-        return Math.min(Math.min(millis, millisMax) + backlog + load.allowanceMillis(), millisMax + backlogMax);
+        // A lease must leave time to try further nodes.
+        long allowance = Math.min(load.allowanceMillis(), load.leaseMillis() / 2);
+        return Math.min(Math.min(millis, millisMax) + backlog + allowance, millisMax + backlogMax);
     }
 
     private long decayedTimeoutMillis() {
@@ -355,6 +358,10 @@ public final class ConnectionManager {
             stream.isStable = true;
             stream.address.clearEvidence();
             dialer.addresses.forEach(address -> address.probeId = 0);
+        }
+        // A late pong indicates an overload, which frequent pings from a fleet would sustain.
+        if (now - stream.pingedAt < Math.min(Constants.PING_SPACING * stream.pongMillis, Constants.SILENT_MAX)) {
+            return;
         }
         long interval = 2 * stream.state.idleMillis() / 3;
         // Most new waits are granted at once, and a renewal confirms the others.

@@ -22,6 +22,7 @@ public final class Constants {
     static final long CONFIRM_WAIT = 500;
     static final long PING = 1_000;
     static final long WAIT_PING_MAX = 4_500;
+    static final int PING_SPACING = 16;
     static final long SILENT_MAX = 10_000;
     static final long SPARE_IDLE = 20_000;
     static final long IDLE = 60_000;
