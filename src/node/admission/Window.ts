@@ -41,6 +41,7 @@ const slotsOf = (pending: Pending): number => {
 
 interface Dependencies {
   readonly size: WindowSize
+  readonly busyMillis: () => number
   readonly health: Pick<HealthExchange, "isCpuSaturated">
   readonly leaderTracker: Pick<LeaderTracker, "changedAt">
   readonly now: () => number
@@ -50,6 +51,7 @@ interface Dependencies {
 interface CurrentRound {
   readonly first: Pending
   readonly startedAtMillis: number
+  readonly busyMillis: number
   readonly demand: number
   /** Null until the first request has finished. */
   latencyMillis: number | null
@@ -136,6 +138,7 @@ export class Window {
     const { changedAt } = this.#deps.leaderTracker
     if (changedAt !== this.#leaderChangedAt) this.#estimator.leaderChanged()
     this.#leaderChangedAt = changedAt
+    const busyMillis = this.#deps.busyMillis()
     // A round that includes an election does not measure the latency of commits.
     if (round !== null && round.startedAtMillis >= changedAt) {
       this.#estimator.observe({
@@ -143,11 +146,12 @@ export class Window {
         demand: round.demand,
         throughput: round.freedSlots / (nowMillis - round.startedAtMillis),
         queuedClients: this.#deps.backlog.resendingFlows,
+        utilization: (busyMillis - round.busyMillis) / (nowMillis - round.startedAtMillis),
         isCpuSaturated: this.#deps.health.isCpuSaturated
       })
       this.#limit = this.#estimator.limit
     }
     const demand = this.#slots + this.#deps.backlog.size
-    this.#round = { first, startedAtMillis: nowMillis, demand, latencyMillis: null, freedSlots: 0 }
+    this.#round = { first, startedAtMillis: nowMillis, busyMillis, demand, latencyMillis: null, freedSlots: 0 }
   }
 }

@@ -27,6 +27,8 @@ export interface Round {
   readonly throughput: number
   /** The stream and RPC connections that had a queued request at the end of the round. */
   readonly queuedClients: number
+  /** The fraction of the round for which the event loop was busy. */
+  readonly utilization: number
   readonly isCpuSaturated: boolean
 }
 
@@ -48,6 +50,9 @@ const cpuStep = 4 / 3
 /** A limit is in use if the demand exceeds this fraction of it. */
 const usedFraction = 1 / 4
 
+/** Below this utilization, an event loop clearly has time to spare. */
+const idleUtilizationMax = 3 / 4
+
 export class WindowEstimator {
   readonly #size: WindowSize
   #targetMillis = targetMillis.min
@@ -68,7 +73,7 @@ export class WindowEstimator {
   }
 
   observe(round: Round): void {
-    const { initial, max, min } = this.#size
+    const { max, min } = this.#size
     this.#latencyMillisMin = Math.min(this.#latencyMillisMin, round.latencyMillis)
     if (round.isCpuSaturated) {
       this.#wasLate = false
@@ -84,9 +89,7 @@ export class WindowEstimator {
     } else {
       this.#observeDelay(round)
       if (this.#isFirstRound) this.#scaleInitialLimit(round)
-      // A light load is no evidence that a larger limit is safe. With one, the next burst would bypass the queue.
-      const isNeeded = this.#cpuLimit < Math.max(initial, round.demand / usedFraction)
-      if (isNeeded) this.#cpuLimit = Math.min(max, this.#cpuLimit * cpuStep)
+      this.#raiseCpuLimit(round)
     }
     this.#isFirstRound = false
   }
@@ -94,6 +97,17 @@ export class WindowEstimator {
   /** Commits take longer if the new leader is more distant. */
   leaderChanged(): void {
     this.#latencyMillisMin = Infinity
+  }
+
+  /**
+   * Only demand raises the limit, because the next burst would otherwise bypass the queue. If the event loop has idle
+   * time, the requests are waiting for commits, and the limit follows the demand at once.
+   */
+  #raiseCpuLimit({ demand, utilization }: Round): void {
+    const { initial, max } = this.#size
+    const needed = Math.min(max, Math.max(initial, demand / usedFraction))
+    const allowed = utilization < idleUtilizationMax ? needed : this.#cpuLimit * cpuStep
+    this.#cpuLimit = Math.max(this.#cpuLimit, Math.min(needed, allowed))
   }
 
   /** The window grows once per commit, so with slow commits, a backlog would form before it is large enough. */

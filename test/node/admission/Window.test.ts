@@ -8,8 +8,9 @@ const periodMillis = 10_000
 
 const backlog = { size: 100_000, resendingFlows: 1 }
 
+/** The event loop is never idle. */
 const windowOf = (now: () => number, health = { isCpuSaturated: false }, leaderTracker = { changedAt: 0 }) =>
-  new Window({ size: defaultWindowSize, backlog, health, leaderTracker, now })
+  new Window({ size: defaultWindowSize, backlog, busyMillis: now, health, leaderTracker, now })
 
 const pendingOf = (_tag: string) => ({ operation: { command: { _tag } } }) as Pending
 
@@ -99,6 +100,33 @@ it("four renewals occupy one slot", () => {
   for (let count = 0; count < 8; count++) window.enter(pendingOf("RenewSession"))
   assert.strictEqual(window.inProgress, 2)
 })
+
+it.each([[0, 1_024], [1, 128]])(
+  "after saturation, a round with a utilization of %d raises the limit to %d",
+  (busy, limit) => {
+    let now = 0
+    const [health, queue] = [{ isCpuSaturated: true }, { resendingFlows: 0, size: 200 }]
+    const size = { ...defaultWindowSize, initial: 1_024 }
+    const deps = {
+      backlog: queue,
+      busyMillis: () => busy * now,
+      health,
+      leaderTracker: { changedAt: 0 },
+      now: () => now
+    }
+    const window = new Window({ ...deps, size })
+    const runRound = () => {
+      const pending = pendingOf("Acquire")
+      window.enter(pending)
+      now += 100
+      window.leave(pending, true)
+    }
+    for (let round = 0; round < 20; round++) runRound()
+    health.isCpuSaturated = false
+    runRound()
+    assert.strictEqual(window.limit, limit)
+  }
+)
 
 /** A window whose rounds each have `count` requests, which all take the given time. */
 const roundsOf = () => {

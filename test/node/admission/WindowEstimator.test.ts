@@ -3,7 +3,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { type Round, WindowEstimator } from "../../../src/node/admission/WindowEstimator.ts"
 
 const size = { min: 96, initial: 256, max: 8_192 }
-const light: Round = { latencyMillis: 5, demand: 0, throughput: 7.5, queuedClients: 1, isCpuSaturated: false }
+const light: Round = {
+  latencyMillis: 5,
+  demand: 0,
+  throughput: 7.5,
+  queuedClients: 1,
+  utilization: 1,
+  isCpuSaturated: false
+}
 
 /** Returns the limit after each round. The cluster has already finished 7.5 requests per ms, for a limit of 3,000. */
 const limitsAfter = (...rounds: ReadonlyArray<Partial<Round>>): ReadonlyArray<number> => {
@@ -88,16 +95,24 @@ describe("The CPU limit", () => {
     assert.strictEqual(estimator.limit, 8 * (120 + 30))
   })
 
-  it.each([[400, [1_688, 1_688, 1_688]], [500, [2_250, 2_250, 2_250]], [3_000, [2_250, 3_000, 3_000]]])(
-    "after the saturation, a demand of %d raises it to %j",
+  it.each([[400, [1_688, 1_688, 1_688]], [500, [2_000, 2_000, 2_000]], [3_000, [2_250, 3_000, 3_000]]])(
+    "after saturation, a demand of %d raises it to %j",
     (demand, expected) => {
       const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, { demand, throughput: 0 })]
       assert.deepStrictEqual(limitsAfter(...rounds), [2_250, 1_688, ...expected])
     }
   )
 
-  it("after the saturation, it reaches the initial size even without demand", () => {
+  it("after saturation, it reaches the initial size even without demand", () => {
     const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1 }), ...times(5, {}))
-    assert.deepStrictEqual(limits.slice(-6), [96, 128, 171, 228, 304, 304])
+    assert.deepStrictEqual(limits.slice(-6), [96, 128, 171, 228, 256, 256])
   })
+
+  it.each([[0.74, 2_000], [0.75, 128]])(
+    "at a utilization of %d, a demand of 500 raises it to %d",
+    (utilization, limit) => {
+      const saturated = times(13, { isCpuSaturated: true, throughput: 1 })
+      assert.strictEqual(limitsAfter(...saturated, { demand: 500, utilization }).at(-1), limit)
+    }
+  )
 })
