@@ -88,7 +88,10 @@ func TestHeldBackAcquiresHaveNoSessionUntilTheQueueIsEmpty(t *testing.T) {
 		s.runTo(3 * time.Second)
 		wantEqual(s.T, "sessions", s.renewer.size(), windowInitial)
 		d := s.cluster.driver
-		d.locked(func() { wantEqual(s.T, "waits for the timeout", d.load().Waits, windowInitial+200+2500) })
+		d.locked(func() {
+			wantEqual(s.T, "waits", d.load().Waits, windowInitial)
+			wantEqual(s.T, "allowance", d.load().AllowanceMillis, 5000)
+		})
 		queued.Store(0)
 		s.runTo(5 * time.Second)
 		wantEqual(s.T, "sessions", s.renewer.size(), windowInitial+200)
