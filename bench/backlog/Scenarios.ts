@@ -95,10 +95,13 @@ const overload = ({ capacity, scale, service, steadyRate }: Stage) => {
   return goodputDuring(service, Effect.timeoutOption(load, 60_000 * scale))
 }
 
-/** Syncs take 100 ms, except for 0.2 s in every 3 s. The load is 40% of the capacity, and its deadlines are 2 s. */
+/**
+ * Syncs take 100 ms, except for 0.2 s in every 3 s, and the calls have deadlines of 2 s. The load is 20% of the
+ * capacity with a fast disk. Slow syncs need more sessions, so twice that load exceeds the CPU of any release.
+ */
 const unevenDisk = ({ capacity, disk, scale, service, steadyRate }: Stage) => {
   const period = Effect.all([disk!.delay({ sync: 100 }), Effect.sleep(2_800), disk!.heal, Effect.sleep(200)])
-  return openLoop(service, 0.4 * capacity - steadyRate, { deadlineMs: 2_000 }).pipe(
+  return openLoop(service, 0.2 * capacity - steadyRate, { deadlineMs: 2_000 }).pipe(
     Effect.raceFirst(Effect.forever(period)),
     Effect.timeoutOption(30_000 * scale),
     Effect.andThen(disk!.heal),

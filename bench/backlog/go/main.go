@@ -10,6 +10,7 @@ import (
 	"log"
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -150,6 +151,8 @@ func (g *generator) readBatches() {
 }
 
 func main() {
+	// An overload keeps 100,000 goroutines waiting, and frequent scans of their stacks would saturate the clients' core.
+	debug.SetGCPercent(400)
 	if len(os.Args) != 3 || libraries[os.Args[1]] == nil {
 		log.Fatal("arguments: holdfast|etcd|http|redis PLAN")
 	}
