@@ -363,7 +363,9 @@ class WindowDriverTest {
         burst("busy", SIZE_INITIAL);
         nodes.frozen.add("a");
         var call = client.acquireAsync("x");
-        sim.advance(700);
+        sim.advance(800);
+        assertThat(call).isNotDone();
+        sim.advance(300);
         assertThat(call).isCompleted();
     }
 
@@ -371,7 +373,7 @@ class WindowDriverTest {
     void clientStaysLongerWithASlowNodeThatReportsAQueue() {
         nodes.slow.add("a");
         congest();
-        sim.advance(1_400);
+        sim.advance(1_900);
         assertThat(nodes.received("open")).extracting(Received::nodeId).containsOnly("a");
         sim.advance(400);
         assertThat(nodes.last("open").nodeId()).isEqualTo("b");
