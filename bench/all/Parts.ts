@@ -122,8 +122,8 @@ export const measurements: { readonly [P in Part]: Measurement<Results[P]> } = {
       checked(Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds: 3, runs }), Ratios.misses)
   },
   standing: standingFleet(3_000, ["go", "etcd"], ["killed-leader"]),
-  // One slow core for all nodes cannot reliably serve 3,000 active holders, even without a fault.
-  active: standingFleet(1_500, ["go"], ["active-killed-leader", "active-frozen-leader"], 50),
+  // On a slow core, the handshakes of a faster ramp would overload the nodes before the fault.
+  active: standingFleet(3_000, ["go"], ["active-killed-leader", "active-frozen-leader"], 50),
   restarts: standingFleet(3_000, ["go"], ["rolling-restart"]),
   reconnects: standingFleet(1_000, ["go"], ["balancer-restart"]),
   backlog: { measure: () => backlog },

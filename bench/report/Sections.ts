@@ -82,8 +82,8 @@ const standingParts = ["standing", "active", "restarts", "reconnects"] as const
 
 const standingScenarios: Readonly<Record<string, string>> = {
   "killed-leader": "3,000 holders; the leader is killed",
-  "active-killed-leader": "1,500 active holders; the leader is killed",
-  "active-frozen-leader": "1,500 active holders; the leader is frozen",
+  "active-killed-leader": "3,000 active holders; the leader is killed",
+  "active-frozen-leader": "3,000 active holders; the leader is frozen",
   "rolling-restart": "1,000 holders and 2,000 waiters; a rolling restart",
   "balancer-restart": "1,000 holders; HAProxy is killed and restarted"
 }
