@@ -5,7 +5,8 @@
  * A node rejects sessions while most of its requests are renewals and it is loaded most of the time, both in the latest
  * sample and on average. A wave of renewals or a stall raises only some samples, and so rejects nothing.
  *
- * When the load falls only slightly, the node admits sessions gradually, because all rejected clients are retrying.
+ * The node then limits new sessions until the average has fallen to half, because all rejected clients are retrying.
+ * Meanwhile, one loaded sample resumes the rejection.
  */
 import type { Flow } from "./Flow.ts"
 
@@ -20,9 +21,6 @@ const threshold = 3 / 4
 /** Fewer renewals in a sample than this many initial windows cannot be what keeps an event loop busy. */
 const busyWindowsMin = 8
 
-/** After the first unsaturated sample, the node admits one open per this many renewals. That limit then doubles. */
-const renewalsPerOpen = 32
-
 export type RequestKind = "renewal" | "open" | "other"
 
 interface Dependencies {
@@ -30,7 +28,7 @@ interface Dependencies {
   readonly busyMillis: () => number
   readonly backlogMillis: (nowMillis: number) => number
   readonly isCatchingUp: () => boolean
-  readonly size: { readonly initial: number }
+  readonly size: { readonly initial: number; readonly min: number }
 }
 
 class Sample {
@@ -94,12 +92,16 @@ export class SessionRejection {
     const load = isByRenewals ? Math.max(busyMillis, next.backlogMillis - ended.backlogMillis) / millis : 0
     this.#loads.shift()
     this.#loads.push(load)
-    const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept
-    const isSaturated = Math.min(load, meanLoad, ended.renewals / ended.requests) >= threshold
-    const isLimited = load > 1 / 2 && ended.opens >= this.#opensMax
-    const raisedMax = isLimited ? Math.max(2 * this.#opensMax, ended.renewals / renewalsPerOpen) : Infinity
-    this.#opensMax = isSaturated ? 0 : raisedMax
+    this.#opensMax = this.#opensMaxAfter(ended, load)
     this.#previous = ended
     return next
+  }
+
+  #opensMaxAfter({ opens, renewals, requests }: Sample, load: number): number {
+    const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept
+    if (this.#opensMax === Infinity) return Math.min(load, meanLoad, renewals / requests) >= threshold ? 0 : Infinity
+    if (load >= threshold) return 0
+    if (meanLoad <= 1 / 2) return Infinity
+    return opens < this.#opensMax ? this.#opensMax : Math.max(2 * this.#opensMax, this.#deps.size.min)
   }
 }

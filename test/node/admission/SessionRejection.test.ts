@@ -53,15 +53,21 @@ it.each([[10, false], [3_000, true]])("if %d clients saturate a node, a new clie
   assert.deepStrictEqual(run(lasting({}), senders).at(-1), { opened: 0, sender: true, newcomer: is })
 })
 
-it("after saturation, the limit on new sessions doubles in each sample until it is no longer reached", () => {
-  const recovering = [1_000, 1_000, 1_000, 1_000, 10, 1_000].map((opens) => ({ busy: 0.6, renewals: 3_200, opens }))
-  const opened = run([...lasting({}), ...recovering]).slice(5).map((result) => result.opened)
-  assert.deepStrictEqual(opened, [0, 100, 200, 400, 10, 1_000])
+/** The sessions that are opened in each of the samples after saturation. By default, 1,000 clients are retrying. */
+const openedAfterSaturation = (samples: ReadonlyArray<Sample>) =>
+  run([...lasting({}), ...samples.map((sample) => ({ busy: 0.6, opens: 1_000, ...sample }))])
+    .slice(5).map(({ opened }) => opened)
+
+it("after saturation, the limit on new sessions doubles only after a sample that has reached it", () => {
+  assert.deepStrictEqual(openedAfterSaturation([{}, {}, {}, { opens: 10 }, {}, {}]), [0, 96, 192, 10, 384, 768])
 })
 
-it("after saturation, new sessions have no limit if the load has fallen below half", () => {
-  const recovered = { busy: 0.4, renewals: 3_200, opens: 1_000 }
-  assert.strictEqual(run([...lasting({}), recovered, recovered]).at(-1)!.opened, 1_000)
+it("while new sessions are limited, one loaded sample resumes their rejection", () => {
+  assert.deepStrictEqual(openedAfterSaturation([{}, {}, {}, { busy: 0.8 }, {}, {}]), [0, 96, 192, 384, 0, 96])
+})
+
+it("after saturation, new sessions have no limit once the average load has fallen to half", () => {
+  assert.deepStrictEqual(openedAfterSaturation(lasting({ busy: 0.2 })), [0, 96, 192, 1_000, 1_000])
 })
 
 it("a flow reports its rejected sessions as a backlog until its client has retried", () => {
