@@ -109,14 +109,14 @@ const unevenDisk = ({ capacity, disk, scale, service, steadyRate }: Stage) => {
   )
 }
 
-/** Adds holders until ten seconds after the first rejection or loss. */
-const addHolders = ({ capacity, scale, service }: Stage) => {
+/** Adds holders at this share of the capacity, until ten seconds after the first rejection or loss. */
+const addHolders = (share: number) => ({ capacity, scale, service }: Stage) => {
   const { failures, losses } = service.totals
   // An earlier failure would pass for a rejection.
   if (failures.length > 0) return Effect.die(new Error(`a call failed before the load: ${failures[0]}`))
   return waitFor(() => failures.length + losses.length > 0, 90_000 * scale).pipe(
     Effect.andThen(Effect.sleep("10 seconds")),
-    Effect.raceFirst(openLoop(service, capacity / 4, { deadlineMs, keeps: true })),
+    Effect.raceFirst(openLoop(service, share * capacity, { deadlineMs, keeps: true })),
     Effect.as(null)
   )
 }
@@ -135,6 +135,9 @@ const burst: Scenario = {
 
 const inGo: Scenario = { ...burst, clientNames: ["go"] }
 const besideEtcd: Scenario = { ...burst, clientNames: [...burst.clientNames, "etcd"] }
+
+/** The Go client has a session for each lock, which it renews once per second at this TTL. */
+const holders: Scenario = { ...inGo, ttlMs: 3_000, steadyShare: 0 }
 
 const withCalls = (call: Partial<Batch>, clientNames = burst.clientNames): Scenario => ({
   ...burst,
@@ -157,6 +160,6 @@ export const scenarios = {
   "killed-leader": { ...burst, run: killLeader },
   // The sessions of the killed program expire together.
   "killed-program": { ...burst, targets: targets.abandonedBurst, lingerMs: defaultTtlMs + 3_000, run: killProgram },
-  // The Go client has a session for each lock, which it renews once per second at this TTL.
-  "renewals": { ...inGo, targets: targets.renewals, ttlMs: 3_000, steadyShare: 0, run: addHolders }
+  "renewals": { ...holders, targets: targets.renewals, run: addHolders(1 / 8) },
+  "renewals-overshoot": { ...holders, targets: targets.overshoot, run: addHolders(1 / 4) }
 } satisfies Record<string, Scenario>

@@ -113,6 +113,9 @@ const servesBystanders: Conditions = {
   "no call of a bystander fails": ({ bystandersFailed }) => bystandersFailed === 0
 }
 
+/** A bystander's acquire may need a new session too. */
+const rejectsSessions: Conditions = { ...always, "new sessions are rejected": ({ failed }) => failed > 0 }
+
 const noLoss: Conditions = { "no client under load loses a lock": ({ lost }) => lost === 0 }
 const noFailure: Conditions = { "no call under load fails": ({ failed }) => failed === 0 }
 const goodput: Conditions = { "40% of the capacity succeeds": ({ shareOfCapacity }) => (shareOfCapacity ?? 0) >= 0.4 }
@@ -125,8 +128,9 @@ export const targets = {
   overload: { all: servesBystanders, current: { ...noLoss, ...goodput } },
   // Below the capacity, no call may fail with any release.
   belowCapacity: { all: { ...servesBystanders, ...noLoss, ...noFailure }, current: {} },
-  // A bystander's acquire may need a new session too.
-  renewals: { all: { ...always, "new sessions are rejected": ({ failed }) => failed > 0 }, current: noLoss }
+  renewals: { all: rejectsSessions, current: noLoss },
+  // The renewals can exceed the capacity before the rejection starts (ADR 21).
+  overshoot: { all: rejectsSessions, current: {} }
 } satisfies Record<string, Targets>
 
 export const missed = ({ all, current }: Targets, figures: Figures, isReleased = false): ReadonlyArray<string> =>

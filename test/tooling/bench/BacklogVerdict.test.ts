@@ -31,7 +31,8 @@ describe("The targets of the backlog benchmark", () => {
     ["pause", { failed: 1, shareOfCapacity: null }],
     ["belowCapacity", { shareOfCapacity: null }],
     ["overload", { failed: 1_000 }],
-    ["renewals", { failed: 1, bystandersFailed: 1, shareOfCapacity: null, recoverySeconds: null }]
+    ["renewals", { failed: 1, bystandersFailed: 1, shareOfCapacity: null, recoverySeconds: null }],
+    ["overshoot", { failed: 1, lost: 1 }]
   ])("%s passes with %o", (kind, change) => {
     assert.isEmpty(missed(targets[kind], { ...atLimits, ...change }))
   })
@@ -51,6 +52,7 @@ describe("The targets of the backlog benchmark", () => {
     ["belowCapacity", { failed: 1 }, "no call under load fails"],
     ["overload", { livenessFailures: 1 }, "/healthz responds"],
     ["renewals", { failed: 1, lost: 1 }, "no client under load loses a lock"],
+    ["overshoot", { failed: 1, bystandersLost: 1 }, "no bystander loses its lock"],
     ["renewals", { failed: 0 }, "new sessions are rejected"]
   ])("%s with %o misses only: %s", (kind, change, target) => {
     assert.deepStrictEqual(missed(targets[kind], { ...atLimits, ...change }), [target])
