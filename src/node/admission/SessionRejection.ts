@@ -5,8 +5,8 @@
  * A node rejects sessions while most of its requests are renewals and it is loaded most of the time, both in the latest
  * sample and on average. A wave of renewals or a stall raises only some samples, and so rejects nothing.
  *
- * The node then limits new sessions until the average has fallen to half, because all rejected clients are retrying.
- * Meanwhile, one loaded sample resumes the rejection.
+ * After a rejection, the node limits new sessions, because all rejected clients are retrying. One loaded sample then
+ * resumes the rejection. The limit ends at an average load of 50%, or when the clients no longer reach it.
  */
 import type { Flow } from "./Flow.ts"
 
@@ -55,6 +55,8 @@ export class SessionRejection {
   #previous: Sample
   /** The number of sessions that may be opened in the current sample. */
   #opensMax = Infinity
+  /** The start of the latest sample that was saturated, or in which the clients reached that limit. */
+  #neededAtMillis = -Infinity
 
   constructor(deps: Dependencies, nowMillis: number) {
     this.#deps = deps
@@ -92,16 +94,20 @@ export class SessionRejection {
     const load = isByRenewals ? Math.max(busyMillis, next.backlogMillis - ended.backlogMillis) / millis : 0
     this.#loads.shift()
     this.#loads.push(load)
-    this.#opensMax = this.#opensMaxAfter(ended, load)
+    this.#opensMax = this.#opensMaxAfter(ended, load, nowMillis)
     this.#previous = ended
     return next
   }
 
-  #opensMaxAfter({ opens, renewals, requests }: Sample, load: number): number {
+  #opensMaxAfter({ opens, renewals, requests, startedAtMillis }: Sample, load: number, nowMillis: number): number {
     const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept
-    if (this.#opensMax === Infinity) return Math.min(load, meanLoad, renewals / requests) >= threshold ? 0 : Infinity
+    const isSaturated = Math.min(load, meanLoad, renewals / requests) >= threshold
+    const isReached = opens >= this.#opensMax && this.#opensMax > 0
+    if (isSaturated || isReached) this.#neededAtMillis = startedAtMillis
+    if (isSaturated) return 0
+    const isNeeded = meanLoad > 1 / 2 && nowMillis - this.#neededAtMillis <= samplesKept * sampleMillis
+    if (this.#opensMax === Infinity || !isNeeded) return Infinity
     if (load >= threshold) return 0
-    if (meanLoad <= 1 / 2) return Infinity
-    return opens < this.#opensMax ? this.#opensMax : Math.max(2 * this.#opensMax, this.#deps.size.min)
+    return isReached ? 2 * this.#opensMax : Math.max(this.#opensMax, this.#deps.size.min)
   }
 }

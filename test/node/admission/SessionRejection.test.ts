@@ -5,28 +5,29 @@ import { Flow, rejectionMemoryMillis } from "../../../src/node/admission/Flow.ts
 import { sampleMillis, SessionRejection } from "../../../src/node/admission/SessionRejection.ts"
 import { defaultWindowSize } from "../../../src/node/admission/Window.ts"
 
-/** `busy` and `backlog` are fractions of the sample. */
-const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900, opens: 0, isCatchingUp: false }
+/** `busy` and `backlog` are fractions of a second, and `idleMillis` lengthens the sample. */
+const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900, opens: 0, isCatchingUp: false, idleMillis: 0 }
 type Sample = Partial<typeof saturated>
 
 /** Returns, for the end of each sample, whether the first sender and a new client are rejected. */
 const run = (samples: ReadonlyArray<Sample>, senders = 1) => {
-  let [now, busyMillis, backlogMillis] = [0, 0, 0]
+  let [now, busyMillis, backlogMillis, isCatchingUp] = [0, 0, 0, false]
   const deps = {
     busyMillis: () => busyMillis,
     backlogMillis: () => backlogMillis,
-    isCatchingUp: () => samples[now / sampleMillis - 1]!.isCatchingUp === true,
+    isCatchingUp: () => isCatchingUp,
     size: defaultWindowSize
   }
   const [rejection, flows] = [new SessionRejection(deps, now), Arr.makeBy(senders, () => new Flow())]
   return samples.map((sample) => {
-    const { backlog, busy, opens, others, renewals } = { ...saturated, ...sample }
+    const { backlog, busy, idleMillis, opens, others, renewals } = { ...saturated, ...sample }
     for (let at = 0; at < renewals + others; at++) {
       rejection.admitted(flows[at % senders]!, at < renewals ? "renewal" : "other", now)
     }
     let opened = 0
     for (; opened < opens && !rejection.rejects(flows[0], now); opened++) rejection.admitted(flows[0], "open", now)
-    now += sampleMillis
+    now += sampleMillis + idleMillis
+    isCatchingUp = sample.isCatchingUp === true
     busyMillis += busy * sampleMillis
     backlogMillis += backlog * sampleMillis
     return { opened, sender: rejection.rejects(flows[0], now), newcomer: rejection.rejects(new Flow(), now) }
@@ -68,6 +69,14 @@ it("while new sessions are limited, one loaded sample resumes their rejection", 
 
 it("after saturation, new sessions have no limit once the average load has fallen to half", () => {
   assert.deepStrictEqual(openedAfterSaturation(lasting({ busy: 0.2 })), [0, 96, 192, 1_000, 1_000])
+})
+
+it.each<[string, ReadonlyArray<Sample>]>([
+  ["five samples that have not reached it", lasting({ opens: 10 })],
+  ["waves of renewals with few new sessions", [0, 0.9, 0.9, 0.9, 0, 0, 0.9].map((busy) => ({ busy, opens: 10 }))],
+  ["an idle minute", [{}, { idleMillis: 60_000 }]]
+])("after saturation, the limit on new sessions ends after %s", (_, samples) => {
+  assert.strictEqual(openedAfterSaturation([...samples, {}]).at(-1), 1_000)
 })
 
 it("a flow reports its rejected sessions as a backlog until its client has retried", () => {
