@@ -234,9 +234,9 @@ public final class HoldfastLockProvider implements LockProvider {
         }
     }
 
-    /** Returns zero for a time that has passed. */
+    /** Returns zero for a time that has passed. ShedLock's clock has whole milliseconds, unlike a caller's time. */
     private static Duration until(Instant time) {
-        Duration rest = Duration.between(ClockProvider.now(), time);
+        Duration rest = Duration.between(ClockProvider.now(), time.truncatedTo(ChronoUnit.MILLIS));
         return rest.isNegative() ? Duration.ZERO : rest;
     }
 

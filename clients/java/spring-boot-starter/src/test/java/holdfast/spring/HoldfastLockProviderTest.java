@@ -14,11 +14,16 @@ import holdfast.LockLostException;
 import holdfast.LockOptions;
 import holdfast.RejectedException;
 import holdfast.testing.FakeCluster;
+import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.logging.Logger;
+import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockExtender;
@@ -191,6 +196,21 @@ class HoldfastLockProviderTest {
         assertThat(client.holders("none")).isEmpty();
         client.acquire("short").close();
         assertThat(client.holders("long")).hasSize(1);
+    }
+
+    @Test
+    void jobWithoutLockAtLeastForIsNotReservedIfItsStartIsMorePreciseThanShedLocksClock() throws Throwable {
+        Instant fired = Instant.now().truncatedTo(ChronoUnit.MILLIS).plusNanos(900_000);
+        ClockProvider.setClock(Clock.fixed(fired, ZoneOffset.UTC));
+        try {
+            for (LockProvider provider : List.of(enforcing, reserving)) {
+                for (int i = 0; i < 20; i++) {
+                    run(provider, new LockConfiguration(fired, "x", ofHours(1), ZERO), () -> {});
+                }
+            }
+        } finally {
+            ClockProvider.setClock(Clock.systemUTC());
+        }
     }
 
     @Test
