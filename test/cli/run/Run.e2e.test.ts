@@ -300,8 +300,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     () =>
       Effect.gen(function*() {
         const mark = newMark()
-        const runs = yield* started(["paused", "--ttl=4s"], ["sleep", mark])
-        yield* untilMarked(mark, 2)
+        const runs = yield* started(["paused", "--ttl=4s"], ["sh", "-c", `exec sleep "$0"`, mark])
+        // The mark alone also matches run and, before the lock is held, the fork that becomes its supervisor.
+        yield* untilMarked(`sleep ${mark}`, 1)
         yield* runs.kill("SIGSTOP")
         yield* hold(yield* RealNode.RealNode, "paused")
         yield* runs.kill("SIGCONT")
