@@ -10,6 +10,21 @@ import (
 	"time"
 )
 
+func TestPauseThatStartsDuringATickIsDiagnosed(t *testing.T) {
+	readings := map[string]int64{}
+	for reading := range int64(8) {
+		readings[fmt.Sprint("at reading ", reading+1)] = reading + 1
+	}
+	simulateEach(t, readings, func(s *simulation, reading int64) {
+		lock := s.acquire()
+		s.runTo(time.Millisecond)
+		s.readings.Store(-reading)
+		<-lock.Context().Done()
+		cause, _, _ := strings.Cut(diagnosisOf(lock), ":")
+		wantEqual(s.T, "cause", cause, "paused")
+	})
+}
+
 func TestDiagnosisOnAStreamNamesANodeOnlyForItsOwnResponse(t *testing.T) {
 	type test struct {
 		stage func(*simulation)

@@ -32,6 +32,7 @@ type simulation struct {
 	ctx       context.Context // Canceled when the test ends.
 	startedAt time.Time
 	suspended atomic.Int64
+	readings  atomic.Int64 // Of the clock. Reaching zero from below suspends the process for a minute.
 	server    memory.Server
 	lockCount atomic.Int64
 
@@ -99,6 +100,9 @@ func simulateEach[T any](t *testing.T, cases map[string]T, test func(*simulation
 }
 
 func (s *simulation) now() time.Duration {
+	if s.readings.Add(1) == 0 {
+		s.suspended.Add(int64(time.Minute))
+	}
 	return time.Since(s.startedAt) + time.Duration(s.suspended.Load())
 }
 

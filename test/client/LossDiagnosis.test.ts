@@ -1,8 +1,9 @@
 /** How a client explains a lost lock, and reports it to a node. */
-import { assert, it } from "@effect/vitest"
+import { assert, it, vi } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { kind } from "../../src/api/ProblemKinds.ts"
 import { SessionExpired } from "../../src/api/Problems.ts"
+import { Dispatcher } from "../../src/client/engine/Dispatcher.ts"
 import { Observations } from "../../src/client/engine/Observations.ts"
 import { diagnose, type LossFacts, type NodeFailure } from "../../src/client/LossDiagnosis.ts"
 import { pass, ScriptedNodes } from "./streaming/ScriptedNodes.ts"
@@ -59,6 +60,20 @@ it("only the pauses and failures during the lease count, including a tick that i
   const { failures, pauseMs } = observations.between(1_000, 7_000)
   assert.deepStrictEqual([pauseMs, failures.map(({ node }) => node)], [5_000, ["b"]])
 })
+
+it.effect("a pause that starts during a tick of the driver is diagnosed", () =>
+  Effect.gen(function*() {
+    const nodes = new ScriptedNodes()
+    const lock = yield* (yield* nodes.client()).acquire("a")
+    const tick = vi.spyOn(Dispatcher.prototype, "tick").mockImplementationOnce(function(this: Dispatcher) {
+      tick.mockRestore()
+      nodes.uptimeMillis = 20_000
+      assert.strictEqual(this.exactNow, 20_000)
+      return this.tick()
+    })
+    yield* pass(1_000)
+    assert.strictEqual((yield* Effect.flip(lock.lost)).diagnosis?.cause, "paused")
+  }))
 
 it.effect.each([{ limits: { losses: 100 }, batches: [16, 4] }, { limits: {}, batches: [] }])(
   "after an outage, a node with the limits $limits receives 20 losses in batches of $batches",

@@ -4,6 +4,7 @@ import asyncio
 import pickle
 import tomllib
 from pathlib import Path
+from typing import Any
 from unittest.mock import patch
 from urllib.parse import parse_qsl
 
@@ -11,6 +12,7 @@ import pytest
 
 from holdfast import Diagnosis, LossReason
 from holdfast._diagnosis import Failure, Loss, Observations, Window, diagnose
+from holdfast._dispatcher import Dispatcher
 from holdfast._http import Connection
 from holdfast._http_transport import HttpTransport, _identity
 from holdfast._manager.events import NodeState
@@ -86,6 +88,22 @@ async def test_pause_is_counted_once_before_and_after_the_late_tick(sim: Simulat
         await session.stopped.wait_async()
     assert diagnosis_of(session).cause == "paused"
     assert diagnosis_of(session).pause == pytest.approx(pause, abs=0.5)
+
+
+@simulated
+async def test_pause_that_starts_during_a_tick_is_diagnosed(sim: Simulation) -> None:
+    session = await sim.acquire()
+    sim.frozen = {"a", "b", "c"}
+    tick = Dispatcher.tick
+
+    def paused_tick(*args: Any) -> Any:
+        sim.suspend(20)
+        return tick(*args)
+
+    with patch.object(Dispatcher, "tick", paused_tick):
+        await asyncio.sleep(1)
+    await session.stopped.wait_async()
+    assert diagnosis_of(session).cause == "paused"
 
 
 @simulated

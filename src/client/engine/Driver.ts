@@ -148,7 +148,9 @@ export class Driver {
   #tick(): void {
     const dispatcher = this.#dispatcher
     this.#timer = null
-    dispatcher.observations.expectTick(Infinity, dispatcher.exactNow)
+    // The tick remains due until its end, because the process can also pause in the middle of it.
+    const startedAt = dispatcher.exactNow
+    dispatcher.observations.expectTick(startedAt, startedAt)
     const { busy, dueAt, isUsed, load, undrained } = dispatcher.tick()
     const { now } = dispatcher
     const { inUse } = this.#sessions
@@ -176,6 +178,7 @@ export class Driver {
       channel.isFailing = false
     }
     this.#tickWithin(Math.max(resolutionMillis, Math.ceil(dueAt - now)))
+    if (this.#timer === null) dispatcher.observations.expectTick(Infinity, dispatcher.now)
   }
 
   /** Closes a connection that has drained or that an idle client does not need, and records a dial that hangs. */

@@ -47,6 +47,8 @@ export class ScriptedNodes {
   readonly httpRequests: Array<Request> = []
   readonly logs: Array<string> = []
   readonly limits = { messageBytes: 1_048_576, messageRequests: 1_024, idleMs: 30_000 }
+  /** The client takes a value ahead of the test's clock for a suspend of the machine. */
+  uptimeMillis = 0
   /** The nodes that the balancer selects, repeatedly. */
   rotation = ["node1", "node2", "node3"]
   leaderId = "node1"
@@ -86,7 +88,7 @@ export class ScriptedNodes {
     const logger = Logger.make(({ logLevel, message }) => void this.logs.push(`${logLevel}: ${String(message)}`))
     return LockClient.layer({ ttl: "5 seconds", ...options }).pipe(
       Layer.provide([Layer.succeed(ClientTransport, withStreaming(this.#http(nodes), this.#dial)), LeaseClock.layer]),
-      Layer.provide([Layer.succeed(MachineUptime, () => 0), Logger.layer([logger])]),
+      Layer.provide([Layer.succeed(MachineUptime, () => this.uptimeMillis), Logger.layer([logger])]),
       Layer.build,
       Random.withSeed(1),
       Effect.map(Context.get(LockClient))

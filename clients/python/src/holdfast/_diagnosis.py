@@ -38,7 +38,7 @@ class Observations:
     """Only the I/O loop records, and any thread can call `window`."""
 
     def __init__(self) -> None:
-        self.tick_due_at = math.inf
+        self._tick_due_at = math.inf
         self.streams: dict[int, NodeState] = {}
         self.node_ids: dict[Node, str] = {}
         self._pauses: list[tuple[float, float]] = []
@@ -46,10 +46,11 @@ class Observations:
         self._message_at = -math.inf
         self._unanswered: set[Node] = set()
 
-    def record_tick(self) -> None:
-        if now() - self.tick_due_at >= _MIN_PAUSE:
-            self._pauses = [*self._pauses, (self.tick_due_at, now())][-_MAX_PAUSES:]
-        self.tick_due_at = math.inf
+    def expect_tick(self, due_at: float) -> None:
+        """Replaces the tick that was due next. If that tick is late, the process was paused."""
+        if now() - self._tick_due_at >= _MIN_PAUSE:
+            self._pauses = [*self._pauses, (self._tick_due_at, now())][-_MAX_PAUSES:]
+        self._tick_due_at = due_at
 
     def record(self, node: Node, error: Response | NoResponse) -> None:
         self._failures[node] = now(), _classify(error)
@@ -68,7 +69,7 @@ class Observations:
 
     def window(self, start: float, end: float) -> Window:
         # After a pause, the holder may notice the loss before the I/O loop has recorded its late tick.
-        overdue = {due_at: end} if end - (due_at := self.tick_due_at) >= _MIN_PAUSE else {}
+        overdue = {due_at: end} if end - (due_at := self._tick_due_at) >= _MIN_PAUSE else {}
         pause = sum(max(0, to - max(since, start)) for since, to in (overdue | dict(self._pauses)).items())
         failed = {node: failure for node, (at, failure) in self._failures.copy().items() if at >= start}
         failures = {self._name(node): failure for node, failure in failed.items()}

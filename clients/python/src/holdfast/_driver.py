@@ -4,6 +4,7 @@
 """
 
 import asyncio
+import math
 import random
 from collections import deque
 from contextlib import suppress
@@ -174,12 +175,11 @@ class Driver:
             if self._timer is not None:
                 self._timer.cancel()
             self._timer = asyncio.get_running_loop().call_at(when, self._tick)
-            self._observations.tick_due_at = when
+            self._observations.expect_tick(when)
 
     def _tick(self) -> None:
         self._timer = None
         try:
-            self._observations.record_tick()
             if not self.dispatcher.is_idle or self.active is not None:
                 self._directory.refresh(MAX_AGE_AFTER_FAILURE if self.active is None else MAX_AGE)
             for stream in [channel for channel in self.channels.values() if isinstance(channel, NodeStream)]:
@@ -192,6 +192,9 @@ class Driver:
             self.report(load)
         finally:  # The ticks continue after a failure, such as a `MemoryError`.
             self._tick_within(self._manager.tick_millis)
+            # The tick remains due until its end, because the process can also pause in the middle of it.
+            if self._timer is None:
+                self._observations.expect_tick(math.inf)
 
     def _perform(self, action: Action) -> None:
         # The manager may name a connection or an address that is gone. It learns that from a queued event.

@@ -178,7 +178,8 @@ final class Driver {
     }
 
     private void tick() {
-        cancelTick();
+        // For `pauses`, the tick remains due until its end, because the process can also pause in the middle of it.
+        tickAt = NEVER;
         var undrained = new ArrayList<Long>();
         for (Connection connection : connections.values()) {
             connection.tick();
@@ -189,6 +190,9 @@ final class Driver {
         Load load = cluster.dispatcher.tick(undrained);
         nodes.refresh(active == null || (load.oldestMillis() > 0 && !load.hasProgress()));
         report(load);
+        if (tickAt == NEVER) {
+            cancelTick();
+        }
     }
 
     /** Called for each response and event, whatever its content. */

@@ -73,6 +73,15 @@ class DiagnosisTest {
                 "this process was paused or blocked for 16.2 s, and the TTL is 6 s");
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8})
+    void pauseThatStartsDuringATickIsDiagnosed(int reading) {
+        var lock = (DefaultLock) sim.hold(client, "x");
+        sim.suspendAtReading(reading, 10_000);
+        sim.advance(Simulation.TTL);
+        assertThat(lock.loss()).hasMessageContaining("was paused or blocked for");
+    }
+
     @Test
     void pauseIsDiagnosedBeforeTheNextTick() {
         var lock = (DefaultLock) sim.hold(client, "x");

@@ -82,6 +82,8 @@ final class Simulation implements Scheduler {
             new TreeSet<>(Comparator.comparingLong(Task::at).thenComparingLong(Task::order));
     private long time;
     private long suspended;
+    private int readings;
+    private final Map<Integer, Long> suspensions = new HashMap<>();
     private long order;
 
     record Sent(long at, String host, Request request, CompletableFuture<Response> response) {}
@@ -179,6 +181,11 @@ final class Simulation implements Scheduler {
         suspended += millis;
     }
 
+    /** Suspends in the middle of a task, at this later reading of the clock. */
+    void suspendAtReading(int reading, long millis) {
+        suspensions.put(readings + reading, millis);
+    }
+
     void freeze(String... hosts) {
         Stream.of(hosts).forEach(host -> faults.put(host, (node, request) -> new CompletableFuture<>()));
     }
@@ -236,6 +243,9 @@ final class Simulation implements Scheduler {
     @Override
     public long now() {
         allocate();
+        if (!suspensions.isEmpty()) {
+            suspended += suspensions.getOrDefault(++readings, 0L);
+        }
         return time + suspended;
     }
 
