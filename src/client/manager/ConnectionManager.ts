@@ -224,6 +224,8 @@ export class ConnectionManager {
 
   /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
   get #busyTimeoutMillis(): number {
+    // The spare would forward the requests to the node that is slow.
+    if (this.#active?.reaches(this.#spare?.state.leader ?? "") === true) return constants.timeoutMillis
     const usualMillis = Math.min(this.#active?.usualMillis(this.#now) ?? 0, this.#spare?.usualMillis(this.#now) ?? 0)
     return clamp(8 * usualMillis, constants.busyTimeoutMillis, constants.timeoutMillis)
   }

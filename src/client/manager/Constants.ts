@@ -14,7 +14,7 @@ export const constants = {
   busyMillis: 4_000,
   /** The maximum activity. */
   activityMillisMax: 10_000,
-  /** Initial request timeout of a busy client. */
+  /** Initial request timeout of a busy client, unless its spare names the active node as the leader. */
   busyTimeoutMillis: 100,
   /** Initial request timeout of other clients, or the duration of the handshake if that is longer. */
   timeoutMillis: 500,
@@ -83,7 +83,7 @@ export const constants = {
   followMillis: 5_000,
   /** First backoff to reach the leader, after one immediate attempt. It resets after `repeatMillis`. */
   leaderMillis: 10_000,
-  /** The same for a busy client, which leaves a leader after a brief pause. It resets after `backoffResetMillis`. */
+  /** The same for a busy client, whose forwarded requests cost most. It resets after `backoffResetMillis`. */
   busyLeaderMillis: 100,
   /** First backoff of a search. */
   searchMillis: 1_000,

@@ -86,7 +86,7 @@ describe("a faulty node", () => {
     scenario("slow-leader", {}, (world) => {
       world.beBusy(20_000)
       world.run(2_000)
-      world.change([world.active!.node], { responseMillis: 1_500 })
+      world.change([world.active!.node], { responseMillis: 5_000 })
       world.run(18_000)
       expect(world.count("move")).toBeLessThanOrEqual(4)
       expect(world.active?.node.id).not.toBe("a")
@@ -246,12 +246,26 @@ describe("a faulty cluster", () => {
       expect(world.count("switch")).toBe(1)
     }))
 
+  it("a busy client stays with a leader whose commits slow down, until its spare names another leader", () =>
+    scenario("slow-commits", {}, (world) => {
+      world.beBusy(16_000)
+      world.run(13_000)
+      world.change(world.nodes, { responseMillis: 300 })
+      world.run(2_000)
+      expect([world.active?.node.id, world.count("switch")]).toEqual([world.leader, 0])
+      world.leader = ""
+      world.change([], {})
+      world.run(200)
+      expect(world.count("switch")).toBe(1)
+    }))
+
   it("a busy client leaves a node that has stayed slow after the others have recovered", () =>
     scenario("recovered-spare", {}, (world) => {
+      world.leader = ""
       world.change(world.nodes, { responseMillis: 300 })
       world.beBusy(68_000, 250)
       world.run(6_000)
-      world.change(world.nodes.filter(({ id }) => id !== world.leader), healthy)
+      world.change(world.nodes.filter((node) => node !== world.active!.node), healthy)
       world.run(50_000)
       world.run(12_000)
       expect(world.count("switch")).toBeGreaterThan(0)

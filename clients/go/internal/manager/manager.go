@@ -214,6 +214,9 @@ func (m *Manager) busyTimeoutMillis() int64 {
 	if m.active == nil || m.spare == nil {
 		return busyTimeoutMillis
 	}
+	if m.active.reaches(m.spare.state.Leader) {
+		return timeoutMillis // The spare would forward the requests to the node that is slow.
+	}
 	// If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load.
 	return clamp(8*min(m.active.usualMillis(m.now), m.spare.usualMillis(m.now)), busyTimeoutMillis, timeoutMillis)
 }

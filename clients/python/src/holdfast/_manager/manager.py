@@ -194,6 +194,8 @@ class ConnectionManager:
     def _busy_timeout_millis(self) -> int:
         """If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load."""
         active, spare = self._active, self._spare
+        if active and spare and active.reaches(spare.state.leader):
+            return c.TIMEOUT_MILLIS  # The spare would forward the requests to the node that is slow.
         usual_millis = min(active.usual_millis(self._now), spare.usual_millis(self._now)) if active and spare else 0
         return clamp(8 * usual_millis, c.BUSY_TIMEOUT_MILLIS, c.TIMEOUT_MILLIS)
 

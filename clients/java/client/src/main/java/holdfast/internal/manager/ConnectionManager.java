@@ -254,6 +254,9 @@ public final class ConnectionManager {
 
     /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
     private long busyTimeoutMillis() {
+        if (active != null && spare != null && active.reaches(spare.state.leader())) {
+            return Constants.TIMEOUT; // The spare would forward the requests to the node that is slow.
+        }
         long usual = active == null || spare == null ? 0 : Math.min(active.usualMillis(now), spare.usualMillis(now));
         return clamp(8 * usual, Constants.BUSY_TIMEOUT, Constants.TIMEOUT);
     }
