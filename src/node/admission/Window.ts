@@ -53,6 +53,7 @@ interface CurrentRound {
   readonly startedAtMillis: number
   readonly busyMillis: number
   readonly demand: number
+  peakDemand: number
   /** Null until the first request has finished. */
   latencyMillis: number | null
   freedSlots: number
@@ -114,8 +115,13 @@ export class Window {
     if (round === null) return
     if (isDecided) round.freedSlots += slots
     if (pending !== round.first) return
+    round.peakDemand = Math.max(round.demand, this.#demand)
     if (isDecided) round.latencyMillis = this.#deps.now() - round.startedAtMillis
     else this.#round = null
+  }
+
+  get #demand(): number {
+    return this.#slots + this.#deps.backlog.size
   }
 
   #recordProgress(): void {
@@ -144,6 +150,7 @@ export class Window {
       this.#estimator.observe({
         latencyMillis: round.latencyMillis!,
         demand: round.demand,
+        peakDemand: round.peakDemand,
         throughput: round.freedSlots / (nowMillis - round.startedAtMillis),
         queuedClients: this.#deps.backlog.resendingFlows,
         utilization: (busyMillis - round.busyMillis) / (nowMillis - round.startedAtMillis),
@@ -151,7 +158,15 @@ export class Window {
       })
       this.#limit = this.#estimator.limit
     }
-    const demand = this.#slots + this.#deps.backlog.size
-    this.#round = { first, startedAtMillis: nowMillis, busyMillis, demand, latencyMillis: null, freedSlots: 0 }
+    const demand = this.#demand
+    this.#round = {
+      first,
+      startedAtMillis: nowMillis,
+      busyMillis,
+      demand,
+      peakDemand: demand,
+      latencyMillis: null,
+      freedSlots: 0
+    }
   }
 }

@@ -23,6 +23,8 @@ export interface Round {
   readonly latencyMillis: number
   /** The slots in use and the queued requests when that request started. The latter may have joined its batch. */
   readonly demand: number
+  /** The same when that request finished, if that is more. During a slow commit, the demand can multiply. */
+  readonly peakDemand: number
   /** The slots that were freed, per millisecond. */
   readonly throughput: number
   /** The stream and RPC connections that had a queued request at the end of the round. */
@@ -103,9 +105,9 @@ export class WindowEstimator {
    * Only demand raises the limit, because the next burst would otherwise bypass the queue. If the event loop has idle
    * time, the requests are waiting for commits, and the limit follows the demand at once.
    */
-  #raiseCpuLimit({ demand, utilization }: Round): void {
+  #raiseCpuLimit({ peakDemand, utilization }: Round): void {
     const { initial, max } = this.#size
-    const needed = Math.min(max, Math.max(initial, demand / usedFraction))
+    const needed = Math.min(max, Math.max(initial, peakDemand / usedFraction))
     const allowed = utilization < idleUtilizationMax ? needed : this.#cpuLimit * cpuStep
     this.#cpuLimit = Math.max(this.#cpuLimit, Math.min(needed, allowed))
   }

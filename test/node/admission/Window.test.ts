@@ -167,6 +167,28 @@ it.each([[false, 96], [true, 250]])(
   }
 )
 
+it("after saturation, the demand that builds up during one slow commit raises the limit", () => {
+  let now = 0
+  const health = { isCpuSaturated: false }
+  const idle = { backlog: { size: 0, resendingFlows: 0 }, busyMillis: () => 0, leaderTracker: { changedAt: 0 } }
+  const window = new Window({ ...idle, size: defaultWindowSize, health, now: () => now })
+  const run = (millis: number, count: number, queued = 0) => {
+    const requests = Array.from({ length: count }, () => pendingOf("Acquire"))
+    for (const pending of requests) window.enter(pending)
+    idle.backlog.size = queued
+    now += millis
+    for (const pending of requests) window.leave(pending, true)
+  }
+  for (let round = 0; round < 2; round++) run(100, 1_000)
+  health.isCpuSaturated = true
+  for (let round = 0; round < 20; round++) run(100, 1)
+  assert.strictEqual(window.limit, defaultWindowSize.min)
+  health.isCpuSaturated = false
+  run(200, 96, 405)
+  run(200, 1)
+  assert.strictEqual(window.limit, 2_000)
+})
+
 it.each([[1_001, 1_001], [3_000, 3_000], [3_600_000, 10_000]])(
   "after a stall of %i ms, the window is catching up for %i ms",
   (stallMillis, catchUpMillis) => {

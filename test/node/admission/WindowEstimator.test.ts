@@ -6,6 +6,7 @@ const size = { min: 96, initial: 256, max: 8_192 }
 const light: Round = {
   latencyMillis: 5,
   demand: 0,
+  peakDemand: 0,
   throughput: 7.5,
   queuedClients: 1,
   utilization: 1,
@@ -98,7 +99,7 @@ describe("The CPU limit", () => {
   it.each([[400, [1_688, 1_688, 1_688]], [500, [2_000, 2_000, 2_000]], [3_000, [2_250, 3_000, 3_000]]])(
     "after saturation, a demand of %d raises it to %j",
     (demand, expected) => {
-      const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, { demand, throughput: 0 })]
+      const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, { demand, peakDemand: demand, throughput: 0 })]
       assert.deepStrictEqual(limitsAfter(...rounds), [2_250, 1_688, ...expected])
     }
   )
@@ -112,7 +113,7 @@ describe("The CPU limit", () => {
     "at a utilization of %d, a demand of 500 raises it to %d",
     (utilization, limit) => {
       const saturated = times(13, { isCpuSaturated: true, throughput: 1 })
-      assert.strictEqual(limitsAfter(...saturated, { demand: 500, utilization }).at(-1), limit)
+      assert.strictEqual(limitsAfter(...saturated, { peakDemand: 500, utilization }).at(-1), limit)
     }
   )
 })
