@@ -47,14 +47,14 @@ func TestLossDuringASuspendIsSignaledAtTheNextClockCheck(t *testing.T) {
 	})
 }
 
-func TestSessionJoinsARenewalOnlyFromHalfway(t *testing.T) {
+func TestSessionJoinsARenewalOnlyInTheLastQuarterOfItsPeriod(t *testing.T) {
 	type test struct {
 		acquiredAt time.Duration
 		want       string
 	}
 	simulateEach(t, map[string]test{
-		"halfway":        {2 * time.Second, "4s 4s"},
-		"before halfway": {2001 * time.Millisecond, "4s 6.001s 6.001s"},
+		"at its start": {time.Second, "4s 4s"},
+		"before it":    {1001 * time.Millisecond, "4s 5.001s"},
 	}, func(s *simulation, test test) {
 		s.acquire()
 		s.runTo(test.acquiredAt)

@@ -149,8 +149,9 @@ func (r *renewer) run() {
 	}
 }
 
-// scanLocked starts the renewals that are due. Sessions that are halfway to their renewal join the batch, so that the
-// schedules of all sessions converge.
+// scanLocked starts the renewals that are due. Sessions in the last quarter of their period join the batch, so a
+// period has few batches. While new sessions arrive, all others join as early as they may, so a larger share would
+// multiply the renewals.
 func (r *renewer) scanLocked(now time.Duration) {
 	r.scanAt, r.shortestTTL = forever, forever
 	var batch []*session
@@ -169,7 +170,7 @@ func (r *renewer) scanLocked(now time.Duration) {
 			r.scanAt = earliest(r.scanAt, dueAt)
 		}
 		isAnyDue = isAnyDue || dueAt <= now
-		if dueAt-s.claim.ttl/6 <= now {
+		if dueAt-s.claim.ttl/12 <= now {
 			batch = append(batch, s)
 		}
 	}

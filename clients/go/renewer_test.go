@@ -19,10 +19,10 @@ func TestThousandLocksAreRenewedInAFewRequests(t *testing.T) {
 	}
 }
 
-func TestSessionThatIsHalfwayToItsRenewalJoinsTheBatch(t *testing.T) {
+func TestSessionThatIsAlmostDueJoinsTheBatch(t *testing.T) {
 	h := newHarness(t)
 	locks := h.hold(1)
-	h.setClock(10 * time.Minute)
+	h.setClock(5 * time.Minute)
 	locks = append(locks, h.acquire("later", WithTTL(time.Hour), WithWait(0)))
 	h.setClock(20 * time.Minute)
 	h.awaitRenewals(locks)

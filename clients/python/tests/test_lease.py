@@ -149,7 +149,7 @@ async def test_close_returns_at_its_timeout(sim: Simulation) -> None:
 
 
 @simulated
-async def test_2500_locks_acquired_at_different_times_are_renewed_in_five_batches(sim: Simulation) -> None:
+async def test_2500_locks_acquired_at_different_times_are_renewed_once_per_period_in_few_batches(sim: Simulation) -> None:
     sessions = []
     for index in range(2500):
         sessions.append(await sim.acquire(f"lock-{index}"))
@@ -157,7 +157,8 @@ async def test_2500_locks_acquired_at_different_times_are_renewed_in_five_batche
     await asyncio.sleep(40)
     sim.sent.clear()
     await asyncio.sleep(10)
-    assert sorted(len(sent.request.body["sessions"]) for sent in sim.sent) == [500] * 5
+    sizes = [len(sent.request.body["sessions"]) for sent in sim.sent]
+    assert (sum(sizes), max(sizes), len(sizes)) == (2500, 500, 7)
     assert not any(session.loss for session in sessions)
 
 

@@ -101,10 +101,10 @@ async def test_beat_of_stalled_work_resumes_the_renewals_at_the_next_tick(sim: S
 
 @pytest.mark.parametrize(
     ("is_old", "acquired_at", "singles", "batches"),
-    [(False, 5, [], [10]), (False, 5.1, [10], []), (True, 0.25, [10, 10], []), (True, 0.3, [10, 10.3], [])],
+    [(False, 2.5, [], [10]), (False, 2.6, [10], []), (True, 0.25, [10, 10], []), (True, 0.3, [10, 10.3], [])],
 )
 @simulated
-async def test_session_joins_a_batch_from_halfway_and_single_renewals_within_a_tick(
+async def test_session_joins_a_batch_within_a_quarter_period_and_single_renewals_within_a_tick(
     sim: Simulation, is_old: bool, acquired_at: float, singles: list[float], batches: list[float]
 ) -> None:
     sim.old = {"a"} if is_old else set()

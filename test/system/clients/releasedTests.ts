@@ -52,6 +52,10 @@ const beforeRepeatedLocksInPython = [
   "tests/test_driver.py::test_only_a_busy_client_moves_to_the_leader"
 ]
 
+/** A session now joins a batch of renewals later. The current tests include versions of these. */
+const earlyJoinInPython = "tests/test_renewer.py::test_session_joins_a_batch_from_halfway"
+const earlyJoinInGo = ["lease_renewal_test.go", "TestSessionJoinsARenewalOnlyFromHalfway"] as const
+
 /** Prefixes of the Python tests that expect a wrong result, or a limit or heuristic that has since changed. */
 const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   // An identity token may now have more than 4,000 bytes.
@@ -60,6 +64,7 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"],
   "0.4.0": [
     ...beforeRepeatedLocksInPython,
+    earlyJoinInPython,
     // Retrying the end of an idle session on another connection could free the lock of a cloned machine's original.
     "tests/test_session_reuse.py::test_end_of_an_idle_session_is_retried_for_10_seconds",
     // These test mechanisms that the connection manager has replaced.
@@ -96,11 +101,12 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   ],
   "0.5.0": [
     ...beforeRepeatedLocksInPython,
+    earlyJoinInPython,
     // Total silence was diagnosed as `slow`, and a report waited for the next request.
     "tests/test_diagnosis.py::test_failure_before_the_last_renewal_is_not_blamed",
     "tests/test_diagnosis.py::test_close_writes_a_report_that_a_closed_stream_left_unanswered"
   ],
-  "0.6.0": beforeRepeatedLocksInPython
+  "0.6.0": [...beforeRepeatedLocksInPython, earlyJoinInPython]
 }
 
 /** The acquire window now holds back the burst of this test. The current tests include a version of it. */
@@ -164,9 +170,10 @@ const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string
     ["diagnosis_test.go", "TestLossesAreReportedInBatchesAndAgainOnlyIfTheConnectionCloses"],
     ["diagnosis_test.go", "TestCloseReportsALossOnlyToANodeThatAcceptsItAndNeedsNoResponse"],
     unreadBurstInGo,
+    earlyJoinInGo,
     ...idleSessionsInGo
   ],
-  "0.6.0": [unreadBurstInGo, ...idleSessionsInGo]
+  "0.6.0": [unreadBurstInGo, earlyJoinInGo, ...idleSessionsInGo]
 }
 
 /** This example prints the message of a loss, which now states the diagnosis. */

@@ -1,7 +1,7 @@
 """Renews all sessions of a client, and notifies their holders of a loss.
 
-When one session is due, the sessions that are halfway to being due are renewed with it. Their renewals thereby
-converge, and any number of locks with one TTL costs one request per period and batch.
+When one session is due, the sessions in the last quarter of their period are renewed with it, so a period has few
+batches. While new sessions arrive, all others join as early as they may, so a larger share would multiply the renewals.
 """
 
 import asyncio
@@ -124,7 +124,7 @@ class Renewer:
             else:
                 scan_at = min(scan_at, session.deadline, session.renew_at)
                 is_due = is_due or session.renew_at <= time + 0.001
-                if session.renew_at - session.ttl / 6 <= time:
+                if session.renew_at - session.ttl / 12 <= time:
                     candidates.append(session)
         if is_due:
             if not self._dispatcher.has_batches:  # Single renewals stay spread out.

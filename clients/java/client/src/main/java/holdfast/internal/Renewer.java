@@ -92,7 +92,10 @@ final class Renewer {
         }
     }
 
-    /** Starts the renewals that are due. Sessions that are halfway there join, so that all schedules converge. */
+    /**
+     * Starts the renewals that are due. Sessions in the last quarter of their period join, so a period has few batches.
+     * While new sessions arrive, all others join as early as they may, so a larger share would multiply the renewals.
+     */
     private void scan() {
         long now = scheduler.now();
         scanAt = Millis.FOREVER;
@@ -119,7 +122,7 @@ final class Renewer {
             long dueAt = session.dueAt();
             scanAt = Math.min(scanAt, Math.min(session.deadline(), dueAt > now ? dueAt : Millis.FOREVER));
             isAnyDue |= dueAt <= now;
-            if (dueAt - session.claim.ttl() / 6 <= now) {
+            if (dueAt - session.claim.ttl() / 12 <= now) {
                 batch.add(session);
             }
         }

@@ -162,13 +162,13 @@ class RenewerTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"2500, 5000", "2501, 7501"})
-    void lockJoinsABatchIfItIsHalfwayToItsRenewal(long acquiredAt, long batchAt) {
+    @CsvSource({"1250, 1", "1251, 0"})
+    void lockJoinsABatchOnlyInTheLastQuarterOfItsPeriod(long acquiredAt, int batches) {
         sim.hold(client, "x");
         sim.advance(acquiredAt);
         sim.hold(client, "y");
         sim.advance(5_000);
-        assertThat(sim.sendTimes(Op.RENEW_MANY)).containsExactly(batchAt);
+        assertThat(sim.sendTimes(Op.RENEW_MANY)).hasSize(batches);
     }
 
     @Test
@@ -213,7 +213,7 @@ class RenewerTest {
     @Test
     void batchIsRetriedAtThePaceOfItsShortestTtl() {
         sim.hold(client, "x", LockOptions.builder().ttl(ofSeconds(3)));
-        sim.hold(client, "y", LockOptions.builder().ttl(ofSeconds(6)));
+        sim.hold(client, "y", LockOptions.builder().ttl(ofSeconds(4)));
         sim.freeze("a");
         sim.advance(1_750);
         assertThat(sim.sendTimes(Op.RENEW_MANY)).containsExactly(1_000L, 1_600L);
