@@ -1,7 +1,7 @@
 /**
  * The scenarios of the benchmark: how the backlog arises, which targets apply, and which clients run by default.
  */
-import { Effect, Record, type Scope } from "effect"
+import { Effect, Number as Num, Record, type Scope } from "effect"
 import type { SlowDisk } from "../../test/support/SlowDisk.ts"
 import { type ClientName, clients } from "./Clients.ts"
 import { type Batch, type Generator, openLoop } from "./Generator.ts"
@@ -36,6 +36,8 @@ export interface Scenario {
   readonly setup: Setup
   /** The minimum time for which the cluster is observed after `run`. */
   readonly lingerMs: number
+  /** The time after `run` within which latency must be normal. */
+  readonly recoveryMs: number
   /** Ends when the time for recovery starts. Returns the successful calls per second, if they have a target. */
   readonly run: (stage: Stage) => Effect.Effect<number | null, never, Scope.Scope>
 }
@@ -90,8 +92,12 @@ const killProgram = Effect.fnUntraced(function*(stage: Stage) {
 const pause = ({ fault, members }: Stage) =>
   Effect.as(fault(Effect.andThen(signal(members, "SIGSTOP"), Effect.delay(signal(members, "SIGCONT"), 5_000))), null)
 
+/** With more waiting calls, the generator saturates its own core, and no longer keeps the nodes busy. */
+const waitingCallsMax = 100_000
+
 const overload = ({ capacity, scale, service, steadyRate }: Stage) => {
-  const load = openLoop(service, 3 * capacity - steadyRate, { deadlineMs })
+  const perSecond = Num.clamp(1_000 * waitingCallsMax / deadlineMs, { minimum: 1.5 * capacity, maximum: 3 * capacity })
+  const load = openLoop(service, perSecond - steadyRate, { deadlineMs })
   return goodputDuring(service, Effect.timeoutOption(load, 60_000 * scale))
 }
 
@@ -130,6 +136,7 @@ const burst: Scenario = {
   steadyShare: 0.05,
   setup: "default",
   lingerMs: 0,
+  recoveryMs: 25_000,
   run: burstOf(burstCalls)
 }
 
@@ -152,7 +159,8 @@ export const scenarios = {
   "one-client": { ...inGo, clients: 1 },
   "many-clients": { ...inGo, clients: 500 },
   "tls": { ...inGo, setup: "secure" },
-  "pause": { ...besideEtcd, targets: targets.pause, steadyShare: 0.5, run: pause },
+  // Only the goodput above the steady load drains the backlog, so even a minute requires 55% of the capacity.
+  "pause": { ...besideEtcd, targets: targets.pause, steadyShare: 0.5, recoveryMs: 60_000, run: pause },
   "overload": { ...besideEtcd, targets: targets.overload, run: overload },
   "contended": withCalls({ locks: 10, holdMs: 0 }),
   "pairs": withCalls({ pairs: true }, ["go", "typescript", "java"]),

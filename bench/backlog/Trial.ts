@@ -27,7 +27,6 @@ interface Programs {
 }
 
 const closedLoop = { workers: 256, roundMs: 2_500, flatRounds: 3 }
-const recoveryMillisMax = 25_000
 
 /** A fault includes the calls in flight when it starts, and the election and the reconnections after it. */
 const faultMargins = { beforeMs: 1_000, afterMs: 3_000 }
@@ -74,7 +73,7 @@ const trackFault = Effect.fnUntraced(function*({ members }: System) {
 
 export const run = Effect.fnUntraced(
   function*(system: System, programs: Programs, scenario: Scenario, options: Options) {
-    const [{ addresses, disk, key, members }, { clients, ttlMs }] = [system, scenario]
+    const [{ addresses, disk, key, members }, { clients, recoveryMs, ttlMs }] = [system, scenario]
     const trace = (text: string) => options.trace ? Console.error(`  ${text}`) : Effect.void
     const startService = (prefix: string) =>
       Generator.start(programs.service, { addresses: addresses(programs.port), clients, prefix, ttlMs }, key)
@@ -103,7 +102,7 @@ export const run = Effect.fnUntraced(
     // Every lease from before the load must have been renewed or have expired.
     const observedUntil = Math.max(startedAt + defaultTtlMs, endedAt + scenario.lingerMs)
     const recovery = () => recoverySeconds(samples, baseline, endedAt)
-    yield* waitFor(() => Date.now() >= observedUntil && (steadyRate === 0 || recovery() !== null), recoveryMillisMax)
+    yield* waitFor(() => Date.now() >= observedUntil && (steadyRate === 0 || recovery() !== null), recoveryMs)
     const recovered = recovery()
     yield* Fiber.interrupt(steadyLoad)
 

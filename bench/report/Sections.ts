@@ -113,7 +113,7 @@ const backlogScenarios: Readonly<Record<string, string>> = {
   "killed-leader": "A burst with a killed leader",
   "killed-program": "A burst whose program is killed",
   "pause": "All nodes stop for 5 s at half of the capacity",
-  "overload": "Three times the capacity for a minute, with deadlines of 5 s"
+  "overload": "Up to three times the capacity for a minute, with deadlines of 5 s"
 }
 
 const backlog = (rows: Results["backlog"]): string =>
@@ -134,7 +134,7 @@ const backlog = (rows: Results["backlog"]): string =>
       row.shareOfCapacity === null ? "" : `${number(100 * row.shareOfCapacity, 0)}%`,
       number(row.failed, 0),
       number(row.lost, 0),
-      row.recoverySeconds === null ? "over 25" : number(row.recoverySeconds, 0),
+      row.recoverySeconds === null ? `over ${row.scenario === "pause" ? 60 : 25}` : number(row.recoverySeconds, 0),
       number(row.bystandersLost, 0),
       // JSON stores an infinite latency as null.
       Number.isFinite(row.bystanderP99Ms) ? number(row.bystanderP99Ms, 0) : "no grant"
