@@ -149,7 +149,7 @@ async def test_close_returns_at_its_timeout(sim: Simulation) -> None:
 
 
 @simulated
-async def test_2500_locks_acquired_at_different_times_are_renewed_once_per_period_in_few_batches(sim: Simulation) -> None:
+async def test_2500_locks_acquired_at_different_times_are_renewed_in_seven_batches(sim: Simulation) -> None:
     sessions = []
     for index in range(2500):
         sessions.append(await sim.acquire(f"lock-{index}"))
