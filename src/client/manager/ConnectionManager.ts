@@ -200,6 +200,11 @@ export class ConnectionManager {
     return this.#activity >= constants.busyMillis
   }
 
+  /** Whether the spare would only forward requests to the active node. */
+  get #isOnLeader(): boolean {
+    return this.#active?.reaches(this.#spare?.state.leader ?? "") === true
+  }
+
   /** Whether the application awaits a response. Otherwise only the leases limit how long a response may take. */
   get #hasCaller(): boolean {
     const { renewals, requests, waits } = this.#load
@@ -224,8 +229,7 @@ export class ConnectionManager {
 
   /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
   get #busyTimeoutMillis(): number {
-    // The spare would forward the requests to the node that is slow.
-    if (this.#active?.reaches(this.#spare?.state.leader ?? "") === true) return constants.timeoutMillis
+    if (this.#isOnLeader) return constants.timeoutMillis
     const usualMillis = Math.min(this.#active?.usualMillis(this.#now) ?? 0, this.#spare?.usualMillis(this.#now) ?? 0)
     return clamp(8 * usualMillis, constants.busyTimeoutMillis, constants.timeoutMillis)
   }
@@ -275,8 +279,15 @@ export class ConnectionManager {
     this.#wasBroken = false
   }
 
+  /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
+  #isOverdue({ awaitsPong, measuredAt, pingedAt, pongMillis }: Connection): boolean {
+    const quietMillis = Math.max(this.#now - measuredAt, awaitsPong ? this.#now - pingedAt : pongMillis)
+    const mayWait = this.#isOnLeader && this.#load.leaseMillis >= divide(this.#load.ttlMillis, 6)
+    return Math.min(this.#stalledMillis, mayWait ? quietMillis : never) > this.#timeoutMillis
+  }
+
   #faultsOf(connection: Connection): number {
-    const isOverdue = connection === this.#active ? this.#stalledMillis > this.#timeoutMillis : !connection.isDrained
+    const isOverdue = connection === this.#active ? this.#isOverdue(connection) : !connection.isDrained
     const timeoutMillis = this.#load.waits > 0 ? this.#scaled(this.#baseTimeoutMillis, 6) : this.#timeoutMillis
     const pongMillis = Math.max(timeoutMillis, this.#scaled(constants.pingMillis, 6))
     const isSilent = connection.awaitsPong && this.#silentMillisOf(connection) > pongMillis

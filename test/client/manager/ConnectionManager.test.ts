@@ -259,6 +259,24 @@ describe("a faulty cluster", () => {
       expect(world.count("switch")).toBe(1)
     }))
 
+  it.each([["prompt-pongs", false], ["late-pongs", true], ["short-lease", true]])(
+    "if a leader completes requests ever later, a client with %s switches: %s",
+    (variant, switches) =>
+      scenario(`loaded-leader-${variant}`, {}, (world) => {
+        world.hold(variant === "short-lease" ? 3_000 : 60_000)
+        world.beBusy(23_000, 100)
+        world.run(13_000)
+        const leader = world.active!.node
+        let count = 0
+        for (let responseMillis = 100; responseMillis <= 2_000; responseMillis += 100) {
+          world.change([leader], { responseMillis, pongMillis: variant === "late-pongs" ? responseMillis : 1 })
+          world.run(500)
+          count += world.count("switch")
+        }
+        expect([leader.id, count > 0]).toEqual([world.leader, switches])
+      })
+  )
+
   it("a busy client leaves a node that has stayed slow after the others have recovered", () =>
     scenario("recovered-spare", {}, (world) => {
       world.leader = ""

@@ -210,12 +210,17 @@ func (m *Manager) decayedTimeoutMillis() int64 {
 	return m.raisedTimeoutMillis >> ((m.now - m.raisedAt) / timeoutHalfLifeMillis)
 }
 
+// isOnLeader reports whether the spare would only forward requests to the active node.
+func (m *Manager) isOnLeader() bool {
+	return m.active != nil && m.spare != nil && m.active.reaches(m.spare.state.Leader)
+}
+
 func (m *Manager) busyTimeoutMillis() int64 {
 	if m.active == nil || m.spare == nil {
 		return busyTimeoutMillis
 	}
-	if m.active.reaches(m.spare.state.Leader) {
-		return timeoutMillis // The spare would forward the requests to the node that is slow.
+	if m.isOnLeader() {
+		return timeoutMillis
 	}
 	// If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load.
 	return clamp(8*min(m.active.usualMillis(m.now), m.spare.usualMillis(m.now)), busyTimeoutMillis, timeoutMillis)
@@ -263,10 +268,18 @@ func (m *Manager) resetFailover() {
 	m.raisedTimeoutMillis, m.replacing.attempts, m.wasBroken = 0, 0, false
 }
 
+// isOverdue excuses a leader that completes other requests over a working link. It is loaded, and a switch would add to
+// its load.
+func (m *Manager) isOverdue(active *connection) bool {
+	quietMillis := max(m.now-active.measuredAt, choose(active.awaitsPong, m.now-active.pingedAt, active.pongMillis))
+	mayWait := m.isOnLeader() && m.load.LeaseMillis >= m.load.TTLMillis/6
+	return min(m.stalledMillis, choose(mayWait, quietMillis, Never)) > m.timeoutMillis()
+}
+
 func (m *Manager) faultsOf(c *connection) int64 {
 	isOverdue := !c.isDrained
 	if c == m.active {
-		isOverdue = m.stalledMillis > m.timeoutMillis()
+		isOverdue = m.isOverdue(c)
 	}
 	pongMillis := choose(m.load.Waits > 0, m.scaled(m.baseTimeoutMillis(), 6), m.timeoutMillis())
 	isSilent := c.awaitsPong && m.silentMillisOf(c) > max(pongMillis, m.scaled(pingMillis, 6))

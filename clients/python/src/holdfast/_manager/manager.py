@@ -191,11 +191,16 @@ class ConnectionManager:
         return self._raised_timeout_millis >> ((self._now - self._raised_at) // c.TIMEOUT_HALF_LIFE_MILLIS)
 
     @property
+    def _is_on_leader(self) -> bool:
+        """Whether the spare would only forward requests to the active node."""
+        return self._active is not None and self._spare is not None and self._active.reaches(self._spare.state.leader)
+
+    @property
     def _busy_timeout_millis(self) -> int:
         """If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load."""
+        if self._is_on_leader:
+            return c.TIMEOUT_MILLIS
         active, spare = self._active, self._spare
-        if active and spare and active.reaches(spare.state.leader):
-            return c.TIMEOUT_MILLIS  # The spare would forward the requests to the node that is slow.
         usual_millis = min(active.usual_millis(self._now), spare.usual_millis(self._now)) if active and spare else 0
         return clamp(8 * usual_millis, c.BUSY_TIMEOUT_MILLIS, c.TIMEOUT_MILLIS)
 
@@ -242,9 +247,16 @@ class ConnectionManager:
         self._raised_timeout_millis = self._replacing.attempts = 0
         self._was_broken = False
 
+    def _is_overdue(self, active: Connection) -> bool:
+        """A leader that completes other requests over a working link is loaded, and a switch would add to its load."""
+        pong_millis = self._now - active.pinged_at if active.awaits_pong else active.pong_millis
+        may_wait = self._is_on_leader and self._load.lease_millis >= self._load.ttl_millis // 6
+        quiet_millis = max(self._now - active.measured_at, pong_millis) if may_wait else NEVER
+        return min(self._stalled_millis, quiet_millis) > self._timeout_millis
+
     def _faults_of(self, connection: Connection) -> int:
         timeout = self._timeout_millis
-        is_overdue = self._stalled_millis > timeout if connection is self._active else not connection.is_drained
+        is_overdue = self._is_overdue(connection) if connection is self._active else not connection.is_drained
         is_failing = self._now - connection.failed_at < c.FAILING_MILLIS
         faults = (_SLOW if is_overdue or is_failing else 0) + (0 if connection.state.is_ready else _NOT_READY)
         if self._load.waits > 0:

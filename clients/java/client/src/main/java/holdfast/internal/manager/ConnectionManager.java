@@ -254,8 +254,8 @@ public final class ConnectionManager {
 
     /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
     private long busyTimeoutMillis() {
-        if (active != null && spare != null && active.reaches(spare.state.leader())) {
-            return Constants.TIMEOUT; // The spare would forward the requests to the node that is slow.
+        if (isOnLeader()) {
+            return Constants.TIMEOUT;
         }
         long usual = active == null || spare == null ? 0 : Math.min(active.usualMillis(now), spare.usualMillis(now));
         return clamp(8 * usual, Constants.BUSY_TIMEOUT, Constants.TIMEOUT);
@@ -306,8 +306,21 @@ public final class ConnectionManager {
         wasBroken = false;
     }
 
+    /** Whether the spare would only forward requests to the active node. */
+    private boolean isOnLeader() {
+        return active != null && spare != null && active.reaches(spare.state.leader());
+    }
+
+    /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
+    private boolean isOverdue(Connection connection) {
+        long pongMillis = connection.awaitsPong ? now - connection.pingedAt : connection.pongMillis;
+        boolean mayWait = isOnLeader() && load.leaseMillis() >= load.ttlMillis() / 6;
+        long quietMillis = mayWait ? Math.max(now - connection.measuredAt, pongMillis) : NEVER;
+        return Math.min(stalledMillis, quietMillis) > timeoutMillis();
+    }
+
     private int faultsOf(Connection connection) {
-        boolean isOverdue = connection == active ? stalledMillis > timeoutMillis() : !connection.isDrained;
+        boolean isOverdue = connection == active ? isOverdue(connection) : !connection.isDrained;
         boolean isSlow = isOverdue || now - connection.failedAt < Constants.FAILING;
         long timeout = load.waits() > 0 ? scaled(baseTimeoutMillis(), 6) : timeoutMillis();
         long pongMillis = Math.max(timeout, scaled(Constants.PING, 6));
