@@ -229,7 +229,9 @@ export class ConnectionManager {
 
   /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
   get #busyTimeoutMillis(): number {
-    if (this.#isOnLeader) return constants.timeoutMillis
+    // Trying the spare is cheap for a single call, but not for many.
+    const { renewals, requests, waits } = this.#load
+    if (this.#isOnLeader && requests - renewals + waits > 1) return constants.timeoutMillis
     const usualMillis = Math.min(this.#active?.usualMillis(this.#now) ?? 0, this.#spare?.usualMillis(this.#now) ?? 0)
     return clamp(8 * usualMillis, constants.busyTimeoutMillis, constants.timeoutMillis)
   }

@@ -14,7 +14,7 @@ export const constants = {
   busyMillis: 4_000,
   /** The maximum activity. */
   activityMillisMax: 10_000,
-  /** Initial request timeout of a busy client, unless its spare names the active node as the leader. */
+  /** Initial request timeout of a busy client, unless it has several calls in progress at the leader. */
   busyTimeoutMillis: 100,
   /** Initial request timeout of other clients, or the duration of the handshake if that is longer. */
   timeoutMillis: 500,

@@ -219,7 +219,8 @@ func (m *Manager) busyTimeoutMillis() int64 {
 	if m.active == nil || m.spare == nil {
 		return busyTimeoutMillis
 	}
-	if m.isOnLeader() {
+	// Trying the spare is cheap for a single call, but not for many.
+	if m.isOnLeader() && m.load.Requests-m.load.Renewals+m.load.Waits > 1 {
 		return timeoutMillis
 	}
 	// If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load.

@@ -198,7 +198,8 @@ class ConnectionManager:
     @property
     def _busy_timeout_millis(self) -> int:
         """If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load."""
-        if self._is_on_leader:
+        # Trying the spare is cheap for a single call, but not for many.
+        if self._is_on_leader and self._load.requests - self._load.renewals + self._load.waits > 1:
             return c.TIMEOUT_MILLIS
         active, spare = self._active, self._spare
         usual_millis = min(active.usual_millis(self._now), spare.usual_millis(self._now)) if active and spare else 0

@@ -254,7 +254,8 @@ public final class ConnectionManager {
 
     /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
     private long busyTimeoutMillis() {
-        if (isOnLeader()) {
+        // Trying the spare is cheap for a single call, but not for many.
+        if (isOnLeader() && load.requests() - load.renewals() + load.waits() > 1) {
             return Constants.TIMEOUT;
         }
         long usual = active == null || spare == null ? 0 : Math.min(active.usualMillis(now), spare.usualMillis(now));
