@@ -1,8 +1,9 @@
 /**
  * Builds the generated sections of the performance page. Each ends with its commands, commit and machine.
  */
-import { Array, Number as Num } from "effect"
+import { Array, Number as Num, Record } from "effect"
 import { commandOf, type Figures, type Part, type Results, type Taken } from "../all/Figures.ts"
+import { scenarios } from "../backlog/Scenarios.ts"
 import { own } from "../gray/Systems.ts"
 import { ratio, spread } from "../lib/Measured.ts"
 import * as Ordinary from "../ordinary/Targets.ts"
@@ -116,6 +117,8 @@ const backlogScenarios: Readonly<Record<string, string>> = {
   "overload": "Up to three times the capacity for a minute, with deadlines of 5 s"
 }
 
+const recoveryLimits: Readonly<Record<string, number>> = Record.map(scenarios, ({ recoveryMs }) => recoveryMs)
+
 const backlog = (rows: Results["backlog"]): string =>
   table(
     [
@@ -134,7 +137,7 @@ const backlog = (rows: Results["backlog"]): string =>
       row.shareOfCapacity === null ? "" : `${number(100 * row.shareOfCapacity, 0)}%`,
       number(row.failed, 0),
       number(row.lost, 0),
-      row.recoverySeconds === null ? `over ${row.scenario === "pause" ? 60 : 25}` : number(row.recoverySeconds, 0),
+      row.recoverySeconds === null ? `over ${recoveryLimits[row.scenario]! / 1_000}` : number(row.recoverySeconds, 0),
       number(row.bystandersLost, 0),
       // JSON stores an infinite latency as null.
       Number.isFinite(row.bystanderP99Ms) ? number(row.bystanderP99Ms, 0) : "no grant"
