@@ -150,8 +150,8 @@ func (r *renewer) run() {
 }
 
 // scanLocked starts the renewals that are due. Sessions in the last quarter of their period join the batch, so a
-// period has few batches. While new sessions arrive, all others join as early as they may, so a larger share would
-// multiply the renewals.
+// period has few batches. Each new session starts a batch, so a longer interval would renew the other sessions more
+// often.
 func (r *renewer) scanLocked(now time.Duration) {
 	r.scanAt, r.shortestTTL = forever, forever
 	var batch []*session

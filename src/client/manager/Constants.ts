@@ -83,7 +83,7 @@ export const constants = {
   followMillis: 5_000,
   /** First backoff to reach the leader, after one immediate attempt. It resets after `repeatMillis`. */
   leaderMillis: 10_000,
-  /** The same for a busy client, whose forwarded requests cost most. It resets after `backoffResetMillis`. */
+  /** The same for a busy client, for which forwarding is most expensive. It resets after `backoffResetMillis`. */
   busyLeaderMillis: 100,
   /** First backoff of a search. */
   searchMillis: 1_000,

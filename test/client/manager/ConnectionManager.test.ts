@@ -92,6 +92,25 @@ describe("a faulty node", () => {
       expect(world.active?.node.id).not.toBe("a")
     }))
 
+  it.each([[1, 100, 100], [1_500, 0, 5]])(
+    "if the leader's responses take 1.5 s and its pongs %d ms, a busy client uses it for %d to %d of 100 s",
+    (pongMillis, secondsMin, secondsMax) => {
+      const world = new World({})
+      world.beBusy(150_000)
+      world.run(2_000)
+      const leader = world.active!.node
+      world.change([leader], { responseMillis: 1_500, pongMillis })
+      world.run(30_000)
+      let secondsOnLeader = 0
+      for (let second = 0; second < 100; second++) {
+        world.run(1_000)
+        if (world.active?.node === leader) secondsOnLeader += 1
+      }
+      expect(secondsOnLeader).toBeGreaterThanOrEqual(secondsMin)
+      expect(secondsOnLeader).toBeLessThanOrEqual(secondsMax)
+    }
+  )
+
   it("a client whose connections are all silent dials once", () =>
     scenario("dead-connections", {}, (world) => {
       establish(world)

@@ -1,7 +1,7 @@
 """Renews all sessions of a client, and notifies their holders of a loss.
 
 When one session is due, the sessions in the last quarter of their period are renewed with it, so a period has few
-batches. While new sessions arrive, all others join as early as they may, so a larger share would multiply the renewals.
+batches. Each new session starts a batch, so a longer interval would renew the other sessions more often.
 """
 
 import asyncio

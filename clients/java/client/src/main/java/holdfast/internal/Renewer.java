@@ -94,7 +94,7 @@ final class Renewer {
 
     /**
      * Starts the renewals that are due. Sessions in the last quarter of their period join, so a period has few batches.
-     * While new sessions arrive, all others join as early as they may, so a larger share would multiply the renewals.
+     * Each new session starts a batch, so a longer interval would renew the other sessions more often.
      */
     private void scan() {
         long now = scheduler.now();
