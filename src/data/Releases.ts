@@ -92,13 +92,24 @@ export const releases = [
     peerProtocol: 7,
     httpApi: 6
   },
-  { name: "0.8.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 8, httpApi: 6 }
+  {
+    name: "0.8.0",
+    commit: "1f999b780e77b0bc38f187a6ae3681f60fbb1188",
+    lockSnapshot: 6,
+    entries: [9],
+    peerProtocol: 8,
+    httpApi: 6
+  },
+  { name: "0.9.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 8, httpApi: 6 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!
 
 /** Oldest first. */
 export const earlierReleases = releases.filter((release) => release.commit !== null)
+
+/** Nodes and clients of older releases are refused. The data of every release stays readable. */
+export const oldestSupportedRelease: Release = earlierReleases.at(-1)!
 
 export type LockSnapshotFormat = typeof releases[number]["lockSnapshot"]
 
