@@ -50,21 +50,18 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual([code, out.split(":", 2).join()], [1, "holdfast, cannot write the output"])
     }), slow)
 
-  it.effect("`run` needs no --, and rejects a trailing flag that would weaken the lock", () =>
-    Effect.gen(function*() {
-      const { out } = yield* bash(`
+  it.effect(
+    "`run` needs no --, and passes its own flags after the command to the command",
+    () =>
+      Effect.gen(function*() {
+        const { out } = yield* bash(`
         exec 2>&1
         holdfast run bare --wait 0 sh -c 'echo "$@"' sh -la --quiet
         holdfast run bare echo a --shared; echo $?`)
-      assert.deepStrictEqual(out.split("\n"), [
-        "-la --quiet",
-        "holdfast: is --shared meant for holdfast or for echo? Write one of these:",
-        "  holdfast run --shared bare -- echo a",
-        "  holdfast run bare -- echo a --shared",
-        "64",
-        ""
-      ])
-    }), slow)
+        assert.strictEqual(out, "-la --quiet\na --shared\n0\n")
+      }),
+    slow
+  )
 
   it.effect("commands connect to the nodes directly even if HTTP_PROXY is set", () =>
     Effect.gen(function*() {

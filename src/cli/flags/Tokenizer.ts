@@ -45,14 +45,14 @@ export const flagsInWord = (word: string): ReadonlyArray<string> => {
   return name.startsWith("--") ? [name] : Array.from(name.slice(1), (letter) => `-${letter}`)
 }
 
-/** Pairs each flag with its value. A flag listed in `reserved` is never treated as the preceding flag's value. */
-export const tokenize = (words: ReadonlyArray<string>, flags: Flags, reserved: Flags = flags): ReadonlyArray<Part> => {
+/** Pairs each flag with its value. */
+export const tokenize = (words: ReadonlyArray<string>, flags: Flags): ReadonlyArray<Part> => {
   const end = words.indexOf("--")
   const read = end === -1 ? words : words.slice(0, end)
   const parts: Array<Part> = []
   for (let at = 0; at < read.length; at += parts.at(-1)?.length ?? 1) {
     const [word = "", next] = read.slice(at, at + 2)
-    parts.push(next !== undefined && isValueOf(word, next, flags, reserved) ? [word, next] : [word])
+    parts.push(next !== undefined && isValueOf(word, next, flags) ? [word, next] : [word])
   }
   return [...parts, ...words.slice(read.length).map((word) => [word] as const)]
 }
@@ -60,12 +60,12 @@ export const tokenize = (words: ReadonlyArray<string>, flags: Flags, reserved: F
 /** Whether an argument is a value that the parser accepts after a boolean flag, as in `--quiet yes`. */
 const isBooleanValue = (word: string): boolean => /^(?:true|yes|on|1|y|false|no|off|0|n)$/.test(word)
 
-/** Whether `next` is the value of the flag `word`. Values may start with a dash, except reserved or built-in flags. */
-const isValueOf = (word: string, next: string, flags: Flags, reserved: Flags): boolean => {
+/** Whether `next` is the value of the flag `word`. Values may start with a dash, but are never known flags. */
+const isValueOf = (word: string, next: string, flags: Flags): boolean => {
   const flag = isFlag(word) && !word.includes("=") ? flags.get(flagsInWord(word).at(-1) ?? "") : undefined
   if (flag === undefined) return false
   if (flag.type._tag === "Boolean") return isBooleanValue(next)
-  return !reserved.has(next) && !builtInFlags.has(next)
+  return !flags.has(next) && !builtInFlags.has(next)
 }
 
 /** Joins a flag and its value with `=`, because the parser would read a separate `-value` as a flag. */
