@@ -35,7 +35,6 @@ const commonRows = [nodesFlag, jsonFlag].map(rowOf)
 
 const sectionsOf = (parent: string, command: Definition): ReadonlyArray<string> => {
   const { config, description = "" } = command
-  if (description.startsWith("Older spelling")) return []
   const path = `${parent} ${command.name}`
   const params = [...config.arguments, ...config.flags].filter((param) => {
     const { hidden, name } = singleOf(param)

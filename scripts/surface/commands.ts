@@ -1,6 +1,6 @@
 /**
  * Lists the CLI commands with their flags and arguments: names, aliases, choices and declared defaults. It reads the
- * command definitions instead of the help, because a deprecated command or flag may be hidden and must still work.
+ * command definitions instead of the help, because the help omits hidden flags.
  */
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect, Option } from "effect"

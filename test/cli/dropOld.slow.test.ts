@@ -15,7 +15,7 @@ describe("holdfast cluster-key drop-old", () => {
     Effect.gen(function*() {
       const { clusterKeyFile, rpc } = yield* KeyedNode.start
       const { id } = JSON.parse(
-        (yield* holdfast("key", "new", "worker", "--may=see", "--json", `--nodes=${rpc}`)).stdout
+        (yield* holdfast("key", "new", "worker", "--allow=see", "--json", `--nodes=${rpc}`)).stdout
       )
       yield* holdfast("cluster-key", "rotate", clusterKeyFile)
       // The key file itself serves as the credential.

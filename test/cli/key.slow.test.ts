@@ -89,7 +89,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
       assert.deepStrictEqual([made.code, /^hfk_[\w-]{48}$/.test(made.stdout)], [0, true], made.stderr)
       const asWorker = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", made.stdout, ...args)
       for (const name of ["Operator", "ANONYMOUS"]) {
-        const { code, stderr } = yield* asOperator("key", "new", name, "--may=see")
+        const { code, stderr } = yield* asOperator("key", "new", name, "--allow=see")
         assert.deepStrictEqual([code, stderr.startsWith(`${name} could be mistaken for `)], [1, true], stderr)
       }
 
@@ -119,8 +119,14 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
       assert.match((yield* asOperator("key", "list")).stdout, /worker +look:\* +[0-9a-f]{8} +\d{4}-\d\d-\d\d +never/)
       const [{ keys: [{ lastUsedAt }] }] = JSON.parse((yield* asOperator("key", "list", "--json")).stdout).accounts
       assert.include((yield* asOperator("key", "list")).stdout, `  ${localTime(Date.parse(lastUsedAt))}`)
-      // `key may` is the older spelling of `key set-permissions`.
-      const limited = yield* asOperator("key", "may", "worker", "acquire:jobs/*", "--sessions=1", "--rate=100")
+      const limited = yield* asOperator(
+        "key",
+        "set-permissions",
+        "worker",
+        "acquire:jobs/*",
+        "--sessions=1",
+        "--rate=100"
+      )
       assert.deepStrictEqual([limited.stdout, limited.stderr], [
         "Permissions of worker: acquire:jobs/*, sessions 1, rate 100",
         ""
@@ -147,11 +153,11 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
           "see",
           "acquire:a*b"
         ],
-        ["\"a b\"", "key", "new", "a b", "--may=see"],
-        ["\"operator\"", "key", "may", "operator", "see"],
+        ["\"a b\"", "key", "new", "a b", "--allow=see"],
+        ["\"operator\"", "key", "set-permissions", "operator", "see"],
         ["\"..\"", "key", "revoke", ".."],
         ["\"..\"", "key", "revoke", "typist", ".."],
-        ["--expires must be a duration", "key", "new", "typist", "--may=see", "--expires=20000d"]
+        ["--expires must be a duration", "key", "new", "typist", "--allow=see", "--expires=20000d"]
       ]
       for (const [expected, ...args] of mistakes) {
         const { code, stderr } = yield* call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)

@@ -63,7 +63,6 @@ const make = Command.make(
     ...flags,
     account,
     may: Flag.String("allow").pipe(
-      Flag.withAlias("may"),
       Flag.filter(isPermission, () => permissionSyntax),
       Flag.withDescription(`A permission for a new account: ${permissionSyntax}. Repeatable`),
       Flag.withMetavar("permission"),
@@ -151,34 +150,33 @@ const whoAmI = Command.make(
   Command.withDescription("Show the current key's account and permissions")
 )
 
-const setPermissions = (name: string) =>
-  Command.make(
-    name,
-    {
-      ...flags,
-      account,
-      permissions: Argument.String("permission").pipe(
-        Argument.filter(isPermission, () => permissionSyntax),
-        Argument.withDescription(permissionSyntax),
-        Argument.atLeast(1)
-      ),
-      ...limitFlags
-    },
-    ({ account, json, nodes, permissions, ...limits }) =>
-      Effect.gen(function*() {
-        const payload = { may: permissions, ...limitsOf(limits) }
-        const set = yield* accessRequest(nodes, (client) => client.access.setRights({ params: { account }, payload }))
-        yield* show(json, set, `Permissions of ${account}: ${set.may.join(" ")}${limitsSuffix(set.limits)}`)
-        const now = new Permissions(set.may)
-        const held = yield* locksHeld(
-          nodes,
-          (name, holder = anonymous) => holder === account && !now.allows("acquire", name)
-        )
-        if (held.length > 0) {
-          yield* warn(stillHeld(account, held))
-        }
-      })
-  ).pipe(Command.withDescription("Replace an account's permissions, effective immediately"))
+const setPermissions = Command.make(
+  "set-permissions",
+  {
+    ...flags,
+    account,
+    permissions: Argument.String("permission").pipe(
+      Argument.filter(isPermission, () => permissionSyntax),
+      Argument.withDescription(permissionSyntax),
+      Argument.atLeast(1)
+    ),
+    ...limitFlags
+  },
+  ({ account, json, nodes, permissions, ...limits }) =>
+    Effect.gen(function*() {
+      const payload = { may: permissions, ...limitsOf(limits) }
+      const set = yield* accessRequest(nodes, (client) => client.access.setRights({ params: { account }, payload }))
+      yield* show(json, set, `Permissions of ${account}: ${set.may.join(" ")}${limitsSuffix(set.limits)}`)
+      const now = new Permissions(set.may)
+      const held = yield* locksHeld(
+        nodes,
+        (name, holder = anonymous) => holder === account && !now.allows("acquire", name)
+      )
+      if (held.length > 0) {
+        yield* warn(stillHeld(account, held))
+      }
+    })
+).pipe(Command.withDescription("Replace an account's permissions, effective immediately"))
 
 /** Formats the warning that an account keeps locks it may no longer acquire, since nothing tells a holder to stop. */
 const stillHeld = (account: string, held: ReadonlyArray<string>): string =>
@@ -252,10 +250,7 @@ const identityText = ({ account, endsAt, id, issuer, limits, may, subject }: Who
       subject === undefined ? "" : `, subject ${escapeForTerminal(subject)} of ${issuer}`
     }${endsAt === null ? "" : `, expires ${localTimeOf(endsAt)}`}. Permissions: ${may.join(" ")}${limitsSuffix(limits)}`
 
-/** `holdfast key may`, the name of `holdfast key set-permissions` in release 0.1.0. */
-const may = Command.withDescription(setPermissions("may"), "Older spelling of set-permissions")
-
 export const key = Command.make("key").pipe(
   Command.withDescription("Manage access keys and their permissions"),
-  Command.withSubcommands([make, list, whoAmI, setPermissions("set-permissions"), revoke, may])
+  Command.withSubcommands([make, list, whoAmI, setPermissions, revoke])
 )

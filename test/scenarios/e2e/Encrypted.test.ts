@@ -115,7 +115,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
       Effect.gen(function*() {
         const { leader } = yield* (yield* TestCluster).healed
         const env = { HOLDFAST_NODES: `127.0.0.1:${leader.rpcPort}`, HOLDFAST_CLUSTER_KEY_FILE: keyFile }
-        const { stdout } = yield* runToEnd(["key", "new", "worker", "--may=acquire:jobs/*"], { env })
+        const { stdout } = yield* runToEnd(["key", "new", "worker", "--allow=acquire:jobs/*"], { env })
         const secure = { HOLDFAST_KEY: stdout.trim(), HOLDFAST_CERTIFICATE: certificateFile }
         const metrics = ask("GET", `http://127.0.0.1:${leader.httpPort}/metrics`, undefined, key)
         const renewals = Effect.map(
@@ -156,10 +156,10 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
             })
           // The cluster was bootstrapped with the key, so authentication is enabled.
           assert.strictEqual((yield* leader.request("GET", "/cluster/status")).status, 401)
-          assert.deepInclude(yield* operate("access", "open"), { code: 0, stderr: "" })
+          assert.deepInclude(yield* operate("auth", "disable"), { code: 0, stderr: "" })
           assert.strictEqual((yield* leader.request("GET", "/cluster/status")).status, 200)
           yield* follower.kill("SIGTERM")
-          const early = yield* operate("access", "close")
+          const early = yield* operate("auth", "enable")
           assert.deepStrictEqual(
             [early.code, early.stderr.includes(`${follower.nodeId} is down`)],
             [1, true],
@@ -168,7 +168,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
           yield* follower.start
           yield* (yield* TestCluster).healed
 
-          const closed = yield* operate("access", "close")
+          const closed = yield* operate("auth", "enable")
           assert.deepInclude(closed, { code: 0, stderr: "" })
           assert.strictEqual((yield* leader.request("GET", "/cluster/status")).status, 401)
           assert.strictEqual((yield* leader.request("GET", "/healthz")).status, 200)
@@ -182,7 +182,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
           yield* follower.start
           const opened = yield* until(
             "authentication is disabled",
-            Effect.map(operate("access", "open"), ({ code }) => code === 0 ? true : null)
+            Effect.map(operate("auth", "disable"), ({ code }) => code === 0 ? true : null)
           )
           assert.isTrue(opened)
           yield* (yield* TestCluster).healed

@@ -35,10 +35,10 @@ describe.runIf(has(Browser.program))("The dashboard of a cluster that requires a
         const keyFile = join(setup.dataDir, "admin.key")
         const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_NODES: `127.0.0.1:${setup.firstPorts.rpc}` }
         const command = (...args: ReadonlyArray<string>) => holdfastWith(env, ...args)
-        yield* command("access", "close")
+        yield* command("auth", "enable")
         const taken = yield* command("acquire", "jobs/a", "--ttl=10m", "--label=worker-1")
         assert.strictEqual(taken.code, 0, taken.stderr)
-        const worker = yield* command("key", "new", "worker", "--may=see", "--may=look:*")
+        const worker = yield* command("key", "new", "worker", "--allow=see", "--allow=look:*")
 
         const url = `http://127.0.0.1:${setup.firstPorts.http}/`
         const { page } = yield* Browser.open(`${url}#/locks/jobs%2Fa`, 390)
@@ -69,7 +69,7 @@ describe.runIf(has(Browser.program))("The dashboard of a cluster that requires a
         yield* Effect.promise(() => page.getByLabel("Access key").waitFor())
 
         // A key restricted to a prefix starts on the lock list, which explains the restriction.
-        const narrow = yield* command("key", "new", "narrow", "--may=look:jobs/*")
+        const narrow = yield* command("key", "new", "narrow", "--allow=look:jobs/*")
         yield* Effect.promise(() => page.goto(url))
         yield* logIn(page, narrow.stdout.trim())
         yield* waitForText(page, "main", /jobs\/a.*worker-1/s)

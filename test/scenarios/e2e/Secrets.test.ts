@@ -141,9 +141,9 @@ describe("The output and stored data of a cluster", () => {
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { call, clusterKey, env, operate } = fixture
-      const key = yield* operate("key", "new", "worker", "--may=acquire:*")
-      const revoked = yield* operate("key", "new", "leaver", "--may=acquire:*")
-      yield* operate("key", "may", "anonymous", "see")
+      const key = yield* operate("key", "new", "worker", "--allow=acquire:*")
+      const revoked = yield* operate("key", "new", "leaver", "--allow=acquire:*")
+      yield* operate("key", "set-permissions", "anonymous", "see")
       const worker = { HOLDFAST_KEY: key }
       const watcher = yield* run(["watch"], { env: { ...env, ...worker } })
       yield* until("the watch has started", Effect.sync(() => watcher.stderr().includes("watching") ? true : null))

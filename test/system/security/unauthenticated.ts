@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import type { Host } from "./Hosts.ts"
 
-const commands = ["status", "locks", "members", "explain jobs/nightly", "history jobs/nightly", "key list", "access"]
+const commands = ["status", "locks", "members", "explain jobs/nightly", "history jobs/nightly", "key list", "auth"]
 
 /** Health and API description routes are public, because they reveal no cluster state. */
 export const probeUnauthenticated = Effect.fnUntraced(function*(client: Host, node: string) {

@@ -85,15 +85,15 @@ const enableAuthentication = Effect.fnUntraced(function*(nodes: Nodes, programs:
     holdfast("current", [...args, flagFor(nodes)], { HOLDFAST_CLUSTER_KEY_FILE: keyFile })
   const startWithKey = Effect.fnUntraced(function*(scheme: "rpc" | "https") {
     const file = join(directory, `${scheme}.key`)
-    writeFileSync(file, yield* asOperator("key", "new", scheme, "--may=acquire:*"))
+    writeFileSync(file, yield* asOperator("key", "new", scheme, "--allow=acquire:*"))
     return yield* startProgram("current", nodes, scheme, file)
   })
   const withKeys = yield* Effect.all([startWithKey("rpc"), startWithKey("https")], { concurrency: 2 })
   yield* assertUndisturbed(nodes, [...programs, ...withKeys])
   yield* end(programs)
-  yield* asOperator("access", "close")
+  yield* asOperator("auth", "enable")
   yield* assertEventsArrive(withKeys)
-  yield* asOperator("access", "open")
+  yield* asOperator("auth", "disable")
   yield* assertUndisturbed(nodes, withKeys)
   yield* end(withKeys)
   return withKeys

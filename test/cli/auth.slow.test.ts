@@ -1,4 +1,4 @@
-/** `holdfast auth` and its older spelling `holdfast access`, against a node with a cluster key. */
+/** `holdfast auth` against a node with a cluster key. */
 import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { join } from "node:path"
@@ -6,11 +6,6 @@ import { localTime } from "../../src/cli/output/LocalTime.ts"
 import { tempDir } from "../support/TempDir.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
-
-const spellings = [
-  { account: "ann", status: "auth status", enable: "auth enable", disable: "auth disable", allow: "--allow" },
-  { account: "bob", status: "access", enable: "access close", disable: "access open", allow: "--may" }
-]
 
 const files = { clusterKeyFile: "" }
 
@@ -35,30 +30,24 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
     call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
   const anonymously = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", "", ...args)
 
-  it.effect.each(spellings)(
-    "$enable locks out clients without a key, and $disable admits them again",
-    (spelling) =>
+  it.effect(
+    "`auth enable` locks out clients without a key, and `auth disable` admits them again",
+    () =>
       Effect.gen(function*() {
-        const { account, allow } = spelling
-        const [status, enable, disable] = [
-          spelling.status.split(" "),
-          spelling.enable.split(" "),
-          spelling.disable.split(" ")
-        ]
-        const lock = `jobs/${account}`
-        const { stdout: key } = yield* asOperator("key", "new", account, `${allow}=admin`)
+        const [account, lock] = ["ann", "jobs/ann"]
+        const { stdout: key } = yield* asOperator("key", "new", account, "--allow=admin")
         assert.strictEqual((yield* anonymously("acquire", lock)).code, 77)
-        assert.strictEqual((yield* asOperator(...disable)).code, 0)
-        assert.strictEqual((yield* anonymously(...enable, "--now")).code, 77)
+        assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)
+        assert.strictEqual((yield* anonymously("auth", "enable", "--now")).code, 77)
         assert.strictEqual((yield* anonymously("acquire", lock, "--ttl=1m")).code, 0)
         assert.match(
-          (yield* asOperator(...status)).stdout,
+          (yield* asOperator("auth", "status")).stdout,
           /^Authentication is disabled\.\nsolo has recorded .*127\.0\.0\.1 +solo .* --allow 'acquire:jobs\/\*'/s
         )
-        const early = yield* asOperator(...enable)
+        const early = yield* asOperator("auth", "enable")
         assert.strictEqual(early.code, 1, early.stderr)
         assert.match(early.stderr, new RegExp(`held by unauthenticated clients: .*${lock}`))
-        const enabled = yield* asOperator(...enable, "--now")
+        const enabled = yield* asOperator("auth", "enable", "--now")
         assert.strictEqual(enabled.code, 0, enabled.stderr)
         for (
           const command of [["status"], ["locks"], ["history", "a"], ["acquire", account], ["explain", "a"], ["watch"]]
@@ -72,15 +61,15 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
           fetch(`http://${http}/v1/locks`).then((response) => response.text())
         )
         assert.match(rejected, /"the cluster requires a key: send it in the header `Authorization: Bearer KEY`/)
-        assert.match((yield* call("HOLDFAST_KEY", key, ...disable)).stderr, /^this requires the cluster key/)
-        const log = yield* asOperator(...status.slice(0, 1), "log")
+        assert.match((yield* call("HOLDFAST_KEY", key, "auth", "disable")).stderr, /^this requires the cluster key/)
+        const log = yield* asOperator("auth", "log")
         assert.match(log.stdout, /^[-\d]{10} [:\d]{8} +operator +127\.0\.0\.1 +make-key +ann +admin/m)
-        const [{ at }] = JSON.parse((yield* asOperator(...status.slice(0, 1), "log", "--json")).stdout).acts
+        const [{ at }] = JSON.parse((yield* asOperator("auth", "log", "--json")).stdout).acts
         assert.include(log.stdout, `\n${localTime(Date.parse(at))} `)
-        assert.strictEqual((yield* asOperator(...disable)).code, 0)
+        assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)
         const open = yield* anonymously("status")
         assert.deepStrictEqual([open.code, open.stdout.includes("Authentication is disabled")], [0, true])
-        assert.strictEqual((yield* asOperator(...enable, "--now")).code, 0)
+        assert.strictEqual((yield* asOperator("auth", "enable", "--now")).code, 0)
         assert.notInclude((yield* asOperator("status")).stdout, "Authentication is disabled")
       })
   )

@@ -1,6 +1,5 @@
 /**
- * `holdfast auth`, and its older spelling `holdfast access`: enables and disables authentication, and lists
- * unauthenticated clients and the access log.
+ * `holdfast auth`: enables and disables authentication, and lists unauthenticated clients and the access log.
  */
 import { Effect, type Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
@@ -84,48 +83,46 @@ const confirm = Effect.fnUntraced(function*(reports: MemberReports, now: boolean
   )
 })
 
-const enable = (name: string) =>
-  Command.make(
-    name,
-    {
-      ...flags,
-      wait: Flag.Boolean("wait").pipe(
-        Flag.withDefault(false),
-        Flag.withDescription("Wait until unauthenticated clients hold no locks")
-      ),
-      now: Flag.Boolean("now").pipe(
-        Flag.withDefault(false),
-        Flag.withDescription(
-          "Proceed even if unauthenticated clients hold locks; they lose them when their sessions end"
-        )
+const enable = Command.make(
+  "enable",
+  {
+    ...flags,
+    wait: Flag.Boolean("wait").pipe(
+      Flag.withDefault(false),
+      Flag.withDescription("Wait until unauthenticated clients hold no locks")
+    ),
+    now: Flag.Boolean("now").pipe(
+      Flag.withDefault(false),
+      Flag.withDescription(
+        "Proceed even if unauthenticated clients hold locks; they lose them when their sessions end"
       )
-    },
-    ({ json, nodes, now, wait }) =>
-      Effect.gen(function*() {
-        let held = now ? [] : yield* heldUnauthenticated(nodes)
-        const description = `held by unauthenticated clients: ${truncatedList(held)}`
-        if (held.length > 0 && !wait) {
-          const message =
-            `locks are ${description}. Their holders could lose them: wait with --wait, or proceed with --now`
-          return yield* new ExitWith({ code: failed, message })
-        }
-        if (!(yield* confirm(yield* fromAllMembers(nodes), now))) return
-        if (held.length > 0) yield* warn(`waiting for locks ${description}`)
-        while (held.length > 0) {
-          yield* Effect.sleep("1 second")
-          held = yield* heldUnauthenticated(nodes)
-        }
-        const closed = yield* accessRequest(nodes, (client) => client.access.close())
-        yield* show(json, closed, "Authentication is enabled: every client now needs a key.")
-      })
-  ).pipe(Command.withDescription("Require authentication from now on"))
+    )
+  },
+  ({ json, nodes, now, wait }) =>
+    Effect.gen(function*() {
+      let held = now ? [] : yield* heldUnauthenticated(nodes)
+      const description = `held by unauthenticated clients: ${truncatedList(held)}`
+      if (held.length > 0 && !wait) {
+        const message =
+          `locks are ${description}. Their holders could lose them: wait with --wait, or proceed with --now`
+        return yield* new ExitWith({ code: failed, message })
+      }
+      if (!(yield* confirm(yield* fromAllMembers(nodes), now))) return
+      if (held.length > 0) yield* warn(`waiting for locks ${description}`)
+      while (held.length > 0) {
+        yield* Effect.sleep("1 second")
+        held = yield* heldUnauthenticated(nodes)
+      }
+      const closed = yield* accessRequest(nodes, (client) => client.access.close())
+      yield* show(json, closed, "Authentication is enabled: every client now needs a key.")
+    })
+).pipe(Command.withDescription("Require authentication from now on"))
 
-const disable = (name: string) =>
-  Command.make(name, flags, ({ json, nodes }) =>
-    Effect.flatMap(
-      accessRequest(nodes, (client) => client.access.open()),
-      (opened) => show(json, opened, "Authentication is disabled: requests without a key are accepted.")
-    )).pipe(Command.withDescription("Accept requests without a key again (requires the cluster key)"))
+const disable = Command.make("disable", flags, ({ json, nodes }) =>
+  Effect.flatMap(
+    accessRequest(nodes, (client) => client.access.open()),
+    (opened) => show(json, opened, "Authentication is disabled: requests without a key are accepted.")
+  )).pipe(Command.withDescription("Accept requests without a key again (requires the cluster key)"))
 
 const log = Command.make("log", flags, ({ json, nodes }) =>
   Effect.flatMap(
@@ -157,11 +154,5 @@ const status = Command.make("status", flags, overview).pipe(
 
 export const auth = Command.make("auth", flags, overview).pipe(
   Command.withDescription("Enable, disable and inspect authentication"),
-  Command.withSubcommands([status, enable("enable"), disable("disable"), log])
-)
-
-/** `holdfast access`, the name of `holdfast auth` in release 0.1.0. */
-export const access = Command.make("access", flags, overview).pipe(
-  Command.withDescription("Older spelling of auth (close is enable, open is disable)"),
-  Command.withSubcommands([enable("close"), disable("open"), log])
+  Command.withSubcommands([status, enable, disable, log])
 )
