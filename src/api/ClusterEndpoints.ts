@@ -51,9 +51,6 @@ export const Status = Schema.Struct({
 }).annotate({ identifier: "Status" })
 export type Status = typeof Status.Type
 
-/** The version number of the first three releases, which can be distinguished only by their commit hashes. */
-export const firstRelease = "0.1.0"
-
 export { earlierReleases }
 
 /**

@@ -8,13 +8,7 @@ import { Context, Effect, Layer, Result, type Scope, Stream } from "effect"
 import type { RpcClientError } from "effect/rpc"
 import type { HostAndPort } from "../api/Address.ts"
 import type { ClientPage, ClientQuery, Losses, LossQuery } from "../api/ClientEndpoints.ts"
-import {
-  firstRelease,
-  type Leadership,
-  type Members,
-  type SnapshotTaken,
-  type Status
-} from "../api/ClusterEndpoints.ts"
+import type { Leadership, Members, SnapshotTaken, Status } from "../api/ClusterEndpoints.ts"
 import type { Explanation, History } from "../api/ExplainAndHistorySchemas.ts"
 import type { NodeId } from "../api/FieldSchemas.ts"
 import type { LockPage } from "../api/LockEndpoints.ts"
@@ -52,12 +46,8 @@ export class AdminClient extends Context.Service<AdminClient, {
   ) => Effect.Effect<LockPage, Unreadable | NotAllowed | NodeLost>
   readonly explainLock: (name: string) => Effect.Effect<Explanation, Unreadable | NotAllowed | NodeLost>
   readonly lockHistory: (name: string) => Effect.Effect<History, Unreadable | NotAllowed | NodeLost>
-  /** Whether the node supports `listClients` and `lockLosses`, which release 0.5.0 added. */
-  readonly listsClients: boolean
   readonly listClients: (query: ClientQuery) => Effect.Effect<ClientPage, NotAllowed | NodeLost>
   readonly lockLosses: (name: string) => Effect.Effect<Losses, NotAllowed | NodeLost>
-  /** Whether the node supports `listLosses`, which release 0.6.0 added. */
-  readonly listsLosses: boolean
   readonly listLosses: (query: Required<Omit<LossQuery, "name">>) => Effect.Effect<Losses, NotAllowed | NodeLost>
   readonly addMember: (member: { readonly nodeId: NodeId; readonly raft: string }) => Effect.Effect<void, NotChanged>
   readonly removeMember: (nodeId: NodeId) => Effect.Effect<void, NotFound | NotChanged>
@@ -76,7 +66,7 @@ export const statusOf = (node: HostAndPort): Effect.Effect<Status, NoAnswer> =>
 
 /**
  * A node's status and `goesBackTo`, the oldest release to which the node can be downgraded. `goesBackTo` is null if no
- * downgrade is possible, and absent for nodes of the first release.
+ * downgrade is possible.
  */
 export interface NodeStatusReport {
   readonly status: Status
@@ -85,12 +75,10 @@ export interface NodeStatusReport {
 
 export const statusReportOf = (node: HostAndPort): Effect.Effect<NodeStatusReport, NoAnswer> =>
   Effect.scoped(Effect.flatMap(connect(node), ({ address, rpc, status }) =>
-    status.version === firstRelease
-      ? Effect.succeed({ status })
-      : Effect.mapBoth(rpc.goesBackTo(), {
-        onSuccess: (goesBackTo) => ({ status, goesBackTo }),
-        onFailure: (error) => new NoAnswer({ address, why: describeRpcError(error) })
-      })))
+    Effect.mapBoth(rpc.goesBackTo(), {
+      onSuccess: (goesBackTo) => ({ status, goesBackTo }),
+      onFailure: (error) => new NoAnswer({ address, why: describeRpcError(error) })
+    })))
 
 /**
  * Connects to the first node that can make progress or, if there is none, to the first node that responds. The
@@ -110,7 +98,7 @@ export const connectToAny = Effect.fnUntraced(function*(
   return stalled ?? (yield* unreachableError(failures))
 })
 
-const clientOf = ({ address, rpc, status }: RpcNode): AdminClient["Service"] => {
+const clientOf = ({ address, rpc }: RpcNode): AdminClient["Service"] => {
   const read = orLost(address)
   const change = orUnknown(address)
   return {
@@ -123,10 +111,8 @@ const clientOf = ({ address, rpc, status }: RpcNode): AdminClient["Service"] => 
       ),
     explainLock: (name) => read(rpc.explainLock({ name, consistency: "linearizable" })),
     lockHistory: (name) => read(rpc.lockHistory({ name, consistency: "linearizable" })),
-    listsClients: !/^0\.[1-4]\./.test(status.version),
     listClients: (query) => read(rpc.listClients(query)),
     lockLosses: (name) => read(rpc.lockLosses({ name })),
-    listsLosses: !/^0\.[1-5]\./.test(status.version),
     listLosses: (query) => read(rpc.listLosses(query)),
     addMember: (member) => change(rpc.addMember(member)),
     removeMember: (nodeId) => change(rpc.removeMember({ nodeId })),

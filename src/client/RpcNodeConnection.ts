@@ -11,6 +11,7 @@ import type { Status } from "../api/ClusterEndpoints.ts"
 import { isNotAllowed } from "../api/Problems.ts"
 import { NodeRpcs, RpcAuthentication } from "../api/rpc/NodeRpcs.ts"
 import { layerSerialization, preamble } from "../api/rpc/Wire.ts"
+import { isUnsupportedVersion, runsUnsupportedRelease } from "../api/SupportedReleases.ts"
 import { resolveHost } from "../net/HostNames.ts"
 import { describeConnectError, describeRpcError, NoAnswer } from "./ClientErrors.ts"
 import { dial } from "./transport/Dial.ts"
@@ -54,6 +55,7 @@ export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
       orElse: () => Effect.fail(new NoAnswer({ address: name, why: `no response within ${timeoutMillis / 1000} s` }))
     })
   )
+  if (isUnsupportedVersion(status.version)) return yield* new NoAnswer({ address: name, why: runsUnsupportedRelease })
   return { address: name, rpc, status } satisfies RpcNode
 })
 

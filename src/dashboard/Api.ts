@@ -52,12 +52,6 @@ export const onUnauthenticated = (listener: () => void): () => void => {
   return () => unauthenticatedListeners.delete(listener)
 }
 
-/** The API version of the last node that responded. Behind a proxy, that node may be older than this page. */
-let apiVersion = 2
-
-/** The query parameter that opts in to newer enum values, if the node supports it. */
-export const enumVersionParam = (): string => apiVersion < 2 ? "" : "&words=2"
-
 /**
  * Parses a JSON response without validating it: the node encodes it with the same schemas, and validation would add
  * Effect to the bundle. Returns null if the text is not JSON, such as the error or login page of a proxy.
@@ -73,8 +67,6 @@ export const parseJson = <A>(text: string): A | null => {
 const fetchText = async (path: string, init: RequestInit) => {
   try {
     const response = await fetch(path, init)
-    // An error response may come from a proxy, which does not send this header.
-    if (response.ok) apiVersion = Number(response.headers.get("holdfast-api") ?? 1)
     return { response, text: await response.text() }
   } catch {
     throw new NetworkError("The node that serves this page is not responding.")
@@ -129,7 +121,7 @@ export const queries = {
   locks: (search: LockSearch) => get<LockPage>(`v1/locks?consistency=stale&${searchParams(search)}`),
   lock: (name: string) => get<LockView>(`${lockPath(name)}?consistency=stale`),
   explanation: (name: string) => get<Explanation>(`${lockPath(name)}/explain?consistency=stale`),
-  lockHistory: (name: string) => get<History>(`${lockPath(name)}/history?consistency=stale${enumVersionParam()}`),
+  lockHistory: (name: string) => get<History>(`${lockPath(name)}/history?consistency=stale&words=2`),
   losses: (query: Readonly<Record<string, string>>) => get<Losses>(`v1/losses?${new URLSearchParams(query)}`),
   clients: (query: Readonly<Record<string, string>>) =>
     get<ClientPage>(`cluster/clients?${new URLSearchParams(Object.entries(query).filter(([, value]) => value))}`),

@@ -7,7 +7,6 @@
  * All tabs share six connections per node, and each stream occupies one. A hidden page therefore closes its stream and
  * catches up when it becomes visible again.
  */
-import { enumVersionParam } from "./Api.ts"
 import { eventKinds, type RawEvent } from "./EventThrottle.ts"
 
 /** The delay before reconnecting, with jitter so that open pages do not all reconnect at once. */
@@ -20,7 +19,7 @@ export const subscribe = (prefix: string, onEvent: (event: RawEvent) => void): (
   let lastId = ""
   const open = () => {
     const query = new URLSearchParams({ prefix, ...(lastId === "" ? {} : { lastEventId: lastId }) })
-    source = new EventSource(`v1/events?${query}${enumVersionParam()}`)
+    source = new EventSource(`v1/events?${query}&words=2`)
     source.addEventListener("at", ({ lastEventId }) => {
       lastId = lastEventId
     })

@@ -74,7 +74,7 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       assert.strictEqual(code, 0)
       const [head, answers, silent] = stdout.split("\n")
       assert.match(head ?? "", /^node {3}RPC +state +term {2}leader {2}committed {2}applied {2}last {2}up {2}version$/)
-      assert.match(answers ?? "", /^node1 {2}127\.0\.0\.1:\d+ +FOLLOWER +3 +- +10 +9 +12 +1s {2}0\.1\.0$/)
+      assert.match(answers ?? "", /^node1 {2}127\.0\.0\.1:\d+ +FOLLOWER +3 +- +10 +9 +12 +1s {2}\d+\.\d+\.\d+$/)
       assert.match(silent ?? "", /^- {6}127\.0\.0\.1:1 +connection refused *$/)
     }))
 
@@ -82,7 +82,7 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
     Effect.gen(function*() {
       const ports = yield* Effect.all([portOf({ clusterId: "aaaa" }), portOf({}), portOf({ clusterId: "aaaa" })])
       const { stdout } = yield* holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`)
-      assert.match(stdout, /^node .*\n\nCluster ID: aaaa$/s)
+      assert.match(stdout, /^node .*\n\nCluster ID: aaaa$/ms)
     }))
 
   it.effect("status names each cluster if the addresses reach several, and keeps its exit code and JSON", () =>
@@ -102,12 +102,14 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       assert.include(json.stderr, warning)
     }))
 
-  it.effect("losses fails with advice on a node of release 0.5.0, and succeeds on a later one", () =>
+  it.effect("a command refuses a node of an unsupported release, and accepts the oldest supported one", () =>
     Effect.gen(function*() {
-      const old = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version: "0.5.0" })}`)
-      assert.strictEqual(old.code, 1)
-      assert.match(old.stderr, /requires release 0\.6\.0 or later.*holdfast explain/)
-      const current = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version: "0.6.0" })}`)
+      for (const version of ["0.1.0", "0.7.0"]) {
+        const old = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version })}`)
+        assert.strictEqual(old.code, 69)
+        assert.include(old.stderr, "runs a release before 0.8.0, the oldest that this client supports")
+      }
+      const current = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version: "0.8.0" })}`)
       assert.deepStrictEqual(current, { code: 0, stdout: "No lost locks in the last 1h.", stderr: "" })
     }))
 
@@ -141,42 +143,42 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
 
   it.effect("status names the oldest release to which all nodes can be downgraded", () =>
     Effect.gen(function*() {
-      const first = yield* RpcTestServer.port
-      const can = yield* portOf({ version: "0.2.0" }, "0.1.0+3bde2ce")
-      const ahead = yield* portOf({ version: "0.2.0" }, "0.1.0+5a4fc2e")
-      const cannot = yield* portOf({ version: "0.2.0" })
+      const can = yield* portOf({}, "0.8.0")
+      const ahead = yield* portOf({}, "99.0.0")
+      const cannot = yield* portOf({})
       const see = (...ports: ReadonlyArray<number>) =>
         Effect.map(
           holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`),
           ({ stdout }) => stdout.split("\n\n")[1]
         )
-      assert.strictEqual(yield* see(first, can), "The nodes can be downgraded to release 0.1.0+3bde2ce or later.")
-      assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 0.1.0+5a4fc2e or later.")
+      assert.strictEqual(yield* see(can), "The nodes can be downgraded to release 0.8.0 or later.")
+      assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 99.0.0 or later.")
       assert.match((yield* see(can, 1))!, /^The nodes that responded can be downgraded/)
       assert.match((yield* see(can, cannot))!, /^The nodes cannot be downgraded/)
-      assert.isUndefined(yield* see(first))
-      const { stdout } = yield* holdfast("status", "--json", `--nodes=127.0.0.1:${first},127.0.0.1:${cannot}`)
+      const { stdout } = yield* holdfast("status", "--json", `--nodes=127.0.0.1:${can},127.0.0.1:${cannot}`)
       assert.deepStrictEqual(JSON.parse(stdout).nodes.map(({ goesBackTo }: { goesBackTo?: unknown }) => goesBackTo), [
-        undefined,
+        "0.8.0",
         null
       ])
     }))
 
   it.effect("explain states the period without losses for a free lock that was held before", () =>
     Effect.gen(function*() {
-      const nodes = `--nodes=127.0.0.1:${yield* portOf({ version: "0.7.0" })}`
+      const nodes = `--nodes=127.0.0.1:${yield* portOf({})}`
       assert.match((yield* holdfast("explain", "restored", nodes)).stdout, /\n\nNo losses in the last 2h\.$/)
     }))
 
   it.effect("explain shows why a lock without holders is not granted", () =>
     Effect.gen(function*() {
-      const restored = yield* call("explain", "restored")
+      const stateOf = (name: string) => Effect.map(call("explain", name), ({ stdout }) => stdout.split("\n")[0])
       assert.strictEqual(
-        restored.stdout,
+        yield* stateOf("restored"),
         "restored: free, but the cluster was restored from a backup and grants no locks for another 9m 51s"
       )
-      const { stdout } = yield* call("explain", "delayed")
-      assert.strictEqual(stdout, "delayed: in lock-delay for another 9m 51s, because its holder was lost")
+      assert.strictEqual(
+        yield* stateOf("delayed"),
+        "delayed: in lock-delay for another 9m 51s, because its holder was lost"
+      )
     }))
 
   it.effect("status also queries the members that the given node reports", () =>
@@ -193,7 +195,8 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       const port = yield* portOf({ members: Object.entries(rpcs).map(([nodeId, rpc]) => member(nodeId, rpc)) })
       const { code, stdout } = yield* holdfast("status", `--nodes=127.0.0.1:${port}`)
       assert.strictEqual(code, 0)
-      assert.deepStrictEqual(stdout.split("\n").slice(1).map((line) => line.split(/ {2,}/).slice(0, 3)), [
+      const rows = stdout.split("\n\n")[0]!.split("\n").slice(1)
+      assert.deepStrictEqual(rows.map((line) => line.split(/ {2,}/).slice(0, 3)), [
         ["node1", `127.0.0.1:${port}`, "FOLLOWER"],
         ["node2", `127.0.0.1:${other}`, "FOLLOWER"],
         ["node3", "127.0.0.1:1", "connection refused"]

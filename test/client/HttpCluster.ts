@@ -35,29 +35,33 @@ type Result = Effect.Effect<unknown, object>
 const sessionOf = (id: string) => Redacted.make(id) as SessionId
 
 /** Handles a request on one node. */
-const route = (locks: Locks, method: string, path: ReadonlyArray<string>, body: Record<string, unknown>): Result => {
-  const [, area, name = "", verb] = path
-  switch (`${method} ${area} ${verb ?? ""}`) {
+const route = (locks: Locks, method: string, path: ReadonlyArray<string>, all: Record<string, unknown>): Result => {
+  const [, area, verb = ""] = path
+  const { name: given, ...body } = all
+  const [name, session] = [String(given), sessionOf(String(body["session"]))]
+  switch (`${method} ${area} ${verb}`) {
     case "GET undefined ":
       return Effect.succeed({ alive: true })
     case "GET status ":
       return Effect.succeed(statusOfNobody)
+    case "POST losses ":
+      return Effect.void
     case "POST sessions ":
       return Effect.map(locks.openSession(body as never), ({ session, ...rest }) => ({
         session: Redacted.value(session),
         ...rest
       }))
     case "POST sessions renew":
-      return SessionApi.renew(locks, sessionOf(name))
-    case "DELETE sessions ":
-      return SessionApi.end(locks, sessionOf(name))
+      return SessionApi.renew(locks, session)
+    case "POST sessions end":
+      return SessionApi.end(locks, session)
     case "POST locks acquire":
       return Effect.map(
-        locks.acquire(name, { owner: "", ...body, session: sessionOf(String(body["session"])) } as never),
+        locks.acquire(name, { owner: "", ...body, session } as never),
         (grant) => ({ ...grant, session: Redacted.value(grant.session) })
       )
     case "POST locks release":
-      return SessionApi.release(locks, name, { ...body, session: sessionOf(String(body["session"])) } as never)
+      return SessionApi.release(locks, name, { ...body, session } as never)
     default:
       return locks.get(name, "linearizable")
   }
@@ -86,7 +90,7 @@ const responseOf = (status: number, body: unknown): Response =>
 /** An aborted request is interrupted on its node, as when a client disconnects from a server. */
 const makeFetch =
   (cluster: Cluster, faults: HttpFaults, context: Context.Context<never>): typeof fetch => (input, init) => {
-    const { hostname, pathname } = new URL(String(input))
+    const { hostname, pathname, searchParams } = new URL(String(input))
     const id = NodeId.make(hostname)
     if (!cluster.isUp(id)) return Promise.reject(new TypeError("fetch failed"))
     const text = init?.body === undefined || init.body === null
@@ -104,7 +108,7 @@ const makeFetch =
     if (!isWait && !isStatus && faults.broken.has(id)) return Promise.reject(new TypeError("fetch failed"))
     const result = !isWait && !isStatus && faults.leaderless.has(id)
       ? Effect.fail(new NoLeader({}))
-      : route(cluster.at(id).locks, method, path, body)
+      : route(cluster.at(id).locks, method, path, { ...Object.fromEntries(searchParams), ...body })
     const response = Effect.match(result, {
       onSuccess: (value) =>
         responseOf(value === undefined ? 204 : method === "POST" && path[2] === undefined ? 201 : 200, value),

@@ -21,7 +21,7 @@ const connectWith = Effect.fnUntraced(function*(silent: RegExp) {
   const fetch: typeof globalThis.fetch = (url, init) => {
     const request = new Request(url, init)
     requests.push(request)
-    const headers = { "content-type": "application/json", "holdfast-api": "2" }
+    const headers = { "content-type": "application/json", "holdfast-api": "6" }
     const body = request.url.endsWith("/healthz") ? JSON.stringify({ alive: true }) : status
     return silent.test(request.url) ? new Promise(() => {}) : Promise.resolve(new Response(body, { headers }))
   }

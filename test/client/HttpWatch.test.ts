@@ -25,17 +25,17 @@ interface Streamed {
 }
 
 /**
- * Nodes that stream what the test sends on each connection. Nodes that are down refuse connections, and a node of
- * release 0.1.0 sends no version header.
+ * Nodes that stream what the test sends on each connection. Nodes that are down refuse connections.
  */
 const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
+  const versionHeader = version === undefined ? {} : { "holdfast-api": version }
   const down = new Set<string>()
   const streams: Array<Streamed> = []
   const fakeFetch = (input: unknown, init?: RequestInit): Promise<Response> => {
     const { hostname: host, pathname, searchParams } = new URL(String(input))
     if (down.has(host)) return Promise.reject(new TypeError("fetch failed"))
     if (!pathname.includes("events")) {
-      const headers = { "content-type": "application/json", ...(version && { "holdfast-api": version }) }
+      const headers = { "content-type": "application/json", ...versionHeader }
       return Promise.resolve(new Response(JSON.stringify({ ...statusOfNobody, state: "LEADER" }), { headers }))
     }
     const after = new Headers(init?.headers).get("last-event-id")
@@ -43,7 +43,7 @@ const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
       start: (controller) => void streams.push({ host, after, words: searchParams.get("words"), controller })
     })
     init?.signal?.addEventListener("abort", () => streams.at(-1)!.controller.error(new TypeError("aborted")))
-    return Promise.resolve(new Response(body, { headers: { "content-type": "text/event-stream" } }))
+    return Promise.resolve(new Response(body, { headers: { "content-type": "text/event-stream", ...versionHeader } }))
   }
   const watch = Stream.unwrap(Effect.map(ClientTransport, (transport) => transport.watch(""))).pipe(
     Stream.provide(HttpTransport.layer(hosts.map((host) => ({ url: `http://${host}`, headers: Effect.succeed({}) })))),
@@ -79,15 +79,21 @@ describe("A watch over HTTP", () => {
       yield* Fiber.interrupt(watching)
     }))
 
-  it.effect("a watch requests this release's event types from a node that supports them", () =>
+  it.effect("a watch sends `words=2`, also if a proxy drops the version header", () =>
     Effect.gen(function*() {
-      for (const [version, words] of [["2", "2"], [undefined, null]] as const) {
+      for (const version of ["6", undefined]) {
         const { streams, watch } = makeNodes(["one"], version)
         const watching = yield* Effect.forkChild(Stream.runDrain(watch), { startImmediately: true })
         yield* pass(500)
-        assert.deepStrictEqual(streams.map((one) => one.words), [words])
+        assert.deepStrictEqual(streams.map((one) => one.words), ["2"])
         yield* Fiber.interrupt(watching)
       }
+    }))
+
+  it.effect("a watch fails on a node of an unsupported release, and names the oldest supported one", () =>
+    Effect.gen(function*() {
+      const { message } = yield* Effect.flip(Stream.runDrain(makeNodes(["one"], "5").watch))
+      assert.include(message, "http://one (runs a release before 0.8.0")
     }))
 
   it.effect("a watch reports a gap if its stream ends before the first event", () =>

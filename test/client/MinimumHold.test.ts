@@ -142,8 +142,8 @@ describe("A lock with a minimum hold of one hour", () => {
   })
 })
 
-describe("A node of release 0.1", () => {
-  it("an acquire with a minimum hold fails with NodeTooOld and is not sent to a 0.1 node", () => {
+describe("A node that ignores the TTL of a renewal", () => {
+  it("an acquire with a minimum hold fails with NodeTooOld and is not sent", () => {
     const { acquire, dispatcher, deliver, perform, take } = makeManualEngine()
     const attempt = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)

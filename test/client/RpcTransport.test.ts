@@ -1,6 +1,6 @@
 /**
- * The RPC transport reports a malformed leader address as an unreachable node instead of crashing, and does
- * not take a node that sends no first frame for the first release.
+ * The RPC transport reports a malformed leader address as an unreachable node instead of crashing, and
+ * explains a node that sends no first frame.
  */
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber } from "effect"
@@ -43,7 +43,7 @@ const connectWithoutFrame = Effect.fnUntraced(function*(then: (socket: Socket) =
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString()
 
-it.effect("a node whose first frame times out is not retried with the first release's protocol", () =>
+it.effect("a node whose first frame times out is reported as unresponsive", () =>
   Effect.gen(function*() {
     const { failure, preambles } = yield* connectWithoutFrame(() => {})
     // Lets the client read the server's preamble.
@@ -53,9 +53,9 @@ it.effect("a node whose first frame times out is not retried with the first rele
     assert.deepStrictEqual(preambles, [text(streamPreamble(2))])
   }))
 
-it.effect("a node that closes the connection is not retried with that protocol unless it reports release 0.1", () =>
+it.effect("a node that closes the connection at once is reported with the oldest supported release", () =>
   Effect.gen(function*() {
     const { failure, preambles } = yield* connectWithoutFrame((socket) => socket.end())
-    yield* Fiber.join(failure)
-    assert.deepStrictEqual(preambles, [text(streamPreamble(2)), text(preamble)])
+    assert.include((yield* Fiber.join(failure)).why, "runs a release before 0.8.0")
+    assert.deepStrictEqual(preambles, [text(streamPreamble(2))])
   }))

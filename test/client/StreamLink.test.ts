@@ -74,7 +74,7 @@ describe("A connection to an incompatible server", () => {
         yield* failureWith((socket) => socket.write(garbage)),
         "does not support this release's RPC protocol"
       )
-      assert.strictEqual(yield* failureWith((socket) => socket.end(preamble)), "ended the connection")
+      assert.match(yield* failureWith((socket) => socket.end(preamble)), /^ended the connection at once/)
     }))
 
   it.effect("connecting fails with `connection refused` if the port is closed", () =>

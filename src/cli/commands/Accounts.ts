@@ -3,7 +3,6 @@
  */
 import { Console, Effect, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { HttpClientError } from "effect/http"
 import type { Buffer } from "node:buffer"
 import { readFile } from "node:fs/promises"
 import { buffer } from "node:stream/consumers"
@@ -78,14 +77,7 @@ const readAccounts = Effect.fnUntraced(function*(file: string) {
 const explained = <E>(error: E): E | ExitWith => {
   const fail = (cause: string) => new ExitWith({ code: failed, message: `cannot apply the accounts: ${cause}` })
   if (error instanceof TooLarge) return fail("they exceed the node's bodyBytesMax: raise that setting")
-  // The file has been validated, so the node does not know a field.
-  if (error instanceof InvalidRequest) {
-    return fail(`the node may run an older release, and subjectPrefix requires 0.3.0. It responded: ${error.detail}`)
-  }
-  const status = HttpClientError.isHttpClientError(error) ? error.response?.status : undefined
-  return status === 404 || status === 405
-    ? fail("the node runs a release that does not support accounts files: upgrade all nodes first")
-    : error
+  return error instanceof InvalidRequest ? fail(error.detail) : error
 }
 
 const exportAll = Command.make(

@@ -11,7 +11,6 @@ import { userLabel } from "../../client/DefaultLabel.ts"
 import { waitMillisMax } from "../../client/engine/AcquireRequestParams.ts"
 import { heldMessage } from "../../client/LockErrorMessages.ts"
 import { acquireWithin, problemOf, type RequestError } from "../../client/transport/HttpOperations.ts"
-import { endSession, probeVersion, renewSession } from "../../older/client/HttpSessions.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
 import { nameArgument, permitsFlag, sharedFlag, waitFlag } from "../flags/LockFlags.ts"
@@ -92,7 +91,7 @@ const acquireWithSession = Effect.fnUntraced(function*(send: Send, options: Opti
     acquireIn(send, options, session),
     () =>
       Effect.timeoutOption(
-        Effect.ignore(send((client) => Effect.flatMap(probeVersion(client), (node) => endSession(node, session)))),
+        Effect.ignore(send((client) => client.sessions.endGiven({ payload: { session } }))),
         endMillisMax
       )
   )
@@ -100,7 +99,7 @@ const acquireWithSession = Effect.fnUntraced(function*(send: Send, options: Opti
 
 /** Renews the session while the acquire waits, and once more after the grant so that the full TTL remains. */
 const acquireIn = (send: Send, options: Options, session: SessionId) => {
-  const renew = send((client) => Effect.flatMap(probeVersion(client), (node) => renewSession(node, session)))
+  const renew = send((client) => client.sessions.renewGiven({ payload: { session } }))
   const keepAlive = Effect.gen(function*() {
     const { ttlMs } = yield* renew
     return yield* Effect.andThen(Effect.repeat(renew, Schedule.spaced(ttlMs / 3)), Effect.never)
@@ -128,8 +127,8 @@ const wait = (
     send.waiting(Effect.fnUntraced(function*(client) {
       const left = until - (yield* monotonicMillis)
       const waitMs = Option.contains(options.wait, 0) ? 0 : Math.ceil(Math.max(1, Math.min(left, waitMillisMax)))
-      const payload = { session, owner, permits, mode, waitMs, lockDelayMs: 0, ...number } as const
-      return yield* acquireWithin(client, name, payload)
+      const payload = { name, session, owner, permits, mode, waitMs, lockDelayMs: 0, ...number } as const
+      return yield* acquireWithin(client, payload)
     }))
   return Effect.gen(function*() {
     const seq = yield* nextSeq

@@ -13,8 +13,6 @@ import {
   transports
 } from "../../api/ClientEndpoints.ts"
 import type { AdminClient } from "../../client/AdminClient.ts"
-import { ExitWith } from "../CommandErrors.ts"
-import { failed } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration } from "../output/Format.ts"
@@ -64,10 +62,6 @@ export const clients = Command.make(
 const pageLengthMax = 500
 
 const readPages = Effect.fnUntraced(function*(client: AdminClient["Service"], query: ClientQuery) {
-  if (!client.listsClients) {
-    const message = `${client.address} cannot list clients: that requires release 0.5.0 or later`
-    return yield* new ExitWith({ code: failed, message })
-  }
   let page = yield* client.listClients({ ...query, limit: Math.min(query.limit, pageLengthMax) })
   const { backlog, summary, total } = page
   const [clients, missingNodes] = [[...page.clients], [...page.missingNodes]]

@@ -6,7 +6,6 @@ import { Command } from "effect/cli"
 import type { Losses } from "../../api/ClientEndpoints.ts"
 import type { Explanation } from "../../api/ExplainAndHistorySchemas.ts"
 import { deadlockMessage } from "../../client/LockErrorMessages.ts"
-import { rewordExpiries } from "../../older/api/ExpiryDetails.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
@@ -35,14 +34,14 @@ export const explain = Command.make(
       withAdminClient(nodes, (client) =>
         Effect.gen(function*() {
           const lock = yield* client.explainLock(name)
-          const list = client.listsClients ? rewordExpiries(yield* client.lockLosses(name)) : null
-          const explained = { ...lock, ...list && Struct.omit(list, ["causes", "truncated"]) }
+          const list = yield* client.lockLosses(name)
+          const explained = { ...lock, ...Struct.omit(list, ["causes", "truncated"]) }
           yield* show(json, explained, textOf(lock, list, styleFor(process.stdout)))
         }))
     )
 ).pipe(Command.withDescription("Show a lock's holders, waiters, estimated wait and latest losses"))
 
-const textOf = (explained: Explanation, losses: Losses | null, style: Style): string =>
+const textOf = (explained: Explanation, losses: Losses, style: Style): string =>
   [
     stateOf(explained, style),
     holdersOf(explained, style),
@@ -52,7 +51,7 @@ const textOf = (explained: Explanation, losses: Losses | null, style: Style): st
     explained.circle === undefined
       ? estimateOf(explained)
       : escapeForTerminal(deadlockMessage(explained.name, explained.circle)),
-    losses === null ? "" : lossesOf(explained, losses, style)
+    lossesOf(explained, losses, style)
   ].filter((part) => part !== "").join("\n\n")
 
 const stateOf = (explained: Explanation, style: Style): string => {

@@ -3,9 +3,6 @@
  */
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { rewordExpiries } from "../../older/api/ExpiryDetails.ts"
-import { ExitWith } from "../CommandErrors.ts"
-import { failed } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
 import { prefixArgument, warnOfWildcard } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
@@ -43,13 +40,8 @@ export const losses = Command.make(
       withAdminClient(
         nodes,
         Effect.fnUntraced(function*(client) {
-          if (!client.listsLosses) {
-            const message = `${client.address} cannot list losses: that requires release 0.6.0 or later. ` +
-              "For one lock, use holdfast explain or holdfast history"
-            return yield* new ExitWith({ code: failed, message })
-          }
           const query = { prefix: Option.getOrElse(prefix, () => ""), periodMs, limit }
-          const list = rewordExpiries(yield* client.listLosses(query))
+          const list = yield* client.listLosses(query)
           yield* show(json, list, lossList(list, query, styleFor(process.stdout)))
           if (!list.causes?.length) yield* warnOfWildcard(query.prefix)
         })

@@ -3,7 +3,6 @@
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
-import { probeVersion, renewSession } from "../../older/client/HttpSessions.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
@@ -13,10 +12,10 @@ const flags = { nodes: nodesFlag, json: jsonFlag, session: sessionFlag }
 
 export const renew = Command.make("renew", flags, ({ json, nodes, session }) =>
   Effect.gen(function*() {
-    const id = yield* requireSession(session)
+    const payload = { session: yield* requireSession(session) }
     const renewed = yield* withHttpClient(nodes, null, (send) =>
       send((client) =>
-        Effect.flatMap(probeVersion(client), (node) => renewSession(node, id))
+        client.sessions.renewGiven({ payload })
       ))
     yield* show(json, renewed, `Renewed the session. It expires in ${duration(renewed.expiresInMs)}.`)
   })).pipe(Command.withDescription("Restart a session's TTL, so that it keeps its locks"))

@@ -17,7 +17,6 @@ import { heldMessage } from "../../client/LockErrorMessages.ts"
 import { CurrentCredentials, withCredentials } from "../../client/transport/Credentials.ts"
 import { makeIdentity } from "../../client/transport/Identity.ts"
 import * as RpcTransport from "../../client/transport/RpcTransport.ts"
-import { limitOf } from "../../older/api/OverloadLimit.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, noCluster, notAllowed, notInTime } from "../ExitCodes.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
@@ -146,7 +145,7 @@ const conflict = ({ message }: { readonly message: string }): ExitWith =>
 
 /** Formats an `Overloaded` error. For an account or session limit, the node's message names the limit and remedy. */
 export const overloadMessage = (error: Overloaded): string =>
-  limitOf(error) === "load" ? "the cluster is overloaded. Nothing was changed" : escapeForTerminal(error.detail)
+  error.limit === "load" ? "the cluster is overloaded. Nothing was changed" : escapeForTerminal(error.detail)
 
 /** Rephrases an error about a request's duration field in terms of the corresponding flag. */
 const asFlag = ({ detail, field }: InvalidRequest): string => {

@@ -8,7 +8,6 @@
 import { Struct } from "effect"
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
 import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import { limitOf } from "../../older/api/OverloadLimit.ts"
 import { isProxyRejection } from "../ClientErrors.ts"
 import { longPollMillis } from "../transport/ClientTransport.ts"
 import { type AcquireRequest, heldLocksMax, waitMillisMax } from "./AcquireRequestParams.ts"
@@ -92,7 +91,7 @@ export class AcquireAttempt implements Waiter {
   /** An open that exceeds a limit other than the load must not hold back the acquires of other sessions. */
   get awaitsSession(): boolean {
     const { isReady, openProblem } = this.#session
-    return !isReady && (openProblem?._tag !== "Overloaded" || limitOf(openProblem) === "load")
+    return !isReady && (openProblem?._tag !== "Overloaded" || openProblem.limit === "load")
   }
 
   /** Whether the given request can share this attempt instead of sending its own. */

@@ -10,9 +10,9 @@ import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { SessionExpired } from "../../api/Problems.ts"
 import type { Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
+import { unsupportedNode } from "../../api/SupportedReleases.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
-import { unsupportedField } from "../../older/client/LegacyRequestTranslation.ts"
 import { isProxyRejection, type LossReason } from "../ClientErrors.ts"
 import type { SessionFacts } from "../LossDiagnosis.ts"
 import { outlivedLeaseMessage } from "./CallErrors.ts"
@@ -506,9 +506,9 @@ export class ClientSession implements CallSession {
       if (result._tag !== "SessionRenewed") return result._tag === "Failed" ? result.problem : new SessionExpired({})
       this.notices.receive(result.notices ?? [], call.sentAt, this.#held.keys())
       if (result.ttlMs !== undefined) return null
-      // An older node ignores the TTL and omits it from its response.
+      // A node of an unsupported release ignores the TTL, and its RPC stream does not reveal the release.
       const [node = "the other end"] = this.dispatcher.nodeErrors.keys()
-      return unsupportedField("atLeast", node)
+      return unsupportedNode(node)
     }
     if (this.#renewal !== null) this.dispatcher.drop(this.#renewal)
     const call: Call = this.dispatcher.submit({

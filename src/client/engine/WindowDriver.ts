@@ -6,7 +6,6 @@ import { Effect } from "effect"
 import { overloaded } from "../../api/OverloadLimits.ts"
 import type { Overloaded } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import { limitOf } from "../../older/api/OverloadLimit.ts"
 import { AcquireWindow, type Action, noActions, type Report } from "../window/AcquireWindow.ts"
 import type { Ticket } from "../window/Ticket.ts"
 import { overloadedError } from "./CallErrors.ts"
@@ -96,7 +95,7 @@ export class WindowDriver {
 
   /** Called when a node has rejected an acquire or an open. */
   rejected(problem: Overloaded): void {
-    if (limitOf(problem) !== "load") return this.sessionsChanged()
+    if (problem.limit !== "load") return this.sessionsChanged()
     this.#window.rejected(this.#dispatcher.now)
     return this.#perform(noActions)
   }

@@ -29,27 +29,6 @@ export interface Link {
   readonly tokenReplaced?: Effect.Effect<void>
   /** The ID of the node, if the transport can identify it. The same address may then also reach other nodes. */
   readonly nodeId?: string
-  /** @deprecated Ignored since 0.5.0: the client leaves a node whose requests are slow or fail. */
-  readonly isReady?: boolean
-  /** @deprecated Ignored since 0.5.0: only the client selects nodes. */
-  readonly nextMove?: NextMove
-}
-
-/** Returns where to look for a better connection now, or null. `avoided` is the ID of a node that the client left. */
-type NextMove = (avoided: string | undefined) => Move | null
-
-interface Move extends Preference {
-  readonly addresses: ReadonlyArray<string>
-  /** Whether a connection to one of the addresses is better than the current connection. */
-  readonly accepts: (link: Pick<Link, "nodeId" | "isReady">) => boolean
-}
-
-/** Selects among the connections that one address can provide. Since 0.5.0, the client sets neither field. */
-export interface Preference {
-  /** The ID of a node to use only if the address reaches no other. */
-  readonly avoid?: string | undefined
-  /** Whether to fail instead of using plain HTTP. */
-  readonly needsStream?: boolean
 }
 
 /** How long a node holds a long poll. The HTTP transport then resends the acquire without notifying the client. */
@@ -105,7 +84,8 @@ export class ClientTransport extends Context.Service<ClientTransport, {
   readonly connect: (
     address: string,
     onOutcomes: (outcomes: ReadonlyArray<Outcome>) => void,
-    preference?: Preference
+    /** Used by the package's own transports. A transport that wraps one of them passes this value on. */
+    options?: object
   ) => Effect.Effect<Link, NoAnswer, Scope.Scope>
   /**
    * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another

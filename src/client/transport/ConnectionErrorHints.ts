@@ -2,7 +2,8 @@
  * Describes why an HTTP request did not reach a node, and how to fix it. Each message is printed after the node's URL.
  */
 import { HttpClientError } from "effect/http"
-import { Overloaded } from "../../api/Problems.ts"
+import { NodeTooOld, Overloaded } from "../../api/Problems.ts"
+import { runsUnsupportedRelease } from "../../api/SupportedReleases.ts"
 import { isWorkerd } from "../../net/Runtime.ts"
 import { codeOf, CredentialsError, describeConnectError } from "../ClientErrors.ts"
 import { HeadersError } from "./NodeUrl.ts"
@@ -16,6 +17,7 @@ export const describeCredentialsError = (error: unknown): string | null => {
 
 export const describeHttpError = (error: unknown): string => {
   if (error instanceof Overloaded) return error.detail
+  if (error instanceof NodeTooOld) return runsUnsupportedRelease
   if (!HttpClientError.isHttpClientError(error)) return notANode
   const { cause, response } = error
   return response === undefined ? describeSocketError(unwrapped(cause)) : describeStatus(response.status)

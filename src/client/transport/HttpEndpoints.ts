@@ -7,13 +7,17 @@ import { HttpClient, type HttpClientError } from "effect/http"
 import { HttpApi, HttpApiClient } from "effect/http-api"
 import { makeApi } from "../../api/Api.ts"
 import { defaults } from "../../api/Limits.ts"
+import type { NodeTooOld } from "../../api/Problems.ts"
 import { lazy } from "../../data/Lazy.ts"
 
-type Endpoints = HttpApiClient.ForApi<ReturnType<typeof makeApi>>
+type Endpoints = HttpApiClient.ForApi<ReturnType<typeof makeApi>, NodeTooOld>
+
+type HttpError = HttpClientError.HttpClientError | NodeTooOld
+type NodeHttpClient = HttpClient.HttpClient.With<HttpError>
 
 /** The HTTP client that sends the current request. */
 class CurrentHttpClient
-  extends Context.Service<CurrentHttpClient, HttpClient.HttpClient>()("client/transport/CurrentHttpClient")
+  extends Context.Service<CurrentHttpClient, NodeHttpClient>()("client/transport/CurrentHttpClient")
 {}
 
 type UnboundEndpoint = (request: never) => Effect.Effect<unknown, Error, CurrentHttpClient>
@@ -27,7 +31,7 @@ const unboundGroups = lazy((): Record<string, Record<string, UnboundEndpoint>> =
   // A request that failed local validation would look like a lost request, and would be retried.
   const api = makeApi({ ...unlimited, pageLengthDefault: defaults.pageLengthDefault })
     .annotate(HttpApi.PayloadParseOptions, { disableChecks: true })
-  const httpClient = HttpClient.makeWith<never, never, HttpClientError.HttpClientError, CurrentHttpClient>(
+  const httpClient = HttpClient.makeWith<never, never, HttpError, CurrentHttpClient>(
     Effect.flatMap((request) => CurrentHttpClient.use((http) => http.execute(request))),
     Effect.succeed
   )
@@ -35,7 +39,7 @@ const unboundGroups = lazy((): Record<string, Record<string, UnboundEndpoint>> =
 })
 
 /** Returns endpoints that send their requests with `http`, which must add the node's URL. */
-export const bindEndpoints = (http: HttpClient.HttpClient): Endpoints => {
+export const bindEndpoints = (http: NodeHttpClient): Endpoints => {
   const bind = (endpoint: UnboundEndpoint) => (request: never) =>
     Effect.provideService(endpoint(request), CurrentHttpClient, http)
   return Record.map(unboundGroups(), Record.map(bind)) as unknown as Endpoints

@@ -1,7 +1,7 @@
 /**
  * Translates each operation of the client protocol into an HTTP request, and its response into an outcome.
  */
-import { Clock, Context, Effect, Equal, type Layer, Schema, type Scope } from "effect"
+import { Clock, Context, Effect, Equal, type Layer, Schema, type Scope, Stream } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, HttpClientRequest } from "effect/http"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { type Grant, Waiting } from "../../api/LockEndpoints.ts"
@@ -15,11 +15,9 @@ import {
   Problem,
   type Release
 } from "../../api/rpc/StreamProtocol.ts"
+import { isUnsupportedApi, unsupportedNode } from "../../api/SupportedReleases.ts"
 import { isWorkerd } from "../../net/Runtime.ts"
 import { make as makeVerifiedClient } from "../../net/ServerVerifyingHttpClient.ts"
-import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
-import { tooOld } from "../../older/client/LegacyRequestTranslation.ts"
-import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersionTracker.ts"
 import { CredentialsError, proxyRejection } from "../ClientErrors.ts"
 import { withUniqueBody } from "./CacheBypass.ts"
 import { longPollMillis } from "./ClientTransport.ts"
@@ -41,8 +39,8 @@ interface ConnectionOptions {
 }
 
 /**
- * Creates an HTTP API client for one node, which adds `headers` to each request. Tracing is disabled, because spans
- * would record URLs that can contain session IDs.
+ * Creates an HTTP API client for one node, which adds `headers` to each request. Tracing is disabled, because the
+ * client records its own spans.
  */
 export const makeApiClient = Effect.fnUntraced(function*(
   baseUrl: string,
@@ -58,9 +56,9 @@ export const makeApiClient = Effect.fnUntraced(function*(
   return bindEndpoints(http.pipe(
     untraced,
     comparedByReference,
-    withVersionListener,
     HttpClient.mapRequestEffect((request) => withHeaders(request, all)),
-    HttpClient.mapRequest(HttpClientRequest.prependUrl(baseUrl))
+    HttpClient.mapRequest(HttpClientRequest.prependUrl(baseUrl)),
+    refusingOldNodes(baseUrl)
   ))
 })
 
@@ -101,6 +99,13 @@ const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: Head
     new HttpClientError.HttpClientError({ reason: new HttpClientError.TransportError({ request, cause }) })
   ))
 
+/** Fails for any response from a node of an unsupported release. Closing the body frees the connection. */
+const refusingOldNodes = (url: string) => (client: HttpClient.HttpClient) =>
+  HttpClient.tap(client, (response) =>
+    isUnsupportedApi(response.headers["holdfast-api"])
+      ? Effect.andThen(Effect.scoped(Stream.toPull(response.stream)), Effect.fail(unsupportedNode(url)))
+      : Effect.void)
+
 /**
  * If an error response cannot be decoded, Effect combines two errors that contain the response, and hashes them
  * structurally. Through the socket, that would traverse much of the heap and block renewals for seconds.
@@ -124,11 +129,6 @@ export type RequestError =
   | Problem
   | Effect.Error<ReturnType<ApiClient["locks"]["acquireNamed"]>>
 
-export interface NodeClient {
-  readonly client: ApiClient
-  readonly version: NodeVersion
-}
-
 /** Controls the long polls of a waiting acquire. */
 export interface Polling {
   /** Whether to send another poll. */
@@ -142,69 +142,49 @@ export interface Polling {
  * replaced. Fails with the node's error response, or with any other error from the request.
  */
 export const outcomeOf = (
-  node: NodeClient,
+  client: ApiClient,
   group: Group,
   operation: Operation,
   polling: Polling = { isWanted: () => true, onOverdue: Effect.void }
 ): Effect.Effect<Outcome | null, RequestError> => {
-  const { client, version } = node
   const { id } = operation
   switch (operation._tag) {
     case "Ping": {
       const { losses } = operation
       const pong: Outcome = { _tag: "Pong", id }
       if (losses === undefined) return Effect.as(client.health.alive(), pong)
-      const reported = version.either(client.clients.reportLosses({ payload: { losses } }), Effect.void, 6)
-      return Effect.as(reported, pong)
+      return Effect.as(client.clients.reportLosses({ payload: { losses } }), pong)
     }
     case "OpenSession": {
       const { label, notices = false, ttlMs } = operation
-      return Effect.map(
-        version.either(
-          client.sessions.open({ payload: { ttlMs, label, notices } }),
-          client.sessions.open({ payload: { ttlMs, label } })
-        ),
-        ({ session }) => ({ _tag: "SessionOpened", id, session })
-      )
+      const opened = client.sessions.open({ payload: { ttlMs, label, notices } })
+      return Effect.map(opened, ({ session }) => ({ _tag: "SessionOpened", id, session }))
     }
-    case "Look":
-      return Effect.map(getLock(node, operation.lock), (lock) => ({ _tag: "Seen", id, lock }))
+    case "Look": {
+      const seen = client.locks.getNamed({ query: { name: operation.lock, consistency: "linearizable" } })
+      return Effect.map(seen, (lock) => ({ _tag: "Seen", id, lock }))
+    }
     case "Check": {
-      const { lock: name, token } = operation
-      const checked = version.either(
-        client.locks.checkNamed({ payload: { name, token } }),
-        client.locks.check({ params: { name }, payload: { token } })
-      )
+      const checked = client.locks.checkNamed({ payload: { name: operation.lock, token: operation.token } })
       return Effect.map(checked, ({ valid }) => ({ _tag: "Checked", id, valid }))
     }
     case "Free":
-      return free(node, operation)
+      return free(client, operation)
     default:
       return group.session === undefined
         ? Effect.fail(new InvalidRequest({ field: "session", detail: "`session` is missing." }))
-        : inSession(node, group.session, group.seqDone, operation, polling)
+        : inSession(client, group.session, group.seqDone, operation, polling)
   }
 }
 
-const free = ({ client, version }: NodeClient, operation: Free): Effect.Effect<Outcome, RequestError> => {
+const free = (client: ApiClient, operation: Free): Effect.Effect<Outcome, RequestError> => {
   const { _tag, id, lock: name, ...fields } = operation
-  const freed = version.either(
-    client.locks.freeNamed({ payload: { name, ...fields } }),
-    Effect.fail(tooOld(operation)!)
-  )
+  const freed = client.locks.freeNamed({ payload: { name, ...fields } })
   return Effect.map(freed, ({ alsoEnds, endsInMs }) => ({ _tag: "Freed", id, endsInMs, alsoEnds }))
 }
 
-const getLock = ({ client, version }: NodeClient, name: string) => {
-  const query = { consistency: "linearizable" } as const
-  return version.either(
-    client.locks.getNamed({ query: { name, ...query } }),
-    client.locks.get({ params: { name }, query })
-  )
-}
-
 const inSession = (
-  node: NodeClient,
+  client: ApiClient,
   session: SessionId,
   seqDone: number | undefined,
   operation: Extract<Operation, { readonly _tag: "RenewSession" | "EndSession" | "Acquire" | "Release" }>,
@@ -214,51 +194,50 @@ const inSession = (
   const done = seqDone === undefined ? {} : { seqDone }
   switch (operation._tag) {
     case "RenewSession":
-      return renewalOutcome(node, { session, ...done }, operation)
+      return renew(client, { session, ...done }, operation)
     case "EndSession":
-      return Effect.as(endSession(node, session), { _tag: "SessionEnded", id })
+      return Effect.as(client.sessions.endGiven({ payload: { session } }), { _tag: "SessionEnded", id })
     case "Acquire":
-      return acquire(node, { session, ...done }, operation, polling)
+      return acquire(client, { session, ...done }, operation, polling)
     case "Release":
-      return release(node, { session, ...done }, operation)
+      return release(client, { session, ...done }, operation)
   }
 }
 
-export interface InSession {
+interface InSession {
   readonly session: SessionId
   readonly seqDone?: number
 }
 
-const acquire = (node: NodeClient, inSession: InSession, operation: Acquire, polling: Polling) => {
-  const { _tag, holding, id, lock: name, lockDelayMs = 0, mode = "exclusive", permits = 1, traceparent, ...rest } =
-    operation
-  const { client, version } = node
-  const fields = { ...inSession, lockDelayMs, mode, permits, ...rest }
+/** Renews a session. If `ttlMs` is set, the renewal changes the TTL and the outcome reports the effective TTL. */
+const renew = (
+  client: ApiClient,
+  inSession: InSession,
+  { _tag, id, ...fields }: Extract<Operation, { readonly _tag: "RenewSession" }>
+): Effect.Effect<Outcome, RequestError> => {
+  const changesTtl = fields.ttlMs !== undefined
+  const payload = changesTtl ? { ...inSession, ...fields } : { session: inSession.session }
+  return Effect.map(client.sessions.renewGiven({ payload }), ({ notices, ttlMs }) => ({
+    _tag: "SessionRenewed",
+    id,
+    ...(notices === undefined ? undefined : { notices }),
+    ...(changesTtl ? { ttlMs } : undefined)
+  }))
+}
+
+const acquire = (client: ApiClient, inSession: InSession, operation: Acquire, polling: Polling) => {
+  const { _tag, id, lock: name, lockDelayMs = 0, mode = "exclusive", permits = 1, traceparent, ...rest } = operation
+  const fields = { name, ...inSession, lockDelayMs, mode, permits, ...rest }
   const overdue = Effect.andThen(Effect.delay(polling.onOverdue, longPollMillis + pollGraceMillis), Effect.never)
-  const poll = (wait: Wait) => {
-    const response = waitingWithin(
-      { ...fields, ...wait, ...(holding && { holding }) },
-      (payload) => client.locks.acquireNamed({ payload: { name, ...payload } })
-    )
+  const granted = longPoll(operation.waitMs, polling.isWanted, (wait) => {
+    const response = acquireWithin(client, { ...fields, ...wait })
     return wait.pollMs === undefined ? response : Effect.raceFirst(response, overdue)
-  }
-  const granted = longPoll(
-    operation.waitMs,
-    polling.isWanted,
-    (wait, waitMs) =>
-      version.either(poll(wait), ifSupported(operation, acquireWithin(client, name, { ...fields, waitMs })))
-  )
+  })
   return Effect.map(withTraceparent(traceparent, granted), (grant): Outcome | null => {
     if (grant === null) return null
     const { expiresInMs, holdEndsInMs, token } = grant
     return { _tag: "Granted", id, token, expiresInMs, ...(holdEndsInMs === undefined ? undefined : { holdEndsInMs }) }
   })
-}
-
-/** Fails locally instead of sending an older node a request that it does not support. */
-const ifSupported = <A>(operation: Acquire, older: Effect.Effect<A, RequestError>): Effect.Effect<A, RequestError> => {
-  const error = tooOld(operation)
-  return error === null ? older : Effect.fail(error)
 }
 
 interface Wait {
@@ -274,7 +253,7 @@ interface Wait {
 const longPoll = (
   waitMs: number,
   isWanted: () => boolean,
-  send: (wait: Wait, leftMs: number) => Effect.Effect<Grant, RequestError>
+  send: (wait: Wait) => Effect.Effect<Grant, RequestError>
 ): Effect.Effect<Grant | null, RequestError> =>
   Effect.gen(function*() {
     const clock = yield* Clock.Clock
@@ -285,7 +264,7 @@ const longPoll = (
       const wait = leftMs > longPollMillis
         ? { waitMs: Number.MAX_SAFE_INTEGER, pollMs: longPollMillis }
         : { waitMs: leftMs }
-      const granted = yield* Effect.catchIf(send(wait, leftMs), isWaiting, () => Effect.succeed(null))
+      const granted = yield* Effect.catchIf(send(wait), isWaiting, () => Effect.succeed(null))
       if (granted !== null) return granted
     }
     return null
@@ -296,24 +275,14 @@ const pollGraceMillis = 5_000
 
 const isWaiting = (error: unknown): boolean => error instanceof Waiting
 
-type AcquirePayload = Parameters<ApiClient["locks"]["acquire"]>[0]["payload"]
+type AcquirePayload = Parameters<ApiClient["locks"]["acquireNamed"]>[0]["payload"]
 
-export const acquireWithin = (
-  client: ApiClient,
-  name: string,
-  payload: AcquirePayload
-): Effect.Effect<Grant, RequestError> =>
-  waitingWithin(payload, (payload) => client.locks.acquire({ params: { name }, payload }))
-
-/** If the node rejects the wait as too long, retries with half the wait until the node accepts it. */
-const waitingWithin = <P extends AcquirePayload>(
-  payload: P,
-  send: (payload: P) => Effect.Effect<unknown, RequestError>
-): Effect.Effect<Grant, RequestError> =>
+/** Sends an acquire. If the node rejects the wait as too long, retries with half the wait until the node accepts it. */
+export const acquireWithin = (client: ApiClient, payload: AcquirePayload): Effect.Effect<Grant, RequestError> =>
   Effect.catchIf(
-    send(payload) as Effect.Effect<Grant, RequestError>,
+    client.locks.acquireNamed({ payload }) as Effect.Effect<Grant, RequestError>,
     (error) => isWaitTooLong(error) && Number(payload.waitMs) > 1,
-    () => waitingWithin({ ...payload, waitMs: Math.floor(Number(payload.waitMs) / 2) }, send)
+    () => acquireWithin(client, { ...payload, waitMs: Math.floor(Number(payload.waitMs) / 2) })
   )
 
 const isWaitTooLong = (error: unknown): boolean => {
@@ -321,13 +290,9 @@ const isWaitTooLong = (error: unknown): boolean => {
   return problem?._tag === "InvalidRequest" && problem.field === "waitMs"
 }
 
-const release = ({ client, version }: NodeClient, inSession: InSession, operation: Release) => {
+const release = (client: ApiClient, inSession: InSession, operation: Release) => {
   const { id, lock: name, owner, seq, token } = operation
-  const payload = { ...inSession, owner, seq, token }
-  const released = version.either(
-    client.locks.releaseNamed({ payload: { name, ...payload } }),
-    client.locks.release({ params: { name }, payload })
-  )
+  const released = client.locks.releaseNamed({ payload: { name, ...inSession, owner, seq, token } })
   return Effect.as(released, { _tag: "Released", id } as const)
 }
 

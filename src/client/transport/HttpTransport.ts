@@ -7,17 +7,16 @@
  */
 import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, type Scope, Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
-import { isNotAllowed, type NotAllowed } from "../../api/Problems.ts"
+import { isNotAllowed, NodeTooOld, type NotAllowed } from "../../api/Problems.ts"
 import type { Group, Operation } from "../../api/rpc/StreamProtocol.ts"
 import { CurrentHostNames } from "../../net/HostNames.ts"
-import { NodeVersion } from "../../older/client/NodeVersionTracker.ts"
 import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
 import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { describeHttpError, hadSocket } from "./ConnectionErrorHints.ts"
 import { makeRotation } from "./Credentials.ts"
 import { isSingleNode } from "./DnsDiscovery.ts"
-import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
+import { type ApiClient, isPermanentRejection, makeApiClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 import * as IdleConnections from "./IdleConnections.ts"
 import type { DialOptions, NetworkTransport } from "./NetworkTransport.ts"
 import { hostOf, type HttpNode, type HttpTarget } from "./NodeUrl.ts"
@@ -151,13 +150,15 @@ const claimOf = ({ session }: Group, operation: Operation): string | null =>
     ? null
     : JSON.stringify([Redacted.value(session), operation.owner, operation.lock])
 
+const isRefusal = (error: unknown): boolean => isNotAllowed(error) || error instanceof NodeTooOld
+
 const noAnswerOf = (address: string, error: unknown) =>
   new NoAnswer({ address, why: describeHttpError(error), ...(isNotAllowed(error) ? { refusal: error } : {}) })
 
 const lost = (address: string) => new NoAnswer({ address, why: "ended the connection" })
 
-/** Detects the version of the node at this URL. The scope owns the connections, except those of `fetch`. */
-const probe = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<NodeClient, NoAnswer, Scope.Scope> {
+/** Checks that a node responds at this URL. The scope owns the connections, except those of `fetch`. */
+const probe = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<ApiClient, NoAnswer, Scope.Scope> {
   const address = addressOf(node)
   const client = yield* Effect.mapError(
     makeApiClient(node.url, node.headers, IdleConnections.layerFetch(node.url), {
@@ -166,13 +167,12 @@ const probe = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<No
     }),
     ({ message: why }) => new NoAnswer({ address, why })
   )
-  const version = new NodeVersion()
-  yield* version.note(client.cluster.status()).pipe(
-    // An access error still proves that a node is responding. The next request will report the same error.
-    Effect.catchIf(isNotAllowed, () => Effect.void),
+  yield* client.cluster.status().pipe(
+    // A refusal still proves that a node is responding. The next request will report the same error.
+    Effect.catchIf(isRefusal, () => Effect.void),
     Effect.mapError((error) => noAnswerOf(address, error))
   )
-  return { client, version }
+  return client
 })
 
 /** The connection timeout, excluding DNS. `fetch` does not expose its lookup, so a parallel lookup starts the timer. */
@@ -202,7 +202,7 @@ const followEvents = Effect.fnUntraced(function*(
       const listen = Effect.gen(function*() {
         const client = yield* Effect.raceFirst(probe(node), timeout(node))
         const failure = yield* listenTo(client, prefix, cursor.after, onEvent)
-        if (isNotAllowed(failure) || isPermanentRejection(failure)) return yield* noAnswerOf(node.url, failure)
+        if (isRefusal(failure) || isPermanentRejection(failure)) return yield* noAnswerOf(node.url, failure)
         cursor.ended()
         hasStarted = true
         if (Schema.isSchemaError(failure) && cursor.after !== undefined) {
@@ -218,17 +218,13 @@ const followEvents = Effect.fnUntraced(function*(
 
 /** Reads watch events until the stream ends or goes idle, as with a paused node. Returns the error, if any. */
 const listenTo = (
-  { client, version }: NodeClient,
+  client: ApiClient,
   prefix: string,
   after: string | undefined,
   onEvent: (event: WatchEvent) => Effect.Effect<void>
 ): Effect.Effect<unknown> => {
   const headers = after === undefined ? {} : { "last-event-id": after }
-  const events = version.either(
-    client.events.watch({ query: { prefix, words: "2" }, headers }),
-    client.events.watch({ query: { prefix }, headers })
-  )
-  return Stream.unwrap(events).pipe(
+  return Stream.unwrap(client.events.watch({ query: { prefix, words: "2" }, headers })).pipe(
     Stream.timeout(idleMillisMax),
     Stream.runForEach((event) => onEvent(event as WatchEvent)),
     Effect.match({ onSuccess: () => null, onFailure: (error: unknown) => error })

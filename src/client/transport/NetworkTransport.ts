@@ -5,7 +5,7 @@
 import type { Effect, Scope } from "effect"
 import { NoAnswer } from "../ClientErrors.ts"
 import type { Failure, Kind, NodeState, Options } from "../manager/Events.ts"
-import type { ClientTransport, Link, OnOutcomes, Preference } from "./ClientTransport.ts"
+import type { ClientTransport, Link, OnOutcomes } from "./ClientTransport.ts"
 
 export interface NetworkTransport extends Omit<ClientTransport["Service"], "connect"> {
   readonly capabilities?: Omit<Options, "seed">
@@ -18,7 +18,7 @@ export interface NetworkTransport extends Omit<ClientTransport["Service"], "conn
   ) => Effect.Effect<Link, NoAnswer, Scope.Scope>
 }
 
-export interface DialOptions extends Preference {
+export interface DialOptions {
   readonly kind?: Kind
   readonly onNode?: (state: NodeState, clusterId: string | undefined, acceptsBacklogReports: boolean) => void
   /** Called when one request has failed without a node's response, and the connection remains usable. */

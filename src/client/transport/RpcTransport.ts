@@ -3,12 +3,9 @@
  */
 import { Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
-import { firstRelease } from "../../api/ClusterEndpoints.ts"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { NotAllowed } from "../../api/Problems.ts"
-import { toLegacyBatch } from "../../older/client/LegacyRequestTranslation.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
-import { connect as connectForRequests } from "../RpcNodeConnection.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { expandNodes } from "./DnsDiscovery.ts"
@@ -54,32 +51,11 @@ const isConnectionEvent = (watched: WatchUpdate): watched is Exclude<WatchUpdate
 
 const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, onOutcomes: OnOutcomes) {
   const noAnswer = (why: string) => new NoAnswer({ address, why })
-  const latest = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes), noAnswer)
-  const isOlder = yield* latest.ready.pipe(
-    Effect.as(false),
-    Effect.catch((why) =>
-      (latest.isClosedAfterPreamble() ? reportsFirstRelease(to) : Effect.succeed(false)).pipe(
-        Effect.filterOrFail((isOlder) => isOlder, () => noAnswer(why))
-      )
-    )
-  )
-  if (!isOlder) return toLink(latest, address, noAnswer)
-  const older = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes, 1), noAnswer)
-  yield* Effect.mapError(older.ready, noAnswer)
-  const link = toLink(older, address, noAnswer)
-  return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
-})
-
-/** A node of any release may close a connection, as at shutdown, so only its status identifies the first release. */
-const reportsFirstRelease = (node: HostAndPort): Effect.Effect<boolean, NoAnswer> =>
-  Effect.scoped(Effect.map(connectForRequests(node), ({ status }) => status.version === firstRelease))
-
-const toLink = (
-  link: StreamProtocolClient.StreamProtocolClient,
-  address: string,
-  noAnswer: (why: string) => NoAnswer
-): Link => ({
-  address,
-  send: (groups) => Effect.mapError(link.send(groups), noAnswer),
-  ended: Effect.mapError(link.ended, noAnswer)
+  const link = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes), noAnswer)
+  yield* Effect.mapError(link.ready, noAnswer)
+  return {
+    address,
+    send: (groups) => Effect.mapError(link.send(groups), noAnswer),
+    ended: Effect.mapError(link.ended, noAnswer)
+  } satisfies Link
 })

@@ -12,20 +12,19 @@ import type { HostAndPort } from "../../api/Address.ts"
 import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Group, Outcome } from "../../api/rpc/StreamProtocol.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
+import { runsUnsupportedRelease } from "../../api/SupportedReleases.ts"
 import { type BytePull, FrameReader, type FramingError } from "../../net/Framing.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { describeConnectError } from "../ClientErrors.ts"
 import { dial } from "./Dial.ts"
 
 /** A stream protocol connection to one node. Its effects fail with the reason why the connection ended. */
-export interface StreamProtocolClient {
+interface StreamProtocolClient {
   /** Sends a batch of operations, and succeeds when the socket can accept the next batch. */
   readonly send: (groups: ReadonlyArray<Group>) => Effect.Effect<void, string>
   /** Succeeds when the node has sent its first outcomes. */
   readonly ready: Effect.Effect<void, string>
   readonly ended: Effect.Effect<never, string>
-  /** Whether the node closed the connection between its preamble and its first frame, as the first release does. */
-  readonly isClosedAfterPreamble: () => boolean
 }
 
 type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
@@ -44,15 +43,12 @@ interface State {
   phase: "preamble" | "first-frame" | "next-frame"
   /** The socket's `bytesRead` at the last keep-alive, or -1 before the first. */
   bytesRead: number
-  /** Why the connection ended. */
-  reason?: string
 }
 
 /** Opens a connection to a node. The connection closes with the scope. */
 export const open = Effect.fnUntraced(function*(
   to: HostAndPort,
-  onOutcomes: OnOutcomes,
-  version: Wire.StreamVersion = 2
+  onOutcomes: OnOutcomes
 ): Effect.fn.Return<StreamProtocolClient, string, Scope.Scope> {
   const net = yield* Effect.mapError(dial(to), describeConnectError)
   const pull = yield* readSocket(net)
@@ -63,9 +59,9 @@ export const open = Effect.fnUntraced(function*(
     phase: "preamble",
     bytesRead: -1
   }
-  net.write(Wire.streamPreamble(version))
+  net.write(Wire.streamPreamble(2))
   yield* receive(state, pull, onOutcomes).pipe(
-    Effect.catch((error) => Effect.sync(() => end(state, reasonFor(error)))),
+    Effect.catch((error) => Effect.sync(() => end(state, reasonFor(error, state)))),
     Effect.catchDefect(() => Effect.sync(() => end(state, incompatible))),
     Effect.ensuring(Effect.sync(() => end(state, disconnected))),
     Effect.forkScoped({ startImmediately: true })
@@ -74,8 +70,7 @@ export const open = Effect.fnUntraced(function*(
   return {
     send: (groups) => send(state, groups),
     ready: Deferred.await(state.ready),
-    ended: Deferred.await(state.ended),
-    isClosedAfterPreamble: () => state.phase === "first-frame" && state.reason === disconnected
+    ended: Deferred.await(state.ended)
   }
 })
 
@@ -111,28 +106,30 @@ const receive = Effect.fnUntraced(function*(
 
 type ReceiveError = EffectSocket.SocketError | Wire.ProtocolMismatch | FramingError | Schema.SchemaError | Cause.Done
 
-const reasonFor = (error: ReceiveError): string => {
+const reasonFor = (error: ReceiveError, { phase }: State): string => {
+  const closed = phase === "first-frame" ? closedAtOnce : disconnected
   switch (error._tag) {
     case "ProtocolMismatch":
       return error.message
     case "FramingError":
-      return error.reason === "truncated" ? disconnected : incompatible
+      return error.reason === "truncated" ? closed : incompatible
     case "SchemaError":
       return incompatible
     case "SocketError":
     case "Done":
-      return disconnected
+      return closed
   }
 }
 
 const disconnected = "ended the connection"
 
+/** A node that does not know the stream's version closes the connection after its own preamble. */
+const closedAtOnce = `${disconnected} at once: it is stopping or busy, or ${runsUnsupportedRelease}`
+
 const incompatible = "does not support this release's RPC protocol"
 
 /** Closes the connection with the given reason. If called more than once, the first reason is reported. */
-const end = (state: State, reason: string): void => {
-  const { ended, net, ready } = state
-  state.reason ??= reason
+const end = ({ ended, net, ready }: State, reason: string): void => {
   Deferred.doneUnsafe(ended, Effect.fail(reason))
   Deferred.doneUnsafe(ready, Effect.fail(reason))
   net.destroy()

@@ -2,12 +2,12 @@
  * The node's side of the peer handshake: describes this node to its peers, and admits or rejects connecting peers. This
  * module collects the facts and formats the rejection messages; `PeerAdmissionRules.ts` makes the decisions.
  */
-import { mayBeAbandonedBootstrap } from "../../older/node/AbandonedBootstrap.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { ClusterId, Member, NodeId } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import { clusterIdOf, configAt, memberOf, type RaftState, wasMember } from "../../raft/RaftState.ts"
 import type { Hello, Refusal } from "../../transport/Transport.ts"
+import { mayBeAbandonedBootstrap } from "../AbandonedBootstrap.ts"
 import { decide, type Decision, type MembershipStatus } from "./PeerAdmissionRules.ts"
 import type { Peers } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"

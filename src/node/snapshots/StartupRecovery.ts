@@ -3,7 +3,6 @@
  * different positions. Recovery completes an interrupted installation, and fails on any other inconsistency.
  */
 import { Effect, Stream } from "effect"
-import { mayBeAbandonedBootstrap } from "../../older/node/AbandonedBootstrap.ts"
 import type { HardState } from "../../raft/Action.ts"
 import type { Entry, Position } from "../../raft/Entry.ts"
 import type { ClusterId } from "../../raft/Membership.ts"
@@ -12,6 +11,7 @@ import { corruptionAdvice } from "../../storage/log/LogErrors.ts"
 import { LogStore, type Recovered } from "../../storage/LogStore.ts"
 import { corruption } from "../../storage/snapshots/SnapshotErrors.ts"
 import { SnapshotStore, SnapshotStoreError } from "../../storage/SnapshotStore.ts"
+import { mayBeAbandonedBootstrap } from "../AbandonedBootstrap.ts"
 import { LockStore } from "../LockStore.ts"
 
 export interface StartupState {

@@ -17,7 +17,6 @@ import {
 import { lossesListedDefault, type LossReport } from "../../api/LossReport.ts"
 import { connectionCursor } from "../../api/Pagination.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
-import { rewordExpiries } from "../../older/api/ExpiryDetails.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { PeerHttp } from "../cluster/PeerHttp.ts"
 import { parseIdentity } from "./ClientIdentity.ts"
@@ -115,7 +114,7 @@ const makeListLosses = Effect.fnUntraced(function*(viewLosses: (filter: LossFilt
     const missingNodes = yield* forEachMember((get) =>
       Effect.map(get === null ? viewLosses(filter) : lossesOfPeer(get, filter), (view) => void views.push(view))
     )
-    const list = { ...mergeLosses(views.map(rewordExpiries), filter, limit), missingNodes }
+    const list = { ...mergeLosses(views, filter, limit), missingNodes }
     const records = views.reduce((sum, { expiries = [], losses }) => sum + losses.length + expiries.length, 0)
     if (query.periodMs !== undefined && records >= reusedRecordsMin && reused.size < reusedLossListsMax) {
       reused.set(key, list)

@@ -22,7 +22,10 @@ describe("A failed request", () => {
     const leaderless = "the cluster has no leader: see holdfast status"
     assert.deepStrictEqual(exitOf(new NoLeader({})), [69, `${leaderless}. Nothing was changed`])
     assert.deepStrictEqual(exitOf(new NoLeader({ detail: "A read." })), [69, leaderless])
-    assert.deepStrictEqual(exitOf(new Overloaded({})), [75, "the cluster is overloaded. Nothing was changed"])
+    assert.deepStrictEqual(exitOf(new Overloaded({ limit: "load" })), [
+      75,
+      "the cluster is overloaded. Nothing was changed"
+    ])
     const unknown = "the outcome is unknown; the request may have taken effect"
     assert.deepStrictEqual(exitOf(new OutcomeUnknown({})), [69, unknown])
     assert.deepStrictEqual(exitOf(new Error("connection refused")), [69, unknown])

@@ -10,8 +10,7 @@ import { pass, type Request, ScriptedNodes } from "./ScriptedNodes.ts"
 const { sizeInitial: initial, sizeMin: min } = constants
 
 const problems = {
-  overloaded: Schema.encodeSync(Problem)(new Overloaded({})),
-  load: Schema.encodeSync(Problem)(new Overloaded({ limit: "load", detail: "Reworded." })),
+  overloaded: Schema.encodeSync(Problem)(new Overloaded({ limit: "load" })),
   account: Schema.encodeSync(Problem)(new Overloaded({ limit: "account" })),
   revoked: Schema.encodeSync(Problem)(new Unauthenticated({ detail: "", keyKnown: true })),
   "outcome-unknown": Schema.encodeSync(Problem)(new OutcomeUnknown({}))
@@ -237,7 +236,7 @@ it.effect.each([["withLocks", undefined], ["withLocks", []], ["withLock", undefi
     })
 )
 
-it.effect.each([["load", min], ["overloaded", min], ["account", initial]] as const)(
+it.effect.each([["overloaded", min], ["account", initial]] as const)(
   "after the rejection %s, the window holds %i acquires",
   ([problem, size]) =>
     Effect.gen(function*() {
@@ -248,7 +247,7 @@ it.effect.each([["load", min], ["overloaded", min], ["account", initial]] as con
     })
 )
 
-it.effect.each([["account", true], ["load", false]] as const)(
+it.effect.each([["account", true], ["overloaded", false]] as const)(
   "opens are rejected for the limit %s; an acquire in another session is sent: %s",
   ([problem, isSent]) =>
     Effect.gen(function*() {

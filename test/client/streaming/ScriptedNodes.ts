@@ -46,7 +46,7 @@ export class ScriptedNodes {
   readonly clusterIds = new Map<string, string>()
   readonly httpRequests: Array<Request> = []
   readonly logs: Array<string> = []
-  readonly limits = { messageBytes: 1_048_576, messageRequests: 1_024, idleMs: 30_000 }
+  readonly limits = { messageBytes: 1_048_576, messageRequests: 1_024, idleMs: 30_000, losses: 32 }
   /** The client takes a value ahead of the test's clock for a suspend of the machine. */
   uptimeMillis = 0
   /** The nodes that the balancer selects, repeatedly. */

@@ -34,6 +34,12 @@ const respondToWait = Effect.fnUntraced(function*(response: object) {
 
 const all = ["node1", "node2", "node3"]
 
+it.effect("a stream whose node accepts no loss reports gets no request, and the client uses HTTP", () =>
+  Effect.gen(function*() {
+    const { nodes } = yield* start(({ limits }) => Reflect.deleteProperty(limits, "losses"))
+    assert.deepStrictEqual([nodes.requests, nodes.httpRequests.some(({ name }) => name === "a")], [0, true])
+  }))
+
 describe("Messages of the streaming API", () => {
   it.effect("concurrent requests share messages, up to the node's limit on requests", () =>
     Effect.gen(function*() {

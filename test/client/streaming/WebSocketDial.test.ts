@@ -149,6 +149,7 @@ describe("A `headers` function", () => {
     waitMs: 1,
     idleMs: 30_000,
     graceMs: 1,
+    losses: 1,
     sessions: null
   }
   const unauthenticated = Schema.encodeSync(Unauthenticated)(new Unauthenticated({ detail: "Revoked." }))

@@ -7,6 +7,7 @@ import { HttpServer } from "effect/http"
 import type { Status } from "../../../src/api/ClusterEndpoints.ts"
 import type { NodePast, NodeView, Overview } from "../../../src/api/ClusterOverview.ts"
 import type { Limits } from "../../../src/api/Limits.ts"
+import { version } from "../../../src/config/ReleaseVersion.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as HttpRoutes from "../../../src/ports/http/HttpRoutes.ts"
@@ -40,7 +41,7 @@ export const status: Status = {
   lastLogIndex: 12,
   members: [{ nodeId: "node1", raft: "127.0.0.1:9081", http: "127.0.0.1:8081", rpc: null, voter: true, self: true }],
   uptimeMs: 1234,
-  version: "0.1.0"
+  version
 }
 
 const view: NodeView = {

@@ -7,7 +7,6 @@ import { Effect, Layer, Redacted, Tracer } from "effect"
 import { SessionId } from "../../../src/api/FieldSchemas.ts"
 import { makeApiClient, outcomeOf } from "../../../src/client/transport/HttpOperations.ts"
 import * as Tracing from "../../../src/node/tracing/Tracing.ts"
-import { NodeVersion } from "../../../src/older/client/NodeVersionTracker.ts"
 import { knownSession } from "../../ports/http/FakeLocks.ts"
 import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
 import { post, send } from "../../ports/http/RawHttp.ts"
@@ -37,21 +36,18 @@ describe("A trace over HTTP", () => {
           const acquire = { _tag: "Acquire", id: 1, seq: 1, lock: "a/b", owner: "", waitMs: 0 } as const
           for (const flags of ["01", "00"]) {
             const operation = { ...acquire, traceparent: `00-${traceId}-${parent}-${flags}` }
-            const outcome = yield* outcomeOf({ client, version: new NodeVersion() }, {
-              session,
-              operations: [operation]
-            }, operation)
+            const outcome = yield* outcomeOf(client, { session, operations: [operation] }, operation)
             assert.strictEqual(outcome?._tag, "Granted")
           }
         })
       )
       assert.deepStrictEqual(spans.map(({ name, traceId }) => [name, traceId]), [
-        ["POST /v1/locks/:name/acquire", traceId]
+        ["POST /v1/locks/acquire", traceId]
       ])
       assert.strictEqual(parentOf(spans[0]!), parent)
       assert.deepStrictEqual([...spans[0]!.attributes], [
         ["http.request.method", "POST"],
-        ["http.route", "/v1/locks/:name/acquire"],
+        ["http.route", "/v1/locks/acquire"],
         ["http.response.status_code", 200]
       ])
     }))

@@ -1,6 +1,6 @@
 /** A request for each client RPC. A missing RPC is a type error. */
 import { Cause, Effect, Exit, Stream } from "effect"
-import { RpcClient, type RpcGroup, RpcMiddleware } from "effect/rpc"
+import { RpcClient, type RpcGroup } from "effect/rpc"
 import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
 import { protocolTo, type RpcNode } from "../../../src/client/RpcNodeConnection.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
@@ -33,16 +33,13 @@ const calls: Readonly<Record<Call, Case>> = {
   watch: ["watch", (node) => Stream.runHead(node.watch({ prefix: "jobs/", after: "0.0" }))]
 }
 
-/** A client of release 0.1.0, which does not send the `words` header. */
-export const old = RpcMiddleware.layerClient(RpcAuthentication, ({ next, request }) => next(request))
-
-export const overRpc = (node: SecuredNode["Service"], identified = RpcAuthentication.layerClient): Probes =>
+export const overRpc = (node: SecuredNode["Service"]): Probes =>
   Object.fromEntries(
     Object.entries(calls).map(([call, [does, ask]]) => {
       const asked = Effect.gen(function*() {
         const client = yield* RpcClient.make(NodeRpcs, { disableTracing: true })
         return yield* ask(client)
-      }).pipe(Effect.provide([identified, protocolTo(node.rpc)]), Effect.scoped, Effect.exit)
+      }).pipe(Effect.provide([RpcAuthentication.layerClient, protocolTo(node.rpc)]), Effect.scoped, Effect.exit)
       const answer = Effect.map(asked, (exit) => {
         const said = Exit.isSuccess(exit) ? exit.value : Cause.squash(exit.cause)
         return toResult([Object(said)._tag, JSON.stringify(said) ?? ""])

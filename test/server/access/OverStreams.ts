@@ -2,7 +2,6 @@
 import { Deferred, Effect, Redacted } from "effect"
 import type { SessionId } from "../../../src/api/FieldSchemas.ts"
 import type * as StreamProtocol from "../../../src/api/rpc/StreamProtocol.ts"
-import type { StreamVersion } from "../../../src/api/rpc/Wire.ts"
 import { open } from "../../../src/client/transport/StreamProtocolClient.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { type Probes, proofsBy, type SecuredNode, toResult } from "./SecuredNode.ts"
@@ -27,7 +26,7 @@ const operations: { readonly [Tag in StreamProtocol.Operation["_tag"]]: Case<Tag
   Free: ["free", { lock, token: 999, withinMs: 0, label: "", scope: "lock" }]
 }
 
-export const overConversations = (node: SecuredNode["Service"], version: StreamVersion = 2): Probes =>
+export const overConversations = (node: SecuredNode["Service"]): Probes =>
   Object.fromEntries(
     Object.entries(operations).map(([tag, [does, fields]]) => {
       const operation = { _tag: tag, id: 1, ...fields } as StreamProtocol.Operation
@@ -38,7 +37,7 @@ export const overConversations = (node: SecuredNode["Service"], version: StreamV
           heard.push(...outcomes)
           const answer = outcomes.find((outcome) => "id" in outcome)
           if (answer !== undefined) Deferred.doneUnsafe(answered, Effect.succeed(answer))
-        }, version)
+        })
         yield* ready
         yield* send([{ session: Redacted.make(node.session) as SessionId, operations: [operation] }])
         const answer = yield* Effect.raceFirst(Deferred.await(answered), ended)

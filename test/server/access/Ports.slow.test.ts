@@ -11,7 +11,7 @@ import { type Operation, required } from "../../../src/server/access/RequiredPer
 import { overEtcd } from "./OverEtcd.ts"
 import { overHttp } from "./OverHttp.ts"
 import { overRedis } from "./OverRedis.ts"
-import { old, overRpc } from "./OverRpc.ts"
+import { overRpc } from "./OverRpc.ts"
 import { overConversations } from "./OverStreams.ts"
 import { overWebSocket } from "./OverWebSocket.ts"
 import { kinds, type Probe, type Result, SecuredNode } from "./SecuredNode.ts"
@@ -67,22 +67,6 @@ layer(SecuredNode.layer, { excludeTestServices: true, timeout: 60_000 })("Author
         }))
     }
   }
-
-  it.effect("clients of release 0.1.0 are denied without errors that they cannot decode", () =>
-    Effect.gen(function*() {
-      const node = yield* SecuredNode
-      const refusals = [
-        [overRpc(node, old), "RpcClientError"],
-        [overConversations(node, 1), "\"field\":\"key\""]
-      ] as const
-      for (const [questions, word] of refusals) {
-        const guarded = Object.entries(questions).filter(([, { does }]) => does !== null)
-        const ask = ([name, { ask }]: readonly [string, Probe]) =>
-          Effect.map(ask(null), ({ refusal, said }) => [name, refusal, said.includes(word) ? word : said])
-        const answers = yield* Effect.forEach(guarded, ask, { concurrency: "unbounded" })
-        assert.deepStrictEqual(answers, guarded.map(([name]) => [name, null, word]))
-      }
-    }))
 
   it.effect("pages and invalid requests reveal no secrets", () =>
     Effect.gen(function*() {

@@ -17,10 +17,6 @@ const report = { name: "jobs/a", token: 1, cause: "paused", detail: "", agoMs: 5
 const send = (http: string, request: HttpClientRequest.HttpClientRequest) => {
   const respond = (status: number, body = {}) =>
     Effect.succeed(HttpClientResponse.fromWeb(request, Response.json(body, { status })))
-  if (http === "0.6.0") {
-    const expiries = [{ ...report, detail: "its session expired, and the client reported nothing" }]
-    return respond(200, { losses: [], expiries, truncated: false })
-  }
   if (http !== "0.5.0") return http === "old" ? respond(404) : Effect.never
   return [...request.urlParams].every(([key]) => key === "name")
     ? respond(200, { losses: [report, { ...report, name: "other" }] })
@@ -140,11 +136,4 @@ it.effect("the losses cover a node's uptime, and no expiries while it is stale o
     status.isCaughtUp = true
     freshness.staleness = "behind"
     assert.strictEqual((yield* losses({})).coverage?.expiriesMs, 0)
-  }))
-
-it.effect("with a member of release 0.6.0, the period of the reports is unknown, and no client is blamed", () =>
-  Effect.gen(function*() {
-    const { coverage, expiries } = yield* (yield* setUp("0.6.0")).losses({})
-    assert.deepStrictEqual(coverage, { expiriesMs: null })
-    assert.strictEqual(expiries?.[0]?.detail, "its session expired, and no report is available")
   }))

@@ -32,7 +32,6 @@ it.live("When a node does not trust the issuer's CA, the library's connection an
       Effect.succeed([{ pin, key, own: null }])
     )
     assert.include(yield* Effect.flip(link.ready), cause)
-    assert.isFalse(link.isClosedAfterPreamble())
 
     const env = { HOLDFAST_KEY: key, HOLDFAST_CA_FILE: caFile }
     for (const args of [["key", "whoami", `--nodes=${rpc}`], ["run", `--nodes=${rpc}`, "jobs/a", "--", "true"]]) {

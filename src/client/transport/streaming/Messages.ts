@@ -28,11 +28,9 @@ const kinds = {
   Free: kind("free", "Freed", 200)
 } satisfies Record<Operation["_tag"], unknown>
 
-export const encodeRequest = ({ seqDone, session }: Group, operation: Operation, limits?: Limits): string => {
+export const encodeRequest = ({ seqDone, session }: Group, operation: Operation): string => {
   if (operation._tag === "Ping" && operation.losses !== undefined) {
-    const { id, losses } = operation
-    // A node before 0.5.0 would reject a report.
-    return JSON.stringify(limits?.losses === undefined ? { op: "ping", id } : { op: "report", id, losses })
+    return JSON.stringify({ op: "report", id: operation.id, losses: operation.losses })
   }
   const request: Record<string, unknown> = { op: kinds[operation._tag].op }
   for (const field in operation) {

@@ -5,6 +5,7 @@
 import { Deferred, Effect, Option, type Scope, Stream } from "effect"
 import { InvalidRequest } from "../../../api/Problems.ts"
 import type { Group, Operation, Outcome } from "../../../api/rpc/StreamProtocol.ts"
+import { runsUnsupportedRelease } from "../../../api/SupportedReleases.ts"
 import { ShortLivedMap } from "../../../data/ShortLivedMap.ts"
 import type { OnOutcomes, SessionNotice } from "../ClientTransport.ts"
 import { isRetryableStatus } from "../HttpOperations.ts"
@@ -61,7 +62,7 @@ export class StreamingConnection {
     const others: Array<string> = []
     for (const group of groups) {
       for (const operation of group.operations) {
-        const request = Messages.encodeRequest(group, operation, limits)
+        const request = Messages.encodeRequest(group, operation)
         if (Messages.fitsInMessage(request, limits)) {
           this.#pending.set(operation.id, operation._tag)
           if (operation._tag === "RenewSession") renewals.push(request)
@@ -106,6 +107,12 @@ export class StreamingConnection {
       const node = Messages.decodeNodeEvent(item)
       if (Option.isNone(node)) return false
       const { backlogReports, clusterId, leaderId, limits, nodeId, ready } = node.value
+      if (limits.losses === undefined) {
+        // The handshake has no version header, so the client leaves the refusal to plain HTTP.
+        const refused = new DialFailed({ kind: "refused", why: runsUnsupportedRelease })
+        Deferred.doneUnsafe(this.#identified, Effect.fail(refused))
+        return false
+      }
       this.#limits = limits
       const state = { node: nodeId, leader: leaderId ?? "", isReady: ready, idleMillis: limits.idleMs }
       this.#listener.onNode?.(state, clusterId, backlogReports === true)
