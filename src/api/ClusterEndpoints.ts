@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
-import { earlierReleases } from "../data/Releases.ts"
+import { oldestSupportedRelease } from "../data/Releases.ts"
 import { Diagnosis, NodePast, NodeView, Overview, Past, raftState } from "./ClusterOverview.ts"
 import type { Fields } from "./FieldSchemas.ts"
 import {
@@ -51,14 +51,11 @@ export const Status = Schema.Struct({
 }).annotate({ identifier: "Status" })
 export type Status = typeof Status.Type
 
-export { earlierReleases }
+export { oldestSupportedRelease }
 
-/**
- * Returns the oldest release that can read data in this snapshot format, or null if only the current release can. A
- * node does not write a new format until a feature that needs the format is first used.
- */
-export const oldestReleaseFor = (format: number): string | null =>
-  earlierReleases.find(({ lockSnapshot }) => lockSnapshot >= format)?.name ?? null
+/** The previous release if it can read a lock snapshot format, and otherwise null. */
+export const downgradeTargetFor = (format: number): string | null =>
+  format <= oldestSupportedRelease.lockSnapshot ? oldestSupportedRelease.name : null
 
 export const Members = Schema.Struct({
   leaderId: Schema.NullOr(Schema.String),

@@ -15,19 +15,19 @@ export const LockQuery = Schema.TaggedUnion({
   Sessions: { limit: Count, cursor: Schema.NullOr(Count) },
   /** Checks whether the token belongs to a current holder. */
   Check: { lock: LockName, token: FencingToken },
-  /** Returns a lock's holders with their session hashes. Not supported by nodes of earlier releases. */
+  /** Returns a lock's holders with their session hashes. */
   Holders: { lock: LockName },
-  /** Returns the grant or waiter of the given session and owner. Not supported by nodes of earlier releases. */
+  /** Returns the grant or waiter of the given session and owner. */
   Claim: { lock: LockName, session: SessionHash, owner: Owner },
-  /** Returns the session with the given hash. Not supported by nodes of earlier releases. */
+  /** Returns the session with the given hash. */
   Session: { session: SessionHash },
-  /** Scans one chunk of locks for a search. Not supported by nodes of earlier releases. */
+  /** Scans one chunk of locks for a search. */
   Search: SearchQuery,
   /** The lock, its queue, and wait estimates. */
   Explain: { lock: LockName },
   /** The current and past holders of the lock. */
   History: { lock: LockName },
-  /** Reads several locks atomically. `Keys` and `KeyRead` require peer protocol 5. */
+  /** Reads several locks atomically. */
   Keys: { locks: Schema.Array(LockName) },
   /** A read-only transaction of an etcd client. */
   KeyRead: { txn: KeyTxn },

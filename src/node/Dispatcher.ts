@@ -92,7 +92,7 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
       replica.peers.connected(event)
       replica.memberVersions.connected(peer, event.hello, event.version)
       replica.healthExchange.connected(peer)
-      shareAddresses(replica)
+      shareAddresses(replica.outbox)
       batch.isRetryDue = true
       batch.events.push(Event.PeerConnected({ peer, storeId, hasEntries, joins: joins ? raft : null, listed }))
       break
@@ -101,7 +101,7 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
       replica.peers.disconnected(peer)
       replica.administration.disconnected(peer)
       replica.healthExchange.disconnected(peer)
-      shareAddresses(replica)
+      shareAddresses(replica.outbox)
       batch.events.push(Event.PeerDisconnected({ peer }))
       batch.snapshotWork.push(replica.snapshotFetcher.cancel(peer))
       break

@@ -14,7 +14,7 @@
  *
  * While a probe is incomplete, waits continue and renewals need no confirmation. After any interruption of the
  * heartbeats, authorization requires a prompt round trip to the leader. An isolated leader counts as current until its
- * quorum check fails, but commits nothing meanwhile. A leader of a release before 0.5.0 is not probed.
+ * quorum check fails, but commits nothing meanwhile.
  *
  * Every reader of local state needs a rule in this list:
  *

@@ -8,10 +8,8 @@ import { type LogIndex, logIndex } from "../raft/Entry.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { PeerMessageOf } from "../transport/PeerMessage.ts"
-import { oldestWithProbes } from "../transport/ProtocolVersions.ts"
 import type { Environment } from "./Environment.ts"
 import type { Outbox } from "./peers/Outbox.ts"
-import type { Peers } from "./peers/Peers.ts"
 
 /** Beyond this number, the oldest probe is dropped, and its response is ignored. */
 const incompleteMax = 256
@@ -19,7 +17,6 @@ const incompleteMax = 256
 interface Dependencies {
   readonly env: Pick<Environment, "now">
   readonly outbox: Pick<Outbox, "links" | "post">
-  readonly peers: Pick<Peers, "get">
   readonly state: () => RaftState
 }
 
@@ -48,7 +45,7 @@ export class LeaderProbes {
   send(): void {
     const { env, outbox, state } = this.#deps
     const leader = leaderOf(state())
-    if (leader === null || !this.#canProbe(leader)) return
+    if (leader === null || leader === state().self) return
     const sentAt = Math.floor(env.now())
     if (this.#incomplete.push({ sentAt, commitIndex: Infinity }) > incompleteMax) this.#incomplete.shift()
     outbox.links.write([leader], [{ _tag: "Probe", sentAt }])
@@ -68,24 +65,19 @@ export class LeaderProbes {
   }
 
   /**
-   * Records the last applied index at the end of a turn. If the leader is this node or has a release before 0.5.0,
-   * `announcedAtMillis`, the arrival of the latest applied heartbeat, takes the place of a probe.
+   * Records the last applied index at the end of a turn. If the leader is this node, `announcedAtMillis`, the
+   * arrival of the latest applied heartbeat, takes the place of a probe.
    */
   applied(index: LogIndex, announcedAtMillis: number): void {
     const leader = leaderOf(this.#deps.state())
     if (leader !== this.#leader) this.send()
     this.#leader = leader
-    if (leader !== null && !this.#canProbe(leader)) {
+    if (leader === this.#deps.state().self) {
       this.#asOfMillis = announcedAtMillis
       if (this.#incomplete.length > 0) this.#incomplete.length = 0
     } else if (this.#incomplete.length > 0) {
       const count = this.#incomplete.findLastIndex(({ commitIndex }) => commitIndex <= index) + 1
       this.#asOfMillis = this.#incomplete.splice(0, count).at(-1)?.sentAt ?? this.#asOfMillis
     }
-  }
-
-  #canProbe(leader: NodeId): boolean {
-    const { peers, state } = this.#deps
-    return leader !== state().self && (peers.get(leader).version ?? Infinity) >= oldestWithProbes
   }
 }

@@ -108,7 +108,7 @@ export class MemoryQuota {
   }
 
   /**
-   * Returns the smallest memory limit of this node and the voters, or 0 for no limit. Older releases report no limit.
+   * Returns the smallest memory limit of this node and the voters, or 0 for no limit.
    */
   #limit(state: RaftState): number {
     let smallest = this.#deps.memoryLimit

@@ -142,7 +142,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly keyHolders: () => ReadonlyArray<KeyHolders.KeyHolder>
   /**
    * Returns the leader's number of changes to accounts and permissions. `access` then includes these changes, unless
-   * this node is behind a leader of a release before 0.4.0.
+   * they were made during a fetch of the table that was already in flight.
    */
   readonly syncAccess: Effect.Effect<number, RequestFailed>
   /** Whether a committed membership includes this node's store. */

@@ -1,6 +1,6 @@
 /**
  * One connection between two nodes. Incoming bytes flow through a Stream that splits them into frames. Each frame is
- * parsed as the negotiated protocol version defines it, and validated by a Schema.
+ * validated by a Schema.
  *
  * Bytes are read only on demand. A connection ends once, with one reason, and emits no frames afterward.
  */
@@ -11,7 +11,6 @@ import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import { ConnectionEnded, type EndReason, type OpenWire, type Side, type Wire } from "./ByteTransport.ts"
 import { decodeFrame, encodeFrame, Frame, frameFormat } from "./Frame.ts"
 import { decodePreamble, preambleFormat, type Versions } from "./Preamble.ts"
-import { type Version, versionOf } from "./ProtocolVersions.ts"
 
 /** Independent of the settings, because the peer may have the shortest idle timeout, which is one second. */
 const keepAliveMillis = 250
@@ -24,7 +23,6 @@ type ReadError = ConnectionEnded | Framing.FramingError
 export class Connection {
   readonly #wire: Wire
   readonly #reader: Framing.FrameReader<ConnectionEnded>
-  #version: Version | null = null
   /** The reason for closing the connection; null unless this node has closed it. */
   #closed: ConnectionEnded | null = null
   #isEncrypted = false
@@ -83,7 +81,7 @@ export class Connection {
   }
 
   #decode(bytes: Uint8Array): Effect.Effect<Frame, ConnectionEnded> {
-    return this.#closed ?? Effect.fromResult(decodeFrame(bytes, this.version))
+    return this.#closed ?? Effect.fromResult(decodeFrame(bytes))
   }
 
   #endedBy(error: ReadError | Cause.Done): ConnectionEnded {
@@ -93,22 +91,12 @@ export class Connection {
   }
 
   send(frame: Frame): void {
-    this.write(encodeFrame(frame, this.version))
+    this.write(encodeFrame(frame))
   }
 
   write(bytes: Uint8Array): void {
     this.#hasWritten = true
     this.#wire.write(bytes)
-  }
-
-  /** Sets the negotiated protocol version. Must be called before the first frame is read or sent. */
-  setVersion(number: number): void {
-    this.#version = versionOf(number)
-  }
-
-  get version(): Version {
-    if (this.#version === null) throw new Error("broken invariant: a frame precedes version negotiation")
-    return this.#version
   }
 
   /** Upgrades to TLS. Both sides must have agreed on `key`. */
@@ -146,7 +134,7 @@ export class Connection {
    * because the node that detects a failure closes both connections.
    */
   linkAs(direction: Direction): void {
-    if (!this.version.hasReverseKeepAlives) this.#onlyDirection = direction
+    this.#onlyDirection = direction
   }
 
   close(reason: EndReason): void {

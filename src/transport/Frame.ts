@@ -4,7 +4,7 @@
  *     4 bytes  length of the body, big-endian
  *     4 bytes  CRC-32 of kind and body
  *     1 byte   kind
- *     n bytes  body, as the protocol version defines it
+ *     n bytes  body, see `FrameBodies.ts`
  *
  * Frames have their own checksum because TCP's 16-bit checksum misses some corruption, and a corrupt entry would be
  * synced to disk and kept.
@@ -13,23 +13,16 @@ import { Data, Result, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import * as Framing from "../net/Framing.ts"
-import { guardOf, type Layout } from "../net/SchemaValidatedCodec.ts"
+import { guardOf } from "../net/SchemaValidatedCodec.ts"
 import { ConnectionEnded } from "./ByteTransport.ts"
 import { FrequentMessage } from "./FixedLayout.ts"
+import * as Bodies from "./FrameBodies.ts"
 import { PeerMessage } from "./PeerMessage.ts"
 import { Hello, Refusal } from "./Transport.ts"
 
-const KeyOffer = Schema.Struct({
-  /** The fingerprints (pins) of the sender's cluster keys, current key first. Empty if the sender has no key. */
-  pins: Schema.Array(Schema.String),
-  /** Whether the sender requires encryption. */
-  isStrict: Schema.Boolean
-})
-export type KeyOffer = typeof KeyOffer.Type
-
 const FrameSchema = Schema.TaggedUnion({
-  /** The sender's key fingerprints. Since protocol version 3, this is the first frame from each side. */
-  Keys: KeyOffer.fields,
+  /** The sender's key fingerprints. This is the first frame from each side. */
+  Keys: Bodies.KeyOffer.fields,
   /** The sender's identity. Each side sends one `Hello`, starting with the dialer. */
   Hello: { hello: Hello },
   /** Why the sender rejects the receiver. No further frames follow. */
@@ -64,24 +57,15 @@ export const frameFormat = (bodyBytesMax: number): Framing.FrameFormat<Framing.F
 
 const kinds = { Hello: 1, Refusal: 2, Ready: 3, KeepAlive: 4, Messages: 5, Keys: 6 } as const
 
-/** The parts of a frame that depend on the protocol version. `encode` may reuse its buffer on the next call. */
-export interface BodyLayouts {
-  readonly hello: Layout<Hello>
-  readonly refusal: Layout<Refusal>
-  readonly messages: Layout<ReadonlyArray<PeerMessage>>
-  /** Whether the version has the `Keys` frame. */
-  readonly exchangesKeys: boolean
-}
-
 /** Verifies the checksum and the kind of one complete frame, parses its body, and validates it with the Schema. */
-export const decodeFrame = (bytes: Uint8Array, bodies: BodyLayouts): Result.Result<Frame, ConnectionEnded> => {
+export const decodeFrame = (bytes: Uint8Array): Result.Result<Frame, ConnectionEnded> => {
   if (crc32(bytes.subarray(kindOffset)) !== Framing.uint32At(bytes, checksumOffset)) return malformed()
   const kind = bytes[kindOffset]!
-  if (kind < kinds.Hello || kind > (bodies.exchangesKeys ? kinds.Keys : kinds.Messages)) {
+  if (kind < kinds.Hello || kind > kinds.Keys) {
     return Result.fail(new ConnectionEnded({ reason: "unknown-kind" }))
   }
   try {
-    const frame: unknown = parseBody(kind, bytes.subarray(frameHeaderBytes), bodies)
+    const frame: unknown = parseBody(kind, bytes.subarray(frameHeaderBytes))
     return isFrequentFrame(frame) || isFrame(frame) ? Result.succeed(frame) : malformed()
   } catch {
     return malformed()
@@ -90,16 +74,16 @@ export const decodeFrame = (bytes: Uint8Array, bodies: BodyLayouts): Result.Resu
 
 const malformed = () => Result.fail(new ConnectionEnded({ reason: "malformed" }))
 
-const parseBody = (kind: number, body: Uint8Array, bodies: BodyLayouts): Frame => {
+const parseBody = (kind: number, body: Uint8Array): Frame => {
   switch (kind) {
     case kinds.Messages:
-      return { _tag: "Messages", messages: bodies.messages.decode(body) }
+      return { _tag: "Messages", messages: Bodies.messages.decode(body) }
     case kinds.Hello:
-      return { _tag: "Hello", hello: bodies.hello.decode(body) }
+      return { _tag: "Hello", hello: Bodies.hello.decode(body) }
     case kinds.Refusal:
-      return { _tag: "Refusal", refusal: bodies.refusal.decode(body) }
+      return { _tag: "Refusal", refusal: Bodies.refusal.decode(body) }
     case kinds.Keys:
-      return { _tag: "Keys", ...keyOfferLayout.decode(body) }
+      return { _tag: "Keys", ...Bodies.keys.decode(body) }
     default:
       if (body.length > 0) throw new Error("unexpected frame body")
       return { _tag: kind === kinds.Ready ? "Ready" : "KeepAlive" }
@@ -107,8 +91,8 @@ const parseBody = (kind: number, body: Uint8Array, bodies: BodyLayouts): Frame =
 }
 
 /** Encodes a frame. Outgoing frames skip Schema validation, because the compiler has checked their types. */
-export const encodeFrame = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
-  const body = encodeBody(frame, bodies)
+export const encodeFrame = (frame: Frame): Uint8Array => {
+  const body = encodeBody(frame)
   // One buffer makes the frame one write. The copy costs less than a second system call.
   const bytes = Buffer.allocUnsafe(frameHeaderBytes + body.length)
   bytes.set(body, frameHeaderBytes)
@@ -118,16 +102,16 @@ export const encodeFrame = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
   return bytes
 }
 
-const encodeBody = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
+const encodeBody = (frame: Frame): Uint8Array => {
   switch (frame._tag) {
     case "Messages":
-      return bodies.messages.encode(frame.messages)
+      return Bodies.messages.encode(frame.messages)
     case "Hello":
-      return bodies.hello.encode(frame.hello)
+      return Bodies.hello.encode(frame.hello)
     case "Refusal":
-      return bodies.refusal.encode(frame.refusal)
+      return Bodies.refusal.encode(frame.refusal)
     case "Keys":
-      return keyOfferLayout.encode(frame)
+      return Bodies.keys.encode(frame)
     case "Ready":
     case "KeepAlive":
       return emptyBody
@@ -135,21 +119,3 @@ const encodeBody = (frame: Frame, bodies: BodyLayouts): Uint8Array => {
 }
 
 const emptyBody = new Uint8Array(0)
-
-const pinBytes = 32
-const strictFlag = 1
-
-/** The body of a `Keys` frame: a flags byte, then the key fingerprints. Unknown flags are ignored for compatibility. */
-const keyOfferLayout: Layout<KeyOffer> = {
-  encode: ({ isStrict, pins }) =>
-    Buffer.concat([Buffer.of(isStrict ? strictFlag : 0), ...pins.map((pin) => Buffer.from(pin, "hex"))]),
-  decode: (body) => {
-    const count = (body.length - 1) / pinBytes
-    if (!Number.isInteger(count)) throw new Error("truncated pin")
-    const pins = Buffer.from(body.subarray(1))
-    return {
-      isStrict: (body[0]! & strictFlag) !== 0,
-      pins: Array.from({ length: count }, (_, at) => pins.toString("hex", at * pinBytes, (at + 1) * pinBytes))
-    }
-  }
-}

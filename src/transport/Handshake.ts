@@ -5,18 +5,19 @@
  *     dialer     preamble   Keys  Hello              Ready | Refusal
  *     acceptor            preamble  Keys   Hello | Refusal
  *
- * `Keys` exists since version 3. If both sides have a common cluster key, TLS starts right after it. Both sides
- * negotiate from the same two offers, so they reach the same result. The dialer sends the last frame, so a node that
- * receives a message knows that the sender considers this direction established.
+ * If both sides have a common cluster key, TLS starts right after `Keys`. Both sides negotiate from the same two
+ * offers, so they reach the same result. The dialer sends the last frame, so a node that receives a message knows that
+ * the sender considers this direction established.
  */
 import { Data, Effect } from "effect"
 import type { ClusterKey } from "../net/ClusterKeyFile.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { ConnectionEnded, type Side } from "./ByteTransport.ts"
 import type { Connection } from "./Connection.ts"
-import { Frame, type KeyOffer, smallBodyBytesMax } from "./Frame.ts"
-import { agree, encodePreamble, formatVersions, type Versions } from "./Preamble.ts"
-import { oldestWithKeys } from "./ProtocolVersions.ts"
+import { Frame, smallBodyBytesMax } from "./Frame.ts"
+import type { KeyOffer } from "./FrameBodies.ts"
+import { agree, encodePreamble, type Versions } from "./Preamble.ts"
+import { describeMismatch } from "./ProtocolVersions.ts"
 import type { Hello, OpenOptions, Refusal } from "./Transport.ts"
 
 export interface LinkOptions extends OpenOptions {
@@ -55,13 +56,12 @@ export const asDialer = Effect.fnUntraced(function*(
   isObserved: boolean = false
 ): Handshake {
   const offer = yield* offerOf(local)
-  connection.write(encodePreamble(offer.versions))
+  connection.write(encodePreamble(local.versions))
   const theirs = yield* connection.readPreamble()
-  const version = agree(offer.versions, theirs)
+  const version = agree(local.versions, theirs)
   if (version === null) {
-    return yield* new HandshakeRejected({ by: "peer", peer, refusal: versionMismatch(offer, theirs) })
+    return yield* new HandshakeRejected({ by: "peer", peer, refusal: versionMismatch(local.versions, theirs) })
   }
-  connection.setVersion(version)
   yield* negotiateTls(connection, local, offer, "dialer", peer)
   connection.send(Frame.Hello({ hello: yield* local.hello }))
   const hello = yield* readHello(connection, peer)
@@ -74,12 +74,11 @@ export const asDialer = Effect.fnUntraced(function*(
 export const asAcceptor = Effect.fnUntraced(function*(connection: Connection, local: LocalNode): Handshake {
   const theirs = yield* connection.readPreamble()
   const offer = yield* offerOf(local)
-  connection.write(encodePreamble(offer.versions))
-  const version = agree(offer.versions, theirs)
+  connection.write(encodePreamble(local.versions))
+  const version = agree(local.versions, theirs)
   if (version === null) {
-    return yield* new HandshakeRejected({ by: "us", peer: null, refusal: versionMismatch(offer, theirs) })
+    return yield* new HandshakeRejected({ by: "us", peer: null, refusal: versionMismatch(local.versions, theirs) })
   }
-  connection.setVersion(version)
   yield* negotiateTls(connection, local, offer, "acceptor", null)
   const hello = yield* readHello(connection, null)
   const refusal = yield* local.admit(hello)
@@ -124,9 +123,8 @@ const wrongNode = (dialed: NodeId, hello: Hello): Refusal => ({
   message: `${hello.nodeId} responded at the address of ${dialed}`
 })
 
-/** The protocol versions and cluster keys that this node offers in the handshake. */
+/** The cluster keys that this node offers in the handshake. */
 interface Offer {
-  readonly versions: Versions
   readonly keys: ReadonlyArray<ClusterKey>
   /**
    * Whether the peer must have the cluster key. True if the cluster requires authentication. Also true on a node that
@@ -135,19 +133,16 @@ interface Offer {
   readonly isStrict: boolean
 }
 
-const offerOf = Effect.fnUntraced(function*({ hello, keys, needsKey, versions }: LocalNode): Effect.fn.Return<Offer> {
+const offerOf = Effect.fnUntraced(function*({ hello, keys, needsKey }: LocalNode): Effect.fn.Return<Offer> {
   const current = keys === undefined ? [] : yield* keys
   const isStrict = keys !== undefined && (needsKey() || (current.length > 0 && (yield* hello).lastIndex === 0))
-  const oldest = isStrict ? Math.max(versions.oldest, oldestWithKeys) : versions.oldest
-  return { versions: { ...versions, oldest }, keys: current, isStrict }
+  return { keys: current, isStrict }
 })
 
 /** Builds the rejection for incompatible versions locally, because the nodes cannot exchange a `Refusal` frame. */
-const versionMismatch = ({ isStrict, versions }: Offer, theirs: Versions): Refusal => ({
+const versionMismatch = (ours: Versions, theirs: Versions): Refusal => ({
   reason: "version",
-  message: isStrict && theirs.newest < oldestWithKeys
-    ? "this node requires the cluster key, which the peer's release does not support: upgrade the peer first"
-    : `no common protocol version: the peer supports ${formatVersions(theirs)}, this node ${formatVersions(versions)}`
+  message: describeMismatch(ours, theirs)
 })
 
 /** Exchanges key fingerprints with the peer, and starts TLS if both nodes have a key in common. */
@@ -158,7 +153,6 @@ const negotiateTls = Effect.fnUntraced(function*(
   side: Side,
   peer: NodeId | null
 ) {
-  if (!connection.version.exchangesKeys) return
   connection.send(Frame.Keys({ pins: pinsOf(ours), isStrict: ours.isStrict }))
   const theirs = yield* connection.readFrame(smallBodyBytesMax)
   if (theirs._tag !== "Keys") return yield* unexpectedFrame

@@ -198,10 +198,7 @@ const opposite = (direction: Direction): Direction => direction === "inbound" ? 
 
 export const isLinkEncrypted = ({ inbound, outbound }: Link): boolean => inbound.isEncrypted && outbound.isEncrypted
 
-/**
- * Whether two hello messages come from the same process. False for clones of a node, and for a node that has restarted.
- * Older releases send no process ID, so their clones can be distinguished only by different addresses.
- */
+/** Whether two hello messages come from the same process. False for clones, and for a node that has restarted. */
 export const isSameProcess = (a: Hello, b: Hello): boolean => processFields.every((field) => a[field] === b[field])
 
 const processFields = ["processId", "storeId", "boots", "raft", "http", "rpc"] as const

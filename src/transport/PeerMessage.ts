@@ -15,14 +15,14 @@ import { HealthReport, PastTransfer } from "./HealthReport.ts"
 
 export const PeerMessage = Schema.TaggedUnion({
   Raft: { message: RaftMessage },
-  /** A forwarded command, which only the leader of `term` may execute. Older releases send no term. */
+  /** A forwarded command, which only the leader of `term` may execute. */
   Propose: {
     request: Schema.String,
     command: Schema.Uint8Array,
     term: Schema.optionalKey(Term),
     /** The parent of the leader's spans, if the request is traced (W3C Trace Context). */
     traceparent: Schema.optionalKey(Schema.String),
-    /** Marks a renewal that must not wait for the routine pace. Releases before 0.6.0 ignore this field. */
+    /** Marks a renewal that must not wait for the routine pace. */
     isPrompt: Schema.optionalKey(Schema.Literal(true))
   },
   /** A linearizable read for the leader. */
@@ -36,7 +36,7 @@ export const PeerMessage = Schema.TaggedUnion({
   AdminAnswer: { request: Schema.String, outcome: AdminOutcome },
   /** The high-water marks of all members' stores, which the leader broadcasts to detect stale data directories. */
   Marks: { marks: Schema.Array(Schema.Struct({ ...PeerMark.fields, storeId: StoreId })) },
-  /** The latest handshakes of other nodes that the sender knows of. Since protocol version 6. */
+  /** The latest handshakes of other nodes that the sender knows of. */
   MemberVersions: { versions: Schema.Array(PeerVersion) },
   /** The leader offers a snapshot to a follower that needs compacted entries (§7). `checksum` identifies the file. */
   SnapshotOffer: {
@@ -51,7 +51,7 @@ export const PeerMessage = Schema.TaggedUnion({
   SnapshotChunk: { checksum: Schema.String, offset: Schema.Natural, crc: Schema.Natural, bytes: Schema.Uint8Array },
   /** Aborts the snapshot transfer. Either side may send this message. */
   SnapshotEnded: { checksum: Schema.String },
-  /** The sender's health, once per second. Since protocol version 6. */
+  /** The sender's health, once per second. */
   Health: {
     report: HealthReport,
     /** The sender's monotonic clock, in milliseconds. */
@@ -61,21 +61,21 @@ export const PeerMessage = Schema.TaggedUnion({
     /** The latest leadership transfer, if the sender started it. */
     transfer: Schema.NullOr(PastTransfer)
   },
-  /** The leader asks each node to hash its state after applying the entry at `index`. Since protocol version 6. */
+  /** The leader asks each node to hash its state after applying the entry at `index`. */
   CompareAt: { round: Schema.String, index: LogIndex },
-  /** The result, which each node sends to all its peers. Since protocol version 6. */
+  /** The result, which each node sends to all its peers. */
   StateHash: { round: Schema.String, index: LogIndex, hash: Schema.String },
-  /** A diverged node requests a snapshot that covers at least the entry at `index`. Since protocol version 6. */
+  /** A diverged node requests a snapshot that covers at least the entry at `index`. */
   RepairWanted: { index: LogIndex },
-  /** The response, after which the snapshot is transferred as after a `SnapshotOffer`. Since protocol version 6. */
+  /** The response, after which the snapshot is transferred as after a `SnapshotOffer`. */
   RepairOffer: { snapshot: Snapshot, bytes: Schema.Natural, checksum: Schema.String },
-  /** A follower requests the commit index, at `sentAt` on its monotonic clock. Since protocol version 7. */
+  /** A follower requests the commit index, at `sentAt` on its monotonic clock. */
   Probe: { sentAt: Schema.Int },
-  /** The leader's response, with the `sentAt` of the probe. Since protocol version 7. */
+  /** The leader's response, with the `sentAt` of the probe. */
   ProbeResponse: { sentAt: Schema.Int, term: Term, commitIndex: LogIndex },
-  /** A follower reports to its leader that `peer` has requested a pre-vote. Since protocol version 7. */
+  /** A follower reports to its leader that `peer` has requested a pre-vote. */
   CampaignReport: { peer: NodeId },
-  /** The `ip:port` at which the sender reaches each of its linked peers. Since protocol version 7. */
+  /** The `ip:port` at which the sender reaches each of its linked peers. */
   Addresses: { reached: Schema.Array(Schema.Struct({ peer: NodeId, address: Schema.String })) }
 })
 export type PeerMessage = typeof PeerMessage.Type

@@ -32,7 +32,7 @@ export const Hello = Schema.Struct({
   /** The sender's HTTP address, `host:port`. */
   http: Schema.String,
   rpc: Schema.String,
-  /** The addresses of the Redis and etcd ports, if they are open. Older releases skip these fields. */
+  /** The addresses of the Redis and etcd ports, if they are open. */
   redis: Schema.optionalKey(Schema.String),
   etcd: Schema.optionalKey(Schema.String),
   /** The sender's release, for `/cluster/members` and rolling upgrades. */

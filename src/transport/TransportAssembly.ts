@@ -16,7 +16,6 @@ import { listen } from "./Listener.ts"
 import type { Peer } from "./Peer.ts"
 import type { PeerMessage } from "./PeerMessage.ts"
 import { Peers } from "./Peers.ts"
-import { messageTag, type Version } from "./ProtocolVersions.ts"
 import type { Links, TransportError } from "./Transport.ts"
 
 type Messages = ReadonlyArray<PeerMessage>
@@ -30,8 +29,8 @@ export const openLinks = Effect.fnUntraced(function*(
   peers.setListed(options.peers)
   if (options.keys !== undefined) yield* Effect.forkScoped(enforceEncryption(peers, options))
   return {
-    offer: (to, messages) => sendSupported(peers.get(to), messages, writeOrDrop),
-    send: (to, messages) => sendSupported(peers.get(to), messages, writeWhenDrained),
+    offer: (to, messages) => sendIfLinked(peers.get(to), messages, writeOrDrop),
+    send: (to, messages) => sendIfLinked(peers.get(to), messages, writeWhenDrained),
     write: (to, messages) => broadcast(peers, to, messages),
     setPeers: (listed) => Effect.sync(() => peers.setListed(listed)),
     reachedAddresses: () => peers.reachedAddresses(),
@@ -49,41 +48,26 @@ const enforceEncryption = (peers: Peers, { needsKey }: LinkOptions): Effect.Effe
 
 const enforceMillis = 250
 
-/**
- * Sends messages to several peers, encoding once per protocol version. Returns the peers that were skipped because they
- * are congested or do not support every message.
- */
+/** Sends messages to several peers, and encodes them once. Returns the peers that were skipped for congestion. */
 const broadcast = (peers: Peers, to: ReadonlyArray<NodeId>, messages: Messages): ReadonlyArray<NodeId> => {
-  const encoded = new Map<Version, ReadonlyArray<Uint8Array>>()
+  let frames: ReadonlyArray<Uint8Array> | undefined
   const skipped: Array<NodeId> = []
   for (const id of to) {
     const connection = peers.get(id)?.link?.outbound
     if (connection === undefined) continue
-    const { version } = connection
-    if (connection.isCongested || !messages.every(version.supports)) {
-      skipped.push(id)
-      continue
-    }
-    const frames = encoded.get(version) ?? encodeMessages(messages, version)
-    encoded.set(version, frames)
-    for (const frame of frames) connection.write(frame)
+    frames ??= encodeMessages(messages)
+    if (connection.isCongested) skipped.push(id)
+    else for (const frame of frames) connection.write(frame)
   }
   return skipped
 }
 
 type Write = (connection: Connection, messages: Messages, peer: Peer) => Effect.Effect<void>
 
-/** Sends only the messages that the peer's protocol version supports. An older node does not need the others. */
-const sendSupported = (peer: Peer | undefined, messages: Messages, write: Write): Effect.Effect<void> =>
+const sendIfLinked = (peer: Peer | undefined, messages: Messages, write: Write): Effect.Effect<void> =>
   peer === undefined ? Effect.void : Effect.suspend(() => {
     const connection = peer.link?.outbound
-    if (connection === undefined || messages.length === 0) return Effect.void
-    const { supports } = connection.version
-    const unsupported = messages.find((message) => !supports(message))
-    if (unsupported === undefined) return write(connection, messages, peer)
-    const supported = messages.filter(supports)
-    const log = logUnsupported(peer, unsupported)
-    return supported.length === 0 ? log : Effect.andThen(log, write(connection, supported, peer))
+    return connection === undefined || messages.length === 0 ? Effect.void : write(connection, messages, peer)
   })
 
 /** The limit on bytes queued in this process for a peer that does not read. */
@@ -91,7 +75,7 @@ const backlogBytesMax = 8 * 1024 * 1024
 
 const writeOrDrop: Write = (connection, messages, peer) => {
   if (connection.backlogBytes >= backlogBytesMax) return warnOfDrop(peer)
-  for (const frame of encodeMessages(messages, connection.version)) {
+  for (const frame of encodeMessages(messages)) {
     // A frame that alone exceeds the limit is still sent if the backlog is empty.
     const { backlogBytes } = connection
     if (backlogBytes > 0 && backlogBytes + frame.length > backlogBytesMax) return warnOfDrop(peer)
@@ -105,25 +89,19 @@ const writeWhenDrained = (connection: Connection, messages: Messages): Effect.Ef
   Effect.suspend(() => {
     // Checked again after the wait, because another waiting sender may have written first.
     if (connection.isCongested) return Effect.andThen(connection.drained, writeWhenDrained(connection, messages))
-    for (const frame of encodeMessages(messages, connection.version)) connection.write(frame)
+    for (const frame of encodeMessages(messages)) connection.write(frame)
     return Effect.void
   })
 
 /** Encodes messages, normally as one frame. A list that is too large for a frame is halved until each part fits. */
-const encodeMessages = (messages: Messages, version: Version): ReadonlyArray<Uint8Array> => {
-  const frame = encodeFrame({ _tag: "Messages", messages }, version)
+const encodeMessages = (messages: Messages): ReadonlyArray<Uint8Array> => {
+  const frame = encodeFrame({ _tag: "Messages", messages })
   if (frame.length <= frameHeaderBytes + bodyBytesMax) return [frame]
   if (messages.length === 1) {
     throw new Error(`broken invariant: a peer message of ${frame.length} bytes does not fit into a frame`)
   }
   const half = Math.ceil(messages.length / 2)
-  return [...encodeMessages(messages.slice(0, half), version), ...encodeMessages(messages.slice(half), version)]
-}
-
-const logUnsupported = (peer: Peer, message: PeerMessage): Effect.Effect<void> => {
-  const kind = messageTag(message)
-  const log = Effect.logInfo("Omitting messages that a peer's protocol version does not support")
-  return peer.warnings.logOnce(`version ${kind}`, "unsupported", Effect.annotateLogs(log, { peer: peer.id, kind }))
+  return [...encodeMessages(messages.slice(0, half)), ...encodeMessages(messages.slice(half))]
 }
 
 const warnOfDrop = (peer: Peer): Effect.Effect<void> => {

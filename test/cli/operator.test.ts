@@ -141,18 +141,18 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       assert.include(stdout, "node1: overloaded\nRun `holdfast clients`")
     }))
 
-  it.effect("status names the oldest release to which all nodes can be downgraded", () =>
+  it.effect("status offers a downgrade to the previous release of the newest node", () =>
     Effect.gen(function*() {
       const can = yield* portOf({}, "0.8.0")
-      const ahead = yield* portOf({}, "99.0.0")
+      const ahead = yield* portOf({}, "0.10.0")
       const cannot = yield* portOf({})
       const see = (...ports: ReadonlyArray<number>) =>
         Effect.map(
           holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`),
           ({ stdout }) => stdout.split("\n\n")[1]
         )
-      assert.strictEqual(yield* see(can), "The nodes can be downgraded to release 0.8.0 or later.")
-      assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 99.0.0 or later.")
+      assert.strictEqual(yield* see(can), "The nodes can be downgraded to release 0.8.0.")
+      assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 0.10.0.")
       assert.match((yield* see(can, 1))!, /^The nodes that responded can be downgraded/)
       assert.match((yield* see(can, cannot))!, /^The nodes cannot be downgraded/)
       const { stdout } = yield* holdfast("status", "--json", `--nodes=127.0.0.1:${can},127.0.0.1:${cannot}`)

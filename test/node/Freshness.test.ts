@@ -14,19 +14,28 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import { followerOf } from "../../src/raft/RaftState.ts"
 import { monotonicMillis } from "../../src/time/Timer.ts"
 import { node } from "../raft/support/build.ts"
-import { stub } from "../support/Stub.ts"
 
 const leader = NodeId.make("leader")
 
-const followerOfVersion = Effect.fnUntraced(function*(version: number) {
+/** Probes that complete with each heartbeat, so that only the heartbeats count. */
+const promptProbes = () => ({
+  asOfMillis: null as number | null,
+  incompleteCount: 0,
+  send: () => {},
+  applied(_: LogIndex, announcedAtMillis: number) {
+    this.asOfMillis = announcedAtMillis
+  }
+})
+
+const followerWith = Effect.fnUntraced(function*(hasProbes: boolean) {
   const clock = yield* Clock.Clock
   const config = { timings: { electionMillisMax: 500, leaderWaitMillis: 2_000 } } as Environment["config"]
   const state = { ...node({ log: [2, 3] }), commitIndex: LogIndex.make(2), role: followerOf(leader) }
   let pausedMillis = 0
   const deps = { env: { config, now: () => monotonicMillis(clock) + pausedMillis }, state: () => state }
   const [events, health] = [new EventLog(1, 0), { isTooSlow: false }]
-  const probes = new LeaderProbes({ ...deps, outbox: new Outbox(), peers: { get: () => stub({ version }) } })
-  const freshness = new Freshness({ ...deps, events, health, probes })
+  const probes = new LeaderProbes({ ...deps, outbox: new Outbox() })
+  const freshness = new Freshness({ ...deps, events, health, probes: hasProbes ? probes : promptProbes() })
   yield* Effect.forkChild(freshness.monitor, { startImmediately: true })
   const heartbeat = (committed: number, applied: number, term: number = state.term) => {
     freshness.announced(Term.make(term), LogIndex.make(committed))
@@ -35,8 +44,7 @@ const followerOfVersion = Effect.fnUntraced(function*(version: number) {
   return { events, freshness, health, heartbeat, probes, state, pause: (millis: number) => pausedMillis += millis }
 })
 
-/** The leader's release has no probes, so only heartbeats count. */
-const follower = followerOfVersion(6)
+const follower = followerWith(false)
 
 describe("Freshness", () => {
   it.effect("a new follower is neither current nor caught up until it has applied an announced index", () =>
@@ -187,7 +195,7 @@ describe("Freshness", () => {
 
 describe("Freshness with probes", () => {
   /** A follower that has applied index 10, receives regular heartbeats, and probes at every multiple of 250 ms. */
-  const probing = Effect.map(followerOfVersion(7), (node) => {
+  const probing = Effect.map(followerWith(true), (node) => {
     const heartbeat = () => node.heartbeat(10, 10)
     heartbeat()
     const pass = (millis: number) => Effect.replicateEffect(Effect.map(TestClock.adjust(50), heartbeat), millis / 50)

@@ -42,7 +42,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual(settled.map(tokenGranted), [token(2)])
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("the lock store switches to formats that release 0.1.0 rejects once an account exists", () =>
+  it.effect("the lock store switches to snapshot format 3 once an account exists", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       const versionOf = (store: LockStore["Service"]) => snapshotChunksOf(store.snapshot())[0]![4]
@@ -50,7 +50,6 @@ describe("A lock store", () => {
       const origin = { request: "a/b/1", by: "operator", from: "::1" }
       const make = { _tag: "MakeKey", ...origin, account: "ann", may: ["see"], hash: "aa", endsAt: null } as const
       const bytes = from.encode([open("ann", 1_000), make], { wallMillis: 5, historyMax: 0 })
-      assert.strictEqual(bytes[0], 5)
       // Applies the entry like a follower, which has not encoded it.
       const payload = { _tag: "Command" as const, bytes: bytes.slice() }
       const { access } = from.apply({ index: LogIndex.make(1), term: Term.make(1), time: 1, payload })

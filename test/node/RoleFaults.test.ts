@@ -30,6 +30,8 @@ const lead = Effect.gen(function*() {
   }
   const node = yield* RaftNode
   assert.strictEqual((yield* node.status).role, "Leader")
+  // Discards the version records that each new link carries.
+  wire.takeMessages()
   return { node, wire }
 })
 

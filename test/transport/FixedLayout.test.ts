@@ -8,10 +8,8 @@ import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { RaftMessage } from "../../src/raft/RaftMessage.ts"
 import * as FixedLayout from "../../src/transport/FixedLayout.ts"
 import { decodeFrame, encodeFrame, Frame } from "../../src/transport/Frame.ts"
+import { messages as codec } from "../../src/transport/FrameBodies.ts"
 import { PeerMessage } from "../../src/transport/PeerMessage.ts"
-import { versionOf } from "../../src/transport/ProtocolVersions.ts"
-
-const { messages: codec } = versionOf(2)
 
 const bytesOf = (messages: ReadonlyArray<PeerMessage>): Uint8Array => Uint8Array.from(codec.encode(messages))
 
@@ -43,8 +41,8 @@ describe("a message in the fixed layout", () => {
   it("the frame Schema rejects a replication message with an unsafe integer", () => {
     const roundTrip = (matchIndex: number) => {
       const message = { _tag: "Appended", term: 1, matchIndex, round: 0 } as never
-      const bytes = encodeFrame({ _tag: "Messages", messages: [{ _tag: "Raft", message }] }, versionOf(2))
-      return decodeFrame(bytes, versionOf(2))
+      const bytes = encodeFrame({ _tag: "Messages", messages: [{ _tag: "Raft", message }] })
+      return decodeFrame(bytes)
     }
     assert.isTrue(Result.isSuccess(roundTrip(Number.MAX_SAFE_INTEGER)))
     assert.isTrue(Result.isFailure(roundTrip(Number.MAX_SAFE_INTEGER + 1)))
@@ -52,7 +50,6 @@ describe("a message in the fixed layout", () => {
 })
 
 describe("a forwarded command, a response or a probe", () => {
-  const { messages: current } = versionOf(8)
   const body = Uint8Array.of(1, 2, 3)
   const propose = {
     _tag: "Propose",
@@ -67,21 +64,19 @@ describe("a forwarded command, a response or a probe", () => {
     { _tag: "Probe", sentAt: 2 ** 33 },
     { _tag: "ProbeResponse", sentAt: 1, term: Term.make(2), commitIndex: LogIndex.make(3) }
   ]
-  const encodingOf = (version: number, message: PeerMessage) => versionOf(version).messages.encode([message])[0]
 
   it("the messages survive a round trip in one frame", () => {
     const frame = Frame.Messages({ messages })
-    assert.deepStrictEqual(decodeFrame(encodeFrame(frame, versionOf(8)), versionOf(8)), Result.succeed(frame))
+    assert.deepStrictEqual(decodeFrame(encodeFrame(frame)), Result.succeed(frame))
   })
 
-  it.each(messages)("$_tag has the fixed layout from protocol version 8 on, and not before", (message) => {
-    assert.deepStrictEqual([encodingOf(7, message), encodingOf(8, message)], [0, 1])
-    assert.throws(() => versionOf(7).messages.decode(current.encode([message])))
+  it.each(messages)("$_tag has the fixed layout", (message) => {
+    assert.strictEqual(codec.encode([message])[0], 1)
   })
 
   it.each(messages)("a truncated $_tag is rejected", (message) => {
-    const bytes = current.encode([message])
-    for (let length = 2; length < bytes.length; length++) assert.throws(() => current.decode(bytes.subarray(0, length)))
+    const bytes = codec.encode([message])
+    for (let length = 2; length < bytes.length; length++) assert.throws(() => codec.decode(bytes.subarray(0, length)))
   })
 
   it.each<readonly [string, PeerMessage]>([
@@ -89,8 +84,8 @@ describe("a forwarded command, a response or a probe", () => {
     ["a command without a term", Struct.omit(propose, ["term"])],
     ["a probe with a negative time", { _tag: "Probe", sentAt: -1 }]
   ])("encoding falls back to SchemaBinary for %s", (_, message) => {
-    assert.strictEqual(encodingOf(8, message), 0)
-    assert.deepStrictEqual(current.decode(current.encode([message])), [message])
+    assert.strictEqual(codec.encode([message])[0], 0)
+    assert.deepStrictEqual(codec.decode(codec.encode([message])), [message])
   })
 })
 

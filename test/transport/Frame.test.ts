@@ -7,12 +7,10 @@ import { Effect, Result, Scheduler, Schema, Stream } from "effect"
 import { crc32 } from "node:zlib"
 import type { EndReason } from "../../src/transport/ByteTransport.ts"
 import { Connection } from "../../src/transport/Connection.ts"
-import { bodyBytesMax, Frame, frameHeaderBytes, smallBodyBytesMax } from "../../src/transport/Frame.ts"
+import { bodyBytesMax, encodeFrame, Frame, frameHeaderBytes, smallBodyBytesMax } from "../../src/transport/Frame.ts"
 import { PeerMessage } from "../../src/transport/PeerMessage.ts"
 import { agree, encodePreamble, type Versions } from "../../src/transport/Preamble.ts"
-import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { Hello, Refusal } from "../../src/transport/Transport.ts"
-import { bytesOf } from "./Bytes.ts"
 
 const vote = PeerMessage.cases.Raft.make({
   message: { _tag: "Vote", term: 3, preVote: false, granted: true } as never
@@ -27,7 +25,6 @@ const connectionOf = (chunks: Iterable<Uint8Array>): Connection => {
     return next.done ? Effect.never : Effect.succeed([next.value])
   })
   const connection = Effect.runSync(Effect.scoped(Connection.open(Effect.succeed({ pull } as never))))
-  connection.setVersion(ourVersions.newest)
   return connection
 }
 
@@ -76,19 +73,19 @@ const isWritable = (frame: typeof AnyFrame.Type): boolean => !/\\ud[89a-f]/.test
 
 describe("a frame", () => {
   it.prop("a frame survives a round trip with any content", { frame: AnyFrame }, ({ frame }) => {
-    if (isWritable(frame)) assert.deepStrictEqual(framesOf([bytesOf(frame)]), [frame])
+    if (isWritable(frame)) assert.deepStrictEqual(framesOf([encodeFrame(frame)]), [frame])
   })
 
   it("the Keys frame has a fixed layout, and unknown flags in it are ignored", () => {
     const pins = ["ab".repeat(32), "01".repeat(32)]
     const body = Buffer.from(`01${pins.join("")}`, "hex")
-    assert.deepStrictEqual(Buffer.from(bytesOf(Frame.Keys({ pins, isStrict: true }))), Buffer.from(forge(6, body)))
+    assert.deepStrictEqual(Buffer.from(encodeFrame(Frame.Keys({ pins, isStrict: true }))), Buffer.from(forge(6, body)))
     assert.deepStrictEqual(framesOf([forge(6, body)]), [Frame.Keys({ pins, isStrict: true })])
     assert.deepStrictEqual(framesOf([forge(6, Uint8Array.of(0xfe))]), [Frame.Keys({ pins: [], isStrict: false })])
   })
 
   it("a frame decodes the same when split at any position", () => {
-    const bytes = bytesOf(votes)
+    const bytes = encodeFrame(votes)
     for (let at = 0; at <= bytes.length; at++) {
       assert.deepStrictEqual(framesOf([bytes.subarray(0, at), bytes.subarray(at)]), [votes])
     }
@@ -99,7 +96,7 @@ describe("a frame", () => {
     { frames: Schema.Array(AnyFrame), sizes: Schema.Array(Schema.Int) },
     ({ frames: all, sizes }) => {
       const frames = all.filter(isWritable)
-      const bytes = Buffer.concat(frames.map(bytesOf))
+      const bytes = Buffer.concat(frames.map(encodeFrame))
       const chunks: Array<Uint8Array> = []
       for (let at = 0, n = 0; at < bytes.length; n++) {
         const size = 1 + Math.abs(sizes[n % sizes.length] ?? 0) % 97
@@ -112,14 +109,14 @@ describe("a frame", () => {
   it("a frame does not change when its receive buffer is overwritten", () => {
     const command = new Uint8Array([1, 2, 3, 4])
     const frame = Frame.Messages({ messages: [PeerMessage.cases.Propose.make({ request: "r", command })] })
-    const bytes = Uint8Array.from(bytesOf(frame))
+    const bytes = Uint8Array.from(encodeFrame(frame))
     const [read] = framesOf([bytes])
     bytes.fill(0xff)
     assert.deepStrictEqual(read, frame)
   })
 
   it("a frame with any single bit flipped never decodes as another frame", () => {
-    const bytes = bytesOf(votes)
+    const bytes = encodeFrame(votes)
     for (let bit = 0; bit < bytes.length * 8; bit++) {
       const corrupt = Uint8Array.from(bytes)
       corrupt[bit >> 3]! ^= 1 << (bit & 7)
@@ -143,7 +140,7 @@ describe("Invalid input to the frame stream", () => {
     ["messages with an empty body", forge(5, new Uint8Array(0)), "malformed"],
     ["a keep-alive with a body", forge(4, new Uint8Array(1)), "malformed"],
     ["a Ready frame with a body", forge(3, new Uint8Array(1)), "malformed"],
-    ["another frame as the body of messages", forge(5, bytesOf(Frame.Ready())), "malformed"]
+    ["another frame as the body of messages", forge(5, encodeFrame(Frame.Ready())), "malformed"]
   ]
 
   it.each(cases)("the frame stream rejects %s", (_, bytes, reason) => {
@@ -151,7 +148,7 @@ describe("Invalid input to the frame stream", () => {
   })
 
   it("the frame stream still emits the frames before the invalid one", () => {
-    const { end, frames } = readAll([Buffer.concat([bytesOf(votes), forge(9, new Uint8Array(0))])])
+    const { end, frames } = readAll([Buffer.concat([encodeFrame(votes), forge(9, new Uint8Array(0))])])
     assert.deepStrictEqual({ frames, end }, { frames: [votes], end: "unknown-kind" })
   })
 
@@ -178,7 +175,7 @@ describe("Invalid input to the frame stream", () => {
     ({ body, kind }) => {
       const { end, frames } = readAll([forge(1 + Math.abs(kind) % 5, body)])
       assert.oneOf(end, ["malformed", null])
-      for (const frame of frames) assert.isAbove(bytesOf(frame).length, 0)
+      for (const frame of frames) assert.isAbove(encodeFrame(frame).length, 0)
     }
   )
 
@@ -199,7 +196,7 @@ describe("Invalid input to the frame stream", () => {
       round: 0
     }
     const messages = [vote, PeerMessage.cases.Raft.make({ message: append as never })]
-    const body = bytesOf(Frame.Messages({ messages })).subarray(frameHeaderBytes)
+    const body = encodeFrame(Frame.Messages({ messages })).subarray(frameHeaderBytes)
     for (let at = 0; at < body.length; at++) {
       for (const value of [0, 0x7f, 0xff]) {
         const corrupt = Uint8Array.from(body)
@@ -224,7 +221,7 @@ describe("an incomplete frame", () => {
 
   it("a 512 KiB frame is reassembled from single bytes in linear time", () => {
     const messages = [PeerMessage.cases.Propose.make({ request: "r", command: new Uint8Array(512 * 1024) })]
-    const bytes = bytesOf(Frame.Messages({ messages }))
+    const bytes = encodeFrame(Frame.Messages({ messages }))
     const byteByByte = function*() {
       for (let at = 0; at < bytes.length; at++) yield bytes.subarray(at, at + 1)
     }

@@ -54,11 +54,13 @@ const negotiate = (dialer: LocalNode, acceptor: LocalNode) =>
     }))
   })
 
-const old = { oldest: 2, newest: 2 }
+const old = { oldest: 2, newest: 7 }
 const start = (id: string) => `the cluster requires the cluster key: start ${id} with --cluster-key-file`
 const other = "the peer has a different cluster key: give both nodes the same key file"
-const upgrade = "this node requires the cluster key, which the peer's release does not support: upgrade the peer first"
-const range = `no common protocol version: the peer supports versions 3 to ${ourVersions.newest}, this node version 2`
+const upgradePeer = "the peer is older than 0.8.0, the oldest supported release: upgrade it " +
+  "(the peer supports protocol versions 2 to 7, this node version 8)"
+const upgradeSelf = "the peer no longer supports this release: upgrade this node " +
+  "(the peer supports protocol version 8, this node versions 2 to 7)"
 
 const cases: Readonly<Record<string, readonly [LocalNode, LocalNode, string, string]>> = {
   "two nodes with the key": [localNode(n1, [current], true), localNode(n2, [current], true), "encrypted", "encrypted"],
@@ -81,12 +83,6 @@ const cases: Readonly<Record<string, readonly [LocalNode, LocalNode, string, str
     "plain",
     "plain"
   ],
-  "a node with the key and data, and the first release": [
-    localNode(n1, [current], true),
-    localNode(n2, [], true, old),
-    "plain",
-    "plain"
-  ],
   "an empty node with the key that dials one without": [
     localNode(n1, [current], false),
     localNode(n2, [], true),
@@ -98,12 +94,6 @@ const cases: Readonly<Record<string, readonly [LocalNode, LocalNode, string, str
     localNode(n2, [current], false),
     `peer: ${start("n1")}`,
     `us: ${start("the peer")}`
-  ],
-  "an empty node with the key, and the first release": [
-    localNode(n1, [current], false),
-    localNode(n2, [], true, old),
-    `peer: ${upgrade}`,
-    `us: ${range}`
   ],
   "two nodes that require the key": [
     requiringKey(localNode(n1, [current], true)),
@@ -129,11 +119,11 @@ const cases: Readonly<Record<string, readonly [LocalNode, LocalNode, string, str
     `peer: ${start("n1")}`,
     `us: ${start("the peer")}`
   ],
-  "a node that requires the key, and the first release": [
-    requiringKey(localNode(n1, [current], true)),
+  "a node and an unsupported release": [
+    localNode(n1, [], true),
     localNode(n2, [], true, old),
-    `peer: ${upgrade}`,
-    `us: ${range}`
+    `peer: ${upgradePeer}`,
+    `us: ${upgradeSelf}`
   ],
   "two nodes with different keys": [
     localNode(n1, [current], true),

@@ -4,9 +4,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
-import { Frame, frameHeaderBytes } from "../../src/transport/Frame.ts"
+import { encodeFrame, Frame, frameHeaderBytes } from "../../src/transport/Frame.ts"
+import * as Bodies from "../../src/transport/FrameBodies.ts"
 import type { PeerMessage } from "../../src/transport/PeerMessage.ts"
-import { bytesOf, newest } from "./Bytes.ts"
 import { endOfLink, expectUndisturbed, link, makeFixture } from "./Fixture.ts"
 import { numbered } from "./Node.ts"
 
@@ -41,8 +41,10 @@ describe("a peer message that its Schema rejects", () => {
       Effect.gen(function*() {
         const fixture = yield* makeFixture
         const { outbound } = yield* link(fixture)
-        const frames = [numbered(1), message, numbered(2)].map((one) => bytesOf(Frame.Messages({ messages: [one] })))
-        assert.deepStrictEqual(newest.messages.decode(frames[1]!.subarray(frameHeaderBytes)), [message])
+        const frames = [numbered(1), message, numbered(2)].map((one) =>
+          encodeFrame(Frame.Messages({ messages: [one] }))
+        )
+        assert.deepStrictEqual(Bodies.messages.decode(frames[1]!.subarray(frameHeaderBytes)), [message])
         outbound.write(Buffer.concat(frames))
         assert.strictEqual(yield* endOfLink(outbound), "closed")
         const inbox = yield* Queue.clear(fixture.node.events)

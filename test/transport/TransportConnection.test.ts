@@ -6,10 +6,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, FiberSet, Scheduler } from "effect"
 import type { Wire } from "../../src/transport/ByteTransport.ts"
 import { Connection } from "../../src/transport/Connection.ts"
-import { Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
+import { encodeFrame, Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
 import { Peer } from "../../src/transport/Peer.ts"
-import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
-import { bytesOf } from "./Bytes.ts"
 import { n2 } from "./Fixture.ts"
 import { pass, until } from "./MemoryHarness.ts"
 import { helloOf, numbered } from "./Node.ts"
@@ -31,16 +29,13 @@ const connectionOf = (bytes: Uint8Array) => {
     destroy: () => {},
     startTls: null
   }
-  return Effect.tap(
-    Connection.open(Effect.succeed(wire)),
-    (connection) => Effect.sync(() => connection.setVersion(ourVersions.newest))
-  )
+  return Connection.open(Effect.succeed(wire))
 }
 
 describe("a connection", () => {
   it.effect("a connection emits no more frames after a local close, not even buffered ones", () =>
     Effect.gen(function*() {
-      const frames = [Frame.KeepAlive(), Frame.Ready()].map(bytesOf)
+      const frames = [Frame.KeepAlive(), Frame.Ready()].map(encodeFrame)
       const connection = yield* connectionOf(Buffer.concat(frames))
       assert.strictEqual((yield* until(connection.readFrame(smallBodyBytesMax)))._tag, "KeepAlive")
       connection.close("replaced")

@@ -6,19 +6,19 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { crc32 } from "node:zlib"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import { Frame } from "../../src/transport/Frame.ts"
-import { bytesOf, opening } from "./Bytes.ts"
+import { encodeFrame, Frame } from "../../src/transport/Frame.ts"
+import { opening } from "./Bytes.ts"
 import { dial } from "./FakePeer.ts"
 import { endOf, endOfLink, expectUndisturbed, link, makeFixture, n1, n2, tags } from "./Fixture.ts"
 import { pass } from "./MemoryHarness.ts"
 import { helloOf, numbered } from "./Node.ts"
 
 const preamble = opening
-const hello = (nodeId: NodeId) => bytesOf(Frame.Hello({ hello: helloOf(nodeId, "fake") }))
-const votes = bytesOf(Frame.Messages({ messages: [numbered(1)] }))
-const ready = bytesOf(Frame.Ready())
-const keepAlive = bytesOf(Frame.KeepAlive())
-const refusal = bytesOf(Frame.Refusal({ refusal: { reason: "unknown-node", message: "no" } }))
+const hello = (nodeId: NodeId) => encodeFrame(Frame.Hello({ hello: helloOf(nodeId, "fake") }))
+const votes = encodeFrame(Frame.Messages({ messages: [numbered(1)] }))
+const ready = encodeFrame(Frame.Ready())
+const keepAlive = encodeFrame(Frame.KeepAlive())
+const refusal = encodeFrame(Frame.Refusal({ refusal: { reason: "unknown-node", message: "no" } }))
 
 const changed = (bytes: Uint8Array, at: number, value: number): Uint8Array => {
   const copy = Uint8Array.from(bytes)

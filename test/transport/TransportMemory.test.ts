@@ -16,7 +16,7 @@ const contract = (versions: Parameters<typeof transportContract>[3]["versions"])
   transportContract("TransportMemory", it.effect, memoryHarnessOf, { concurrent: false, versions })
 
 contract("the current versions")
-contract("mixed with the first release")
+contract("mixed with a later release")
 
 const [n1, n2, n3] = [NodeId.make("n1"), NodeId.make("n2"), NodeId.make("n3")]
 

@@ -8,7 +8,7 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import { Connection } from "../../src/transport/Connection.ts"
 import { Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
 import { encodePreamble, type Versions } from "../../src/transport/Preamble.ts"
-import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
+import { describeMismatch, ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import type { Hello, Refusal } from "../../src/transport/Transport.ts"
 import { noKeys, opening } from "./Bytes.ts"
 import { connectTo, dial } from "./FakePeer.ts"
@@ -27,7 +27,6 @@ const acceptUntilHello = Effect.fnUntraced(function*({ dialed }: Fixture) {
   const connection = yield* until(dialed)
   yield* until(connection.readPreamble())
   connection.write(opening)
-  connection.setVersion(ourVersions.newest)
   assert.deepStrictEqual(yield* next(connection), noKeys)
   assert.strictEqual((yield* next(connection))._tag, "Hello")
   return connection
@@ -37,7 +36,6 @@ const acceptUntilHello = Effect.fnUntraced(function*({ dialed }: Fixture) {
 const dialWithHello = Effect.fnUntraced(function*({ medium }: Fixture, hello: Hello) {
   const connection = yield* Connection.open(dial(medium, n1))
   connection.write(opening)
-  connection.setVersion(ourVersions.newest)
   send(connection, Frame.Hello({ hello }))
   yield* until(connection.readPreamble())
   assert.deepStrictEqual(yield* next(connection), noKeys)
@@ -145,7 +143,7 @@ describe("a node with other protocol versions", () => {
       const { annotations } = fixture.logs.lines.find(({ level }) => level === "WARN")!
       assert.strictEqual(
         annotations["detail"],
-        `no common protocol version: the peer supports versions 98 to 99, this node versions 2 to ${ourVersions.newest}`
+        describeMismatch(ourVersions, newer)
       )
       yield* expectUndisturbed(fixture)
     }))
@@ -165,7 +163,6 @@ describe("a node with other protocol versions", () => {
       const fixture = yield* makeFixture
       const connection = yield* Connection.open(dial(fixture.medium, n1))
       connection.write(encodePreamble({ oldest: 1, newest: 99 }))
-      connection.setVersion(ourVersions.newest)
       yield* until(connection.readPreamble())
       send(connection, noKeys)
       send(connection, Frame.Hello({ hello: helloOf(n2, "newer") }))

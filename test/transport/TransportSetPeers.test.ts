@@ -98,7 +98,6 @@ describe("a handshake that is in progress when its peer is removed", () => {
       const { harness, medium, node } = yield* makeFixture
       const connection = yield* Connection.open(dial(medium, n1))
       connection.write(encodePreamble(ourVersions))
-      connection.setVersion(ourVersions.newest)
       connection.send(noKeys)
       connection.send(Frame.Hello({ hello: helloOf(n2, "fake", "memory:1") }))
       yield* until(connection.readPreamble())

@@ -7,12 +7,12 @@ import { Effect, Exit, Logger, Queue, Random, Scope } from "effect"
 import * as Net from "node:net"
 import { Worker } from "node:worker_threads"
 import { NodeId } from "../../src/raft/Membership.ts"
-import { Frame } from "../../src/transport/Frame.ts"
+import { encodeFrame, Frame } from "../../src/transport/Frame.ts"
 import type { Address, TransportError } from "../../src/transport/Transport.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
 import { listenPaused } from "../support/Listener.ts"
 import { makeRelay } from "../support/Relay.ts"
-import { bytesOf, opening } from "./Bytes.ts"
+import { opening } from "./Bytes.ts"
 import type { Data } from "./listener.worker.ts"
 import { type Logs, makeLogs } from "./Logs.ts"
 import { helloOf, numbered, openNode, type TestNode } from "./Node.ts"
@@ -51,8 +51,8 @@ const take = (node: TestNode) =>
   )
 
 const preamble = opening
-const hello = bytesOf(Frame.Hello({ hello: helloOf(n2, "raw") }))
-const votes = bytesOf(Frame.Messages({ messages: [numbered(1)] }))
+const hello = encodeFrame(Frame.Hello({ hello: helloOf(n2, "raw") }))
+const votes = encodeFrame(Frame.Messages({ messages: [numbered(1)] }))
 
 /** Two linked nodes. The first listens on `port`. */
 const pair = Effect.gen(function*() {

@@ -6,13 +6,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, FiberSet, Latch, Random } from "effect"
 import { TestClock } from "effect/testing"
 import type { OpenWire, Wire } from "../../src/transport/ByteTransport.ts"
-import { Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
-import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
+import { encodeFrame, Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
 import { timeoutsFor } from "../../src/transport/Timeouts.ts"
-import { bytesOf, opening } from "./Bytes.ts"
+import { opening } from "./Bytes.ts"
 import { dial } from "./FakePeer.ts"
-import { link, makeFixture, makeFixtureWith, n1, n2, tags } from "./Fixture.ts"
-import { memoryHarness, pass, until } from "./MemoryHarness.ts"
+import { link, makeFixture, n1, n2, tags } from "./Fixture.ts"
+import { memoryHarness, pass } from "./MemoryHarness.ts"
 import { helloOf, numbered, timeouts } from "./Node.ts"
 
 /** Returns a function that reports whether the node has closed the connection. */
@@ -22,7 +21,7 @@ const watch = Effect.fnUntraced(function*(wire: Pick<Wire, "pull">) {
 })
 
 const preamble = opening
-const keepAlive = bytesOf(Frame.KeepAlive())
+const keepAlive = encodeFrame(Frame.KeepAlive())
 
 describe("timeoutsFor", () => {
   it.each([
@@ -51,7 +50,7 @@ describe("the handshake timeout", () => {
       const { medium } = yield* makeFixture
       const wire = yield* dial(medium, n1)
       const isClosed = yield* watch(wire)
-      const bytes = Buffer.concat([preamble, bytesOf(Frame.Hello({ hello: helloOf(n2, "slow") }))])
+      const bytes = Buffer.concat([preamble, encodeFrame(Frame.Hello({ hello: helloOf(n2, "slow") }))])
       for (let at = 0; at < 100; at++) {
         wire.write(bytes.subarray(at, at + 1))
         yield* pass("49 millis")
@@ -67,7 +66,7 @@ describe("the handshake timeout", () => {
       const wire = yield* dial(medium, n1)
       const isClosed = yield* watch(wire)
       wire.write(preamble)
-      wire.write(bytesOf(Frame.Hello({ hello: helloOf(n2, "unready") })))
+      wire.write(encodeFrame(Frame.Hello({ hello: helloOf(n2, "unready") })))
       yield* pass("4999 millis")
       assert.isFalse(isClosed())
       yield* pass("1 millis")
@@ -174,18 +173,6 @@ describe("keep-alives", () => {
       assert.deepStrictEqual(yield* tags(fixture.node), [])
     }))
 
-  it.effect("a peer with protocol version 7 must send keep-alives on both connections, and receives them on both", () =>
-    Effect.gen(function*() {
-      const fixture = yield* makeFixtureWith({ ...ourVersions, newest: 7 })
-      const { inbound, outbound } = yield* link(fixture)
-      yield* Effect.forkScoped(outbound.keepAlive(timeouts.idleMillis))
-      assert.strictEqual((yield* until(outbound.readFrame(smallBodyBytesMax)))._tag, "KeepAlive")
-      assert.strictEqual((yield* until(inbound.readFrame(smallBodyBytesMax)))._tag, "KeepAlive")
-      assert.deepStrictEqual(yield* tags(fixture.node), [])
-      yield* pass("1250 millis")
-      assert.deepStrictEqual(yield* tags(fixture.node), ["Disconnected"])
-    }))
-
   it.effect("keep-alives are not sent while messages are being sent", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
@@ -224,7 +211,7 @@ describe("keep-alives", () => {
       const { inbound, outbound } = yield* link(fixture)
       const gate = yield* Latch.make()
       fixture.node.gate = gate.await
-      outbound.write(bytesOf(Frame.Messages({ messages: [numbered(1)] })))
+      outbound.write(encodeFrame(Frame.Messages({ messages: [numbered(1)] })))
       yield* Effect.forkScoped(inbound.keepAlive(timeouts.idleMillis))
       yield* pass("10 seconds")
       assert.deepStrictEqual(yield* tags(fixture.node), [])

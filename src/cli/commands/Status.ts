@@ -5,7 +5,7 @@
 import { Effect, Option, Result, Struct } from "effect"
 import { Command } from "effect/cli"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
-import { earlierReleases, type Status } from "../../api/ClusterEndpoints.ts"
+import { oldestSupportedRelease, type Status } from "../../api/ClusterEndpoints.ts"
 import type { RpcStatus } from "../../api/rpc/NodeRpcs.ts"
 import { type NodeStatusReport, statusReportOf } from "../../client/AdminClient.ts"
 import { type NoAnswer, unreachableError } from "../../client/ClientErrors.ts"
@@ -176,20 +176,16 @@ const authenticationOf = (responses: ReadonlyArray<NodeResponse>): string =>
     ? "\n\nAuthentication is disabled: anyone who can reach the nodes can use the locks."
     : ""
 
-/**
- * Reports the oldest release to which all nodes can be downgraded, unless no node was upgraded. The node with the
- * newest data format decides.
- */
+/** Offers a downgrade to the previous release, unless no node was upgraded. The newest node decides. */
 const downgradeOf = (responses: ReadonlyArray<NodeResponse>): string => {
   if (statusesOf(responses).every(({ hints }) => hints?.wasUpgraded === false)) return ""
   const reported = responses.flatMap(({ goesBackTo }) => goesBackTo === undefined ? [] : [goesBackTo])
-  if (reported.length === 0) return ""
   if (reported.includes(null)) return "\n\nThe nodes cannot be downgraded: no earlier release reads their data."
-  // An unknown release name must be newer than every release that this program knows.
-  const names = earlierReleases.map(({ name }): string => name)
-  const release = reported.find((name) => !names.includes(name!)) ?? names.findLast((name) => reported.includes(name))
+  const { compare } = new Intl.Collator("en", { numeric: true })
+  const release = reported.filter((name) => name !== null).toSorted(compare).at(-1)
+  if (release === undefined || compare(release, oldestSupportedRelease.name) < 0) return ""
   const nodes = statusesOf(responses).length < responses.length ? "The nodes that responded" : "The nodes"
-  return `\n\n${nodes} can be downgraded to release ${release} or later.`
+  return `\n\n${nodes} can be downgraded to release ${release}.`
 }
 
 const statusTable = (responses: ReadonlyArray<NodeResponse>): string =>

@@ -16,7 +16,7 @@ import {
 import { AccessState } from "../../access/AccessState.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
-import { currentRelease, firstReleaseWith } from "../../data/Releases.ts"
+import { currentRelease, firstReleaseWith, oldestSupportedRelease } from "../../data/Releases.ts"
 import type { Note } from "../../lock/EventRecorder.ts"
 import { FlatCommand, formatFor, gather, type LockCommand } from "../../lock/LockCommand.ts"
 import { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
@@ -65,28 +65,26 @@ export interface Batch {
 export const accessState = make(AccessState)
 
 /**
- * An entry's payload starts with its format version.
- * - Format 3 is the default: the note as two numbers, then the commands in a custom layout.
- * - Format 4 is format 3 with later fields or commands. The first release would misread them, so it must reject it.
- * - Format 5 is format 4 with schema-encoded access table commands before the lock table commands.
- * - Formats 6 and 7 are formats 4 and 5 with commands introduced with lock snapshot format 4. Earlier releases must
- *   reject them.
- * - Format 8 is format 7 with commands introduced with lock snapshot format 5. Its access section may have length 0.
- * - Each later format is format 8 with the commands and fields of a later lock snapshot format (see `Releases.ts`).
- * - Format 1 is read-only: schema-encoded commands. Only the first release wrote it.
+ * An entry's payload starts with its format version. Formats that are older than the oldest supported release's are
+ * only read.
+ * - Format 1: schema-encoded commands.
+ * - Formats 3, 4 and 6: the note as two numbers, then the commands in a custom layout.
+ * - Formats 5 and 7 have schema-encoded access table commands between the note and the lock table commands.
+ * - From format 8 on, that access section is always present, and may have length 0.
+ *
+ * Formats with the same layout differ in the commands and fields that they permit (see `Releases.ts`).
  */
 export const batch = {
   encode: ({ access, commands, note }: Batch & { readonly note: Note }): Bytes => {
     writer.length = 0
-    const format = formatOf(commands, access)
-    writer.byte(format)
+    writer.byte(formatOf(commands, access))
     writer.number(note.wallMillis)
     writer.number(note.historyMax)
     if (access !== undefined) {
       const bytes = accessCommands.encode(access)
       writer.number(bytes.length)
       writer.append(bytes)
-    } else if (format >= 8) writer.number(0)
+    } else writer.number(0)
     writeCommands(writer, commands)
     return writer.take()
   },
@@ -104,12 +102,12 @@ export const hasAccess = (bytes: Uint8Array): boolean =>
 
 const latestEntryFormat = currentRelease.entries.at(-1)!
 
-const formatOf = (commands: Batch["commands"], access: Batch["access"]): number => {
-  const needed = commands.reduce<FormatVersion>((latest, command) => newerFormat(latest, formatFor(command)), 2)
-  if (access === undefined) return firstReleaseWith[needed].entries[0]
-  // The first release has no entry format with an access section.
-  const withAccess = access.map(accessFormatFor).reduce<FormatVersion>(newerFormat, newerFormat(needed, 3))
-  return firstReleaseWith[withAccess].entries.at(-1)!
+/** The oldest format that supports the commands, so that a downgrade stays possible until a newer one is needed. */
+const formatOf = (commands: Batch["commands"], access: Batch["access"] = []): number => {
+  let needed = oldestSupportedRelease.lockSnapshot as FormatVersion
+  for (const command of commands) needed = newerFormat(needed, formatFor(command))
+  for (const command of access) needed = newerFormat(needed, accessFormatFor(command))
+  return firstReleaseWith[needed].entries.at(-1)!
 }
 
 const writer = new ByteWriter()

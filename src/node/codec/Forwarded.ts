@@ -1,9 +1,8 @@
 /**
  * The bodies of `Propose` and `Answer`. The commands and replies of a lock cycle have a compact layout, which a Schema
- * validates after parsing. All others are schema-encoded, as is everything that is sent to an older release.
+ * validates after parsing. All others are schema-encoded.
  *
- * A compact body starts with a zero byte. `SchemaBinary` rejects that byte, so a peer that has just been replaced by an
- * older release drops the message, and the request is retried.
+ * A compact body starts with a zero byte. No `SchemaBinary` body does.
  *
  *     command          0, a list of one command as in `CommandBytes.ts`
  *     Granted          0, 1, flags (1: shared, 2: holdEndsInMs), owner, token, ttlMs, expiresInMs, [holdEndsInMs]
@@ -18,7 +17,6 @@ import { AcquireParams } from "../../lock/AcquireParams.ts"
 import { FlatCommand } from "../../lock/LockCommand.ts"
 import { type Granted, LockReply } from "../../lock/LockReply.ts"
 import { guardOf } from "../../net/SchemaValidatedCodec.ts"
-import { oldestWithCompactForwarding } from "../../transport/ProtocolVersions.ts"
 import type { Answer, Command, Reply } from "../Command.ts"
 import * as Codec from "./Codec.ts"
 import { readCommands, writeCommands } from "./CommandBytes.ts"
@@ -44,10 +42,9 @@ const isCompactReply = guardOf(
 
 const writer = new ByteWriter()
 
-/** `version` is the protocol version of the receiver. */
-export const encodeCommand = (command: Command, version: number): Uint8Array => {
+export const encodeCommand = (command: Command): Uint8Array => {
   const isFrequent = command._tag === "Acquire" || command._tag === "Release" || command._tag === "RenewSession"
-  if (!isFrequent || version < oldestWithCompactForwarding) return Codec.command.encode(command)
+  if (!isFrequent) return Codec.command.encode(command)
   startBody()
   writeCommands(writer, [command])
   return writer.take()
@@ -62,9 +59,8 @@ export const decodeCommand = (bytes: Uint8Array): Command => {
   return command
 }
 
-/** `version` is the protocol version of the receiver. */
-export const encodeOutcome = (outcome: Outcome, version: number): Uint8Array =>
-  version >= oldestWithCompactForwarding && writeReply(outcome) ? writer.take() : Codec.outcome.encode(outcome)
+export const encodeOutcome = (outcome: Outcome): Uint8Array =>
+  writeReply(outcome) ? writer.take() : Codec.outcome.encode(outcome)
 
 /** Throws if the bytes are invalid. */
 export const decodeOutcome = (bytes: Uint8Array): Outcome => {

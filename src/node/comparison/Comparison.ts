@@ -14,7 +14,6 @@ import { counts } from "../../raft/Quorum.ts"
 import { isLeading, leaderOf, memberOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Divergence } from "../../storage/SnapshotStore.ts"
 import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
-import { oldestWithComparison } from "../../transport/ProtocolVersions.ts"
 import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
 import { type Diagnosis, diagnosis } from "../health/Diagnosis.ts"
@@ -194,8 +193,8 @@ export class Comparison {
 
   #comparablePeers(): ReadonlyArray<NodeId> {
     return membersOf(this.#deps.state()).map(({ nodeId }) => nodeId).filter((id) => {
-      const { hello, isConnected, version = 0 } = this.#deps.peers.get(id)
-      return isConnected && version >= oldestWithComparison && hello?.version === release
+      const { hello, isConnected } = this.#deps.peers.get(id)
+      return isConnected && hello?.version === release
     })
   }
 

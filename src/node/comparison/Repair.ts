@@ -14,7 +14,6 @@ import type { NodeId } from "../../raft/Membership.ts"
 import { leaderOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Divergence, SnapshotStore, SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
-import { oldestWithComparison } from "../../transport/ProtocolVersions.ts"
 import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
 import type { Freshness } from "../Freshness.ts"
@@ -163,10 +162,7 @@ export class Repair {
   }
 
   #sources(): ReadonlyArray<NodeId> {
-    return this.#divergence!.majority.filter((id) => {
-      const { isConnected, version = 0 } = this.#deps.peers.get(id)
-      return isConnected && version >= oldestWithComparison
-    })
+    return this.#divergence!.majority.filter((id) => this.#deps.peers.get(id).isConnected)
   }
 }
 

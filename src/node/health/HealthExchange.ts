@@ -8,7 +8,6 @@ import { leaderOf, memberOf, membersOf, type RaftState } from "../../raft/RaftSt
 import { isWorthReporting } from "../../raft/Resignation.ts"
 import type { HealthReport, PastTransfer } from "../../transport/HealthReport.ts"
 import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
-import { oldestWithCampaignReports, oldestWithHealth } from "../../transport/ProtocolVersions.ts"
 import type { Environment } from "../Environment.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
@@ -82,9 +81,9 @@ export class HealthExchange {
 
   /** Reports a peer's pre-vote request to the leader, which cannot distinguish a lost link from a frozen peer. */
   reportCampaign(peer: NodeId): void {
-    const { env, outbox, peers, state } = this.#deps
+    const { env, outbox, state } = this.#deps
     const leader = leaderOf(state())
-    if (leader === null || (peers.get(leader).version ?? 0) < oldestWithCampaignReports) return
+    if (leader === null || leader === state().self) return
     if (!isWorthReporting(state(), this.syncMillis(peer) ?? 0, env.config.timings.electionMillisMin)) return
     outbox.links.write([leader], [{ _tag: "CampaignReport", peer }])
   }
@@ -158,8 +157,7 @@ export class HealthExchange {
 
   #send(to: NodeId, report: HealthReport): void {
     const { env, outbox, peers } = this.#deps
-    const { isConnected, version = 0 } = peers.get(to)
-    if (!isConnected || version < oldestWithHealth) return
+    if (!peers.get(to).isConnected) return
     const [known, sentAt] = [this.#known(to), Math.round(env.now())]
     const offset = known?.clockOffsetMillis ?? null
     if (known !== undefined) known.clockOffsetMillis = null

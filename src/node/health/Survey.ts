@@ -1,6 +1,6 @@
 /**
  * The recent health reports of a cluster as one node knows them, and the limits beyond which a node is slow. A member
- * without a report, because it is down or runs an older release, is unknown: it counts as neither fast nor slow.
+ * without a report, because it is down, is unknown: it counts as neither fast nor slow.
  */
 import type { NodeId } from "../../raft/Membership.ts"
 import type { HealthReport } from "../../transport/HealthReport.ts"

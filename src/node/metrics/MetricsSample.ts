@@ -16,7 +16,7 @@ export interface PeerReading {
   readonly isLinked: boolean
   /** The time since the peer last connected or disconnected. If neither has happened, this node's uptime. */
   readonly linkMillis: number
-  /** The estimated round trip; null until it is measured, and for a peer of an older release. */
+  /** The estimated round trip; null until it is measured. */
   readonly roundTripMillis: number | null
   /** The number of entries that the peer has not acknowledged; null unless this node is leader. */
   readonly lagEntries: number | null

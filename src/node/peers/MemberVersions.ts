@@ -5,7 +5,7 @@
  * A node records each handshake and reports it to its connected peers. It sends all its records to a peer that
  * connects, ahead of any vote, so a leader also knows the members that it has never met. The latest handshake wins. If
  * a member is known to have restarted since its record was made, its version is unknown: it may have been downgraded
- * while this node ran a release that keeps no records.
+ * meanwhile.
  */
 import type { Member, NodeId, StoreId } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
@@ -15,9 +15,6 @@ import type { Hello } from "../../transport/Transport.ts"
 import type { Outbox } from "./Outbox.ts"
 import type { Peers } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
-
-/** The first peer protocol version with the `MemberVersions` message. */
-const protocolMin = 6
 
 /** Beyond this many records, the oldest records of former members are dropped. */
 export const recordsMax = 64
@@ -96,8 +93,7 @@ export class MemberVersions {
   }
 
   #send(to: NodeId, versions: ReadonlyArray<PeerVersion>): void {
-    const { isConnected, version = 0 } = this.#deps.peers.get(to)
-    if (isConnected && version >= protocolMin && versions.length > 0) {
+    if (this.#deps.peers.get(to).isConnected && versions.length > 0) {
       this.#deps.outbox.post(to, { _tag: "MemberVersions", versions })
     }
   }

@@ -5,7 +5,6 @@
 import { LogIndex } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
-import { accessProtocolVersionMin } from "../requests/VersionGate.ts"
 import type { Peers } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
 
@@ -13,8 +12,6 @@ import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
 export interface KeyHolder {
   readonly nodeId: NodeId
   readonly isLinked: boolean
-  /** The member runs a release without cluster keys. */
-  readonly isOld: boolean
   readonly hasKey: boolean
   /** The highest log index known to be on the member's disk. A leader may have applied later entries. */
   readonly matchIndex: LogIndex
@@ -28,11 +25,10 @@ export const list = (
 ): ReadonlyArray<KeyHolder> =>
   membersOf(state).map(({ nodeId, storeId }) => {
     const isSelf = nodeId === state.self
-    const { isConnected, isEncrypted, version = 0 } = peers.get(nodeId)
+    const { isConnected, isEncrypted } = peers.get(nodeId)
     return {
       nodeId,
       isLinked: isSelf || isConnected,
-      isOld: !isSelf && version < accessProtocolVersionMin,
       hasKey: isSelf || isEncrypted,
       matchIndex: staleStores.markOf(storeId)?.matchIndex ?? LogIndex.make(0)
     }

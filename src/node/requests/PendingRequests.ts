@@ -27,7 +27,7 @@ export interface LeaderOfTerm {
 
 export interface Pending {
   readonly request: string
-  /** The command or query. Mutable because optional fields are removed if an older member cannot decode them. */
+  /** Mutable because admission control may shorten the wait of an acquire. */
   operation: Operation
   /** The peer that forwarded the request; null for a local caller. */
   readonly origin: NodeId | null
@@ -275,6 +275,6 @@ const valueOf = (command: Command): string | undefined => {
 }
 
 /** A node may give these replies by itself, so their latency says nothing about commits. */
-const repliesWithoutQuorum: ReadonlySet<string> = new Set(["NodeTooOld", "LimitReached", "AccessChanges"])
+const repliesWithoutQuorum: ReadonlySet<string> = new Set(["NodeTooOld", "LimitReached"])
 
 const expiryBatchSize = 256

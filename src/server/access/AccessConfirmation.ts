@@ -15,7 +15,7 @@ import type { RequestFailed } from "../../node/NodeErrors.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { monotonicMillis } from "../../time/Timer.ts"
 
-/** `outdated` means that the leader has a newer table, but runs a release that cannot send it (before 0.4.0). */
+/** `outdated` means that the leader has a newer table than the copy that this node has fetched. */
 export type Confirmation = "confirmed" | "outdated" | Unreadable
 
 export interface AccessConfirmation {

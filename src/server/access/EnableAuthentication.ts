@@ -46,9 +46,8 @@ const notReady = (obstacles: ReadonlyArray<string>) =>
 
 const noKey = "has no cluster key: start it with --cluster-key-file"
 
-const obstacleOf = ({ hasKey, isLinked, isOld, nodeId }: KeyHolder): string | null => {
+const obstacleOf = ({ hasKey, isLinked, nodeId }: KeyHolder): string | null => {
   if (!isLinked) return `${nodeId} is down: start it, or remove it from the cluster`
-  if (isOld) return `${nodeId} runs a release that does not support cluster keys: upgrade it`
   return hasKey ? null : `${nodeId} ${noKey}`
 }
 

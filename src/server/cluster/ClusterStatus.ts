@@ -3,7 +3,7 @@
  * available without a leader, but may be stale.
  */
 import { Context, Effect, Layer } from "effect"
-import { oldestReleaseFor, type Status } from "../../api/ClusterEndpoints.ts"
+import { downgradeTargetFor, type Status } from "../../api/ClusterEndpoints.ts"
 import { version } from "../../config/ReleaseVersion.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
@@ -16,7 +16,7 @@ export class ClusterStatus extends Context.Service<ClusterStatus, {
   readonly unready: Effect.Effect<string | null>
   /** The age of this node's state in milliseconds; 0 only while the state is current. */
   readonly age: Effect.Effect<number>
-  /** The oldest release to which this node can be downgraded; null if there is none. */
+  /** The previous release if this node can be downgraded to it, and otherwise null. */
   readonly downgradeTarget: Effect.Effect<string | null>
 }>()("server/ClusterStatus") {
   static readonly layer = Layer.effect(ClusterStatus, Effect.suspend(() => make))
@@ -31,7 +31,7 @@ const make = Effect.gen(function*() {
       return leaderId !== null && isCaughtUp && stalled === null ? tooSlow : waitsFor ?? tooSlow ?? notReady
     }),
     age: Effect.map(node.status, ({ ageMillis }) => ageMillis),
-    downgradeTarget: Effect.map(node.status, ({ stateFormat }) => oldestReleaseFor(stateFormat))
+    downgradeTarget: Effect.map(node.status, ({ stateFormat }) => downgradeTargetFor(stateFormat))
   })
 })
 

@@ -5,27 +5,24 @@
 import { Effect } from "effect"
 import type { Explanation, History, Hold } from "../../api/ExplainAndHistorySchemas.ts"
 import type { Consistency } from "../../api/FieldSchemas.ts"
-import type { NodeTooOld, Unreadable } from "../../api/Problems.ts"
+import type { Unreadable } from "../../api/Problems.ts"
 import { FencingToken, LockName } from "../../lock/Identifiers.ts"
 import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
-import type { LockReply } from "../../lock/LockReply.ts"
 import { first, isSorted, type Ranked, type SearchQuery, type SearchResult } from "../../lock/LockSearch.ts"
 import type { LockExplanation, LockHolds } from "../../lock/QueueAndHistoryViews.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
 import { wallTime } from "../TimestampFormat.ts"
 import type { Draining } from "./Drain.ts"
-import { nodeTooOld, orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
+import { orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
 import type { LockPrimitives } from "./Locks.ts"
 import { asCurrentSender } from "./Propose.ts"
 import { ReadLimiter } from "./ReadLimiter.ts"
 
-type TooOld = Extract<LockReply, { readonly _tag: "NodeTooOld" }>
-
 /** A function that runs a lock query. The result has the same `_tag` as the query. */
-type Run<E> = <Query extends LockQuery>(
+type Run = <Query extends LockQuery>(
   query: Query,
   consistency: Consistency
-) => Effect.Effect<Extract<LockQueryResult, Pick<Query, "_tag">>, E>
+) => Effect.Effect<Extract<LockQueryResult, Pick<Query, "_tag">>, Unreadable>
 
 export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
   const limiter = new ReadLimiter()
@@ -37,16 +34,10 @@ export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
           : limiter.throughLeader(node.readSize(query), withDiagnosis(node, orUnreadable(node.query(query, sender))))
       )
     )
-  const sendNewer = (query: LockQuery, consistency: Consistency) =>
-    Effect.flatMap(
-      send(query, consistency),
-      (result) => result._tag === "NodeTooOld" ? nodeTooOld(result as TooOld) : Effect.succeed(result)
-    )
-  return { ...basicReads(send as Run<Unreadable>), ...newerReads(sendNewer as Run<NodeTooOld | Unreadable>) }
+  return readsOf(send as Run)
 }
 
-/** The reads that every release supports. */
-const basicReads = (run: Run<Unreadable>) =>
+const readsOf = (run: Run) =>
   ({
     check: (name, token) =>
       Effect.map(
@@ -74,12 +65,7 @@ const basicReads = (run: Run<Unreadable>) =>
       Effect.map(
         run({ _tag: "Sessions", limit, cursor: cursor ?? null }, consistency),
         ({ cursor, sessions }) => ({ sessions, cursor })
-      )
-  }) satisfies Partial<LockPrimitives>
-
-/** The reads that a leader of an earlier release may not support. */
-const newerReads = (run: Run<NodeTooOld | Unreadable>) =>
-  ({
+      ),
     holders: (name, consistency) =>
       Effect.map(run({ _tag: "Holders", lock: LockName.make(name) }, consistency), ({ holders }) => holders),
     claim: (name, session, owner, consistency) =>
@@ -95,7 +81,7 @@ const newerReads = (run: Run<NodeTooOld | Unreadable>) =>
   }) satisfies Partial<LockPrimitives>
 
 /** Scans the locks with one query per chunk, and keeps only the best matches so far. */
-const makeSearch = (run: Run<NodeTooOld | Unreadable>): LockPrimitives["search"] =>
+const makeSearch = (run: Run): LockPrimitives["search"] =>
   Effect.fnUntraced(function*(options) {
     const { consistency, contains = "", cursor, holder = "", limit, order = "name", prefix = "" } = options
     const query = {

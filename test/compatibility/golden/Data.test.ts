@@ -9,7 +9,6 @@ import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import type { LockQuery, LockQueryResult } from "../../../src/lock/LockQuery.ts"
 import * as Backup from "../../../src/node/backup/Backup.ts"
-import * as Codec from "../../../src/node/codec/Codec.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
 import * as StartupRecovery from "../../../src/node/snapshots/StartupRecovery.ts"
 import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
@@ -127,17 +126,6 @@ describe("The data directory of 3bde2ce", () => {
       const changes = replayed.flatMap(({ payload }) => payload._tag === "Config" ? [payload.membership.members] : [])
       assert.deepEqual(changes, [[...members, learner]])
       assert.deepStrictEqual(replies, ["Granted", "SessionRenewed", "NotHolder"])
-    }))
-
-  it.effect("the log entries of a released data directory re-encode to the same bytes", () =>
-    Effect.gen(function*() {
-      const { replayed } = yield* start
-      const written = replayed.flatMap(({ payload }) => payload._tag === "Command" ? [payload.bytes] : [])
-      assert.lengthOf(written, 6)
-      for (const bytes of written) {
-        const { commands, note } = Codec.batch.decode(bytes)
-        assert.deepEqual(Codec.batch.encode({ commands, note: note! }), bytes)
-      }
     }))
 })
 

@@ -17,9 +17,9 @@ import { sessionPrefix } from "../../../src/ports/redis/LockBackend.ts"
 import { Keyspace, TransactionView } from "../../../src/ports/redis/TransactionView.ts"
 import { encodeValue } from "../../../src/server/locks/BinaryValueEncoding.ts"
 import * as SessionIds from "../../../src/server/locks/SessionIds.ts"
-import { decodeFrame, encodeFrame, type Frame } from "../../../src/transport/Frame.ts"
+import { decodeFrame, encodeFrame } from "../../../src/transport/Frame.ts"
 import { agree, decodePreamble, encodePreamble } from "../../../src/transport/Preamble.ts"
-import { ourVersions, versionOf } from "../../../src/transport/ProtocolVersions.ts"
+import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import { RpcCodec } from "./RpcCodec.ts"
 import { snapshotCodec } from "./SnapshotCodec.ts"
 
@@ -57,22 +57,17 @@ export const renamedProperties: Readonly<Record<string, ReadonlyArray<string>>> 
   estimateMillis: ["estimatedWaitMs", "waitMs"]
 }
 
-const peerFrames = (version: number): Subject => ({
-  decode: (bytes) => Result.getOrThrow(decodeFrame(bytes, versionOf(version))),
-  encode: (frame: Frame) => encodeFrame(frame, versionOf(version))
-})
-
 const lockSnapshot = snapshotCodec(() => Effect.runSync(Effect.provide(LockStore, LockStore.layer)))
 const rpc = new RpcCodec({ calls: NodeRpcs.requests, serialization: layerSerialization(1_000_000), preamble })
 
 export const subjects: Readonly<Record<string, Subject>> = {
   "entry-1": { decode: Codec.batch.decode },
-  "entry-3": Codec.batch,
-  "entry-4": Codec.batch,
-  "entry-5": Codec.batch,
-  "entry-6": Codec.batch,
-  "entry-7": Codec.batch,
-  "entry-8": Codec.batch,
+  "entry-3": { decode: Codec.batch.decode },
+  "entry-4": { decode: Codec.batch.decode },
+  "entry-5": { decode: Codec.batch.decode },
+  "entry-6": { decode: Codec.batch.decode },
+  "entry-7": { decode: Codec.batch.decode },
+  "entry-8": { decode: Codec.batch.decode },
   "entry-9": Codec.batch,
   "lock-snapshot-2": lockSnapshot,
   "lock-snapshot-3": lockSnapshot,
@@ -80,12 +75,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
   "lock-snapshot-5": lockSnapshot,
   "lock-snapshot-6": lockSnapshot,
   "access-table": Codec.accessState,
-  "peer-2": peerFrames(2),
-  "peer-3": peerFrames(3),
-  "peer-4": peerFrames(4),
-  "peer-5": peerFrames(5),
-  "peer-6": peerFrames(6),
-  "peer-7": peerFrames(7),
+  "peer-8": { decode: (bytes) => Result.getOrThrow(decodeFrame(bytes)), encode: encodeFrame },
   "forwarded-commands": Codec.command,
   "forwarded-queries": Codec.query,
   "forwarded-outcomes": Codec.outcome,

@@ -1,6 +1,6 @@
 /** Tests the encoding of log entries. `test/compatibility/golden/` covers the entries of earlier releases. */
 import { assert, describe, it } from "@effect/vitest"
-import { currentRelease } from "../../../src/data/Releases.ts"
+import { currentRelease, oldestSupportedRelease } from "../../../src/data/Releases.ts"
 import { plain } from "../../../src/lock/AcquireParams.ts"
 import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { Acquire, LockCommand } from "../../../src/lock/LockCommand.ts"
@@ -51,6 +51,8 @@ const note = { wallMillis: 1_700_000_000_123, historyMax: 10_000 }
 
 const roundTrip = (batch: Parameters<typeof Codec.batch.encode>[0]) => Codec.batch.decode(Codec.batch.encode(batch))
 
+const supported = oldestSupportedRelease.entries.at(-1)
+
 describe("The log entry codec", () => {
   it("a batch of commands survives an encode/decode round trip", () => {
     assert.deepStrictEqual(roundTrip({ commands, note }), { commands, note })
@@ -92,22 +94,22 @@ describe("The log entry codec", () => {
     assert.isAtMost(lengthOf(101) - lengthOf(1), 1400)
   })
 
-  it("an entry uses format 4 only if a command needs a feature that release 0.1.0 lacks", () => {
+  it("an entry has the format of the oldest supported release, whichever of its features it uses", () => {
     const newerCommands = [
       { ...bare, params: { ...plain, permits: 9, take: 2, resize: true, takeBackMs: 0 } },
       { ...bare, params: { ...plain, holding: [{ name: "b", token: 2 ** 40 }] } },
       { _tag: "Free", request: requestOf(7), lock: bare.lock, withinMs: 0, by: "ops" },
       { ...free, token, reason: "é", wholeSession: true }
     ] satisfies ReadonlyArray<LockCommand>
-    assert.strictEqual(Codec.batch.encode({ commands, note })[0], 3)
+    assert.strictEqual(Codec.batch.encode({ commands, note })[0], supported)
     for (const one of newerCommands) {
       const bytes = Codec.batch.encode({ commands: [bare, one], note })
-      assert.strictEqual(bytes[0], 4)
+      assert.strictEqual(bytes[0], supported)
       assert.deepStrictEqual(Codec.batch.decode(bytes).commands, [bare, one])
     }
   })
 
-  it("a renewal with ttlMs or leaves uses format 6 or 7, which release fbe002c rejects", () => {
+  it("renewals with ttlMs or leaves survive a round trip, with or without access table commands", () => {
     const renewal = { _tag: "RenewSession", request: requestOf(7), session: one } as const
     const access = [{ _tag: "Revoke", request: "a", by: "operator", from: "", account: "ann", key: null }] as const
     const shorter: LockCommand = { ...renewal, ttlMs: 1_500 }
@@ -118,10 +120,8 @@ describe("The log entry codec", () => {
       note
     }]
     const bytes = batches.map((batch) => Codec.batch.encode({ ...batch, note }))
-    assert.deepStrictEqual(bytes.map(([version]) => version), [6, 6, 7])
     assert.deepStrictEqual(bytes.map(Codec.hasAccess), [false, false, true])
     assert.deepStrictEqual(bytes.map(Codec.batch.decode), batches)
-    assert.strictEqual(Codec.batch.encode({ commands: [renewal], note })[0], 3)
   })
 
   it("decoding rejects an entry that is truncated, has trailing bytes or uses a newer format", () => {

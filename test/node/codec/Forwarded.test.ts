@@ -9,7 +9,6 @@ import * as Codec from "../../../src/node/codec/Codec.ts"
 import { writeCommands } from "../../../src/node/codec/CommandBytes.ts"
 import * as Forwarded from "../../../src/node/codec/Forwarded.ts"
 
-const [previous, current] = [7, 8]
 const [request, session, lock] = [RequestId.make("n1/3f9a/1"), SessionHash.make("1".repeat(43)), LockName.make("a/é")]
 const token = FencingToken.make(2 ** 40)
 
@@ -36,15 +35,9 @@ const replies: ReadonlyArray<LockReply> = [
 
 describe("a forwarded command", () => {
   it.each(commands)("a frequent $_tag survives a round trip in the compact layout", (command) => {
-    const bytes = Forwarded.encodeCommand(command, current)
+    const bytes = Forwarded.encodeCommand(command)
     assert.strictEqual(bytes[0], 0)
     assert.deepStrictEqual(Forwarded.decodeCommand(bytes), command)
-  })
-
-  it.each(commands)("an older peer gets $_tag in the released encoding, and rejects the compact one", (command) => {
-    assert.deepStrictEqual(Forwarded.encodeCommand(command, previous), Codec.command.encode(command))
-    assert.deepStrictEqual(Forwarded.decodeCommand(Codec.command.encode(command)), command)
-    assert.throws(() => Codec.command.decode(Forwarded.encodeCommand(command, current)))
   })
 
   it.each<readonly [string, ReadonlyArray<LockCommand>]>([
@@ -60,11 +53,10 @@ describe("a forwarded command", () => {
 })
 
 describe("the response to a forwarded command", () => {
-  it.each(replies)("a frequent $_tag is compact, except for an older peer, which rejects that layout", (reply) => {
-    const bytes = Forwarded.encodeOutcome(reply, current)
+  it.each(replies)("a frequent $_tag survives a round trip in the compact layout", (reply) => {
+    const bytes = Forwarded.encodeOutcome(reply)
     assert.deepStrictEqual(Forwarded.decodeOutcome(bytes), reply)
-    assert.throws(() => Codec.outcome.decode(bytes))
-    assert.deepStrictEqual(Forwarded.encodeOutcome(reply, previous), Codec.outcome.encode(reply))
+    assert.strictEqual(bytes[0], 0)
   })
 
   it.each<LockReply>([
@@ -73,7 +65,7 @@ describe("the response to a forwarded command", () => {
     { _tag: "SessionRenewed", ttlMs: 1, expiresInMs: 1, notices: [{ lock, token, endsInMs: 1, by: "ops" }] },
     { _tag: "Released" }
   ])("a $_tag that the compact layout cannot represent is schema-encoded", (reply) => {
-    assert.deepStrictEqual(Forwarded.encodeOutcome(reply, current), Codec.outcome.encode(reply))
+    assert.deepStrictEqual(Forwarded.encodeOutcome(reply), Codec.outcome.encode(reply))
   })
 
   it("the compact layout covers every field of its replies, so that a new field is not dropped silently", () => {
@@ -86,7 +78,7 @@ describe("the response to a forwarded command", () => {
   })
 
   it("a truncated, overlong or unknown compact reply is rejected", () => {
-    const bytes = Forwarded.encodeOutcome(granted, current)
+    const bytes = Forwarded.encodeOutcome(granted)
     for (let end = 0; end < bytes.length; end++) assert.throws(() => Forwarded.decodeOutcome(bytes.subarray(0, end)))
     assert.throws(() => Forwarded.decodeOutcome(Uint8Array.of(...bytes, 0)), "invalid forwarded reply")
     assert.throws(() => Forwarded.decodeOutcome(Uint8Array.of(0, 99)), "unknown reply kind")

@@ -49,7 +49,7 @@ const setUp = Effect.fnUntraced(function*(options: Partial<typeof defaults> = {}
     inbox,
     lockStore: stub({ snapshot: () => ({ end: () => steps.push("close reader") }) }),
     outbox: stub({ links: { offer: send } }),
-    peers: stub({ get: (id: string) => ({ isConnected: true, version: 6, ...id === n2 && linkToN2 }) }),
+    peers: stub({ get: (id: string) => ({ isConnected: true, ...id === n2 && linkToN2 }) }),
     snapshotFetcher,
     snapshotStore: stub({
       divergence: { recovered, mark: () => step("mark"), keepCopy: () => step("copy"), clear: step("clear") },
@@ -126,7 +126,6 @@ describe("The source of a repair", () => {
     { options: {}, requests: ["5 to n2", "5 to n3", "5 to n2"] },
     { options: { leaderId: null }, requests: ["5 to n2", "1 to n3", "1 to n2"] },
     { options: { linkToN2: { isConnected: false } }, requests: ["5 to n3", "5 to n3", "5 to n3"] },
-    { options: { linkToN2: { version: 5 } }, requests: ["5 to n3", "5 to n3", "5 to n3"] }
   ])("with $options, a node sends the requests $requests", ({ options, requests }) =>
     Effect.gen(function*() {
       const { begin, stepsIn } = yield* setUp(options)

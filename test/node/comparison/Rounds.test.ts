@@ -26,7 +26,7 @@ const setUp = Effect.fnUntraced(function*(state: RaftState, compareIntervalMilli
     return () => {}
   }
   const peerOf = (id: string) =>
-    id === "n1" ? {} : { isConnected: true, version: 6, hello: { version, storeId: storeOf(id) }, ...world.link }
+    id === "n1" ? {} : { isConnected: true, hello: { version, storeId: storeOf(id) }, ...world.link }
   const comparison = new Comparison({
     applier: { index, whenApplied },
     env: stub({ config: { compareIntervalMillis }, fibers: yield* makeFibers(Effect.die), metrics, now }),
@@ -92,7 +92,6 @@ describe("The start of a round", () => {
   it.effect.each([
     { subject: "a follower", state: follower(), link: {} },
     { subject: "a leader without connections", state: leader({ log: [1] }), link: { isConnected: false } },
-    { subject: "a leader with older peers", state: leader({ log: [1] }), link: { version: 5 } },
     { subject: "a leader with peers of unknown release", state: leader({ log: [1] }), link: { hello: undefined } }
   ])("$subject starts no round", ({ link, state }) =>
     Effect.gen(function*() {

@@ -5,7 +5,6 @@ import { assert, it } from "@effect/vitest"
 import { HealthExchange } from "../../../src/node/health/HealthExchange.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { followerOf } from "../../../src/raft/RaftState.ts"
-import { oldestWithHealth } from "../../../src/transport/ProtocolVersions.ts"
 import { surveyOf } from "./surveys.ts"
 
 type Dependencies = ConstructorParameters<typeof HealthExchange>[0]
@@ -16,7 +15,7 @@ const peer = NodeId.make("n2")
 const setUp = (now: () => number) => {
   const initialMembers = members.map((nodeId) => ({ nodeId, voter: true }))
   const recipients: Array<NodeId> = []
-  const link = { isConnected: true, version: oldestWithHealth, hello: { processId: "first" } }
+  const link = { isConnected: true, hello: { processId: "first" } }
   const otherLink = { ...link }
   const state = { self, configs: [], initialMembers, isDiverged: false, role: { _tag: "Leader" } }
   const writes = { fullReason: null as string | null, lossReason: null as string | null }
@@ -86,9 +85,9 @@ it("A node reports a lost log, and not a full disk, after its log was deleted", 
   assert.deepStrictEqual([isDiskFull, isLogLost], [undefined, true])
 })
 
-it.each([{ isConnected: false }, { version: oldestWithHealth - 1 }])("A peer with %j is sent no report", (change) => {
+it("A disconnected peer is sent no report", () => {
   const { exchange, link, recipients } = setUp(() => 0)
-  Object.assign(link, change)
+  link.isConnected = false
   exchange.exchange()
   assert.deepStrictEqual<ReadonlyArray<string>>(recipients, ["n3"])
 })

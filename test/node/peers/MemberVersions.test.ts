@@ -62,7 +62,7 @@ describe("MemberVersions", () => {
       assert.strictEqual(protocolOf("n2"), 6)
     }))
 
-  it.effect("a handshake is reported only to peers that can decode the message", () =>
+  it.effect("a handshake is reported to the other peers, and the new peer receives all records", () =>
     Effect.map(setUp, ({ handshake, takePosted }) => {
       handshake("n2", 6)
       handshake("n3", 5)
@@ -70,6 +70,8 @@ describe("MemberVersions", () => {
       assert.deepStrictEqual<unknown>(takePosted(), [
         ["n2", { _tag: "MemberVersions", versions: [record("n3", 1, 5)] }],
         ["n2", { _tag: "MemberVersions", versions: [record("n4", 1, 6)] }],
+        ["n3", { _tag: "MemberVersions", versions: [record("n2", 1, 6)] }],
+        ["n3", { _tag: "MemberVersions", versions: [record("n4", 1, 6)] }],
         ["n4", { _tag: "MemberVersions", versions: [record("n2", 1, 6), record("n3", 1, 5)] }]
       ])
     }))

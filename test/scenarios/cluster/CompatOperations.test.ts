@@ -3,7 +3,6 @@
  * sessions, and changed TTLs and values.
  */
 import { assert, describe } from "@effect/vitest"
-import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { Locks } from "../../../src/server/locks/Locks.ts"
@@ -58,19 +57,4 @@ describe("A compatibility port", () => {
       assert.deepStrictEqual(yield* during(cluster.at(one!).locks.holders("cron", "linearizable")), [])
     }
   )
-
-  clusterTest("a new command fails with NodeTooOld, naming the node, if a member runs an older release", function*() {
-    const cluster = yield* makeCluster(
-      3,
-      (at: number) => at === 2 ? { oldest: 2, newest: 3 } : { oldest: 2, newest: 4 }
-    )
-    yield* cluster.elect
-    const refused = yield* Effect.flip(
-      perform(cluster.at(cluster.ids[0]!), withoutExpiry)
-    )
-    const detail = "node3 runs a release that does not support this: upgrade it first. Nothing was done."
-    assert.deepInclude<object>(refused, { _tag: "NodeTooOld", node: "node3", detail })
-    const view = yield* during(cluster.at(cluster.ids[0]!).locks.get("cron", "linearizable"))
-    assert.deepStrictEqual(view.holders, [])
-  })
 })

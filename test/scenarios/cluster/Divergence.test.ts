@@ -6,7 +6,6 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import { copyName, markerName } from "../../../src/storage/snapshots/DivergenceFiles.ts"
-import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import { addPhantomSession, hasPhantomSession } from "../../support/PhantomSession.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
@@ -15,8 +14,8 @@ const intervalSeconds = 10
 const seconds = (count: number) => Effect.replicateEffect(TestClock.adjust(50), count * 20, { discard: true })
 
 const setUp = Effect.fnUntraced(
-  function*(size = 3, versionsOf = (_at: number) => ourVersions, interval = intervalSeconds) {
-    const cluster = yield* makeCluster(size, versionsOf, { compareIntervalMillis: 1000 * interval })
+  function*(size = 3, interval = intervalSeconds) {
+    const cluster = yield* makeCluster(size, undefined, { compareIntervalMillis: 1000 * interval })
     const leader = yield* cluster.elect
     const followers = cluster.others(leader) as [NodeId, NodeId]
     yield* seconds(1)
@@ -66,20 +65,10 @@ describe("replica comparison", () => {
   })
 
   clusterTest("with an interval of 0, a diverged node is not detected", function*() {
-    const { countsAt, diverge, followers: [id] } = yield* setUp(3, undefined, 0)
+    const { countsAt, diverge, followers: [id] } = yield* setUp(3, 0)
     diverge(id)
     yield* seconds(2 * intervalSeconds)
     assert.deepStrictEqual(yield* countsAt(id), [0, 0, 0])
-  })
-
-  clusterTest("a node that speaks an older protocol is not compared", function*() {
-    const { cluster, countsAt, diverge, leader } = yield* setUp()
-    const [old, current] = cluster.others(leader) as [NodeId, NodeId]
-    yield* cluster.crash(old)
-    yield* cluster.start(old, { ...ourVersions, newest: 5 })
-    diverge(old)
-    yield* seconds(intervalSeconds + 1)
-    assert.deepStrictEqual([yield* countsAt(old), yield* countsAt(current)], [[0, 0, 0], [1, 0, 0]])
   })
 
   clusterTest("without a majority, nodes report the mismatch and keep serving", function*() {

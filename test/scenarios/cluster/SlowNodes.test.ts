@@ -5,7 +5,6 @@ import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../../src/raft/Membership.ts"
-import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import { makeLogs } from "../../transport/Logs.ts"
 import { clusterTest, during, makeCluster, type Settings, wanted } from "./Cluster.ts"
 
@@ -172,16 +171,6 @@ describe("leader placement", () => {
     yield* seconds(15)
     assert.strictEqual(yield* cluster.leader, leader)
     assert.lengthOf(yield* diagnosesAt(leader), 1)
-  })
-
-  clusterTest("nodes of an older release are unknown, so a slow leader stays", function*() {
-    const older = { ...ourVersions, newest: 5 }
-    const { cluster, lags, followers, leader } = yield* setUp()
-    yield* cluster.crash(followers[0])
-    yield* cluster.start(followers[0], older)
-    lags.set(leader, 80)
-    yield* seconds(15)
-    assert.strictEqual(yield* cluster.leader, leader)
   })
 
   clusterTest("a sick follower lets the other follower campaign first, and votes for it", function*() {

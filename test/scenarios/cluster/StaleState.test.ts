@@ -137,7 +137,7 @@ describe("a node that is behind a reachable leader", () => {
     assert.deepStrictEqual([yield* list, yield* list], ["NoLeader", "done"])
   })
 
-  clusterTest("if the leader cannot send its access table, only renewals are forwarded", function*() {
+  clusterTest("if a node cannot obtain the leader's access table, only renewals are forwarded", function*() {
     const { fail, faulty, healthy, locks, revoke } = yield* setUp
     const renew = yield* renewalAt(locks, worker)
     yield* fail("full")
@@ -226,15 +226,6 @@ describe("a follower whose links slow down gradually", () => {
 })
 
 describe("a node without a fault of its own", () => {
-  clusterTest("a follower stays current if the leader's release has no probes", function*() {
-    const cluster = yield* makeCluster(3, () => ({ oldest: 2, newest: 6 }))
-    const upgraded = cluster.others(yield* cluster.elect)[0]!
-    yield* cluster.crash(upgraded)
-    yield* cluster.start(upgraded)
-    yield* advance(5_000)
-    assert.deepInclude(yield* cluster.at(upgraded).node.status, { role: "Follower", ageMillis: 0 })
-  })
-
   clusterTest("an election, followed by slow storage under all nodes, ends no wait and rejects no key", function*() {
     const { cluster, healthy, id } = yield* setUp
     const { locks } = yield* portsOf(healthy)

@@ -11,7 +11,6 @@ import { enableAuthentication } from "../../../src/server/access/EnableAuthentic
 const member = (id: string, more: Partial<KeyHolder> = {}): KeyHolder => ({
   nodeId: NodeId.make(id),
   isLinked: true,
-  isOld: false,
   hasKey: true,
   matchIndex: LogIndex.make(7),
   ...more
@@ -47,15 +46,13 @@ describe("Enabling authentication", () => {
     Effect.gen(function*() {
       const members = [
         member("b", { isLinked: false, hasKey: false }),
-        member("c", { isOld: true, hasKey: false }),
         member("d", { hasKey: false }),
         member("e")
       ]
       assert.deepStrictEqual(yield* closing(() => members), {
         done: [],
         why: "b is down: start it, or remove it from the cluster. " +
-          "c runs a release that does not support cluster keys: " +
-          "upgrade it. d has no cluster key: start it with --cluster-key-file."
+          "d has no cluster key: start it with --cluster-key-file."
       })
       assert.deepStrictEqual(yield* closing(() => [member("b")], false), {
         done: [],

@@ -1,7 +1,7 @@
-/** What a node reports about itself: its readiness, and the oldest release to which it can be downgraded. */
+/** What a node reports about itself: its readiness, and the release to which it can be downgraded. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { earlierReleases } from "../../../src/data/Releases.ts"
+import { oldestSupportedRelease } from "../../../src/data/Releases.ts"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
@@ -43,19 +43,12 @@ it.effect.each([[null, []], ["c1", ["c1"]]] as const)(
     })
 )
 
-it.effect("downgradeTarget is the oldest release that can read the node's state format, or null", () =>
+it.effect("downgradeTarget is the previous release if that can read the node's state format, and otherwise null", () =>
   Effect.gen(function*() {
     const releaseWith = (stateFormat: number) => {
       const layer = layerWith({ status: Effect.succeed({ stateFormat }) })
       return Effect.provide(Effect.flatMap(ClusterStatus, ({ downgradeTarget }) => downgradeTarget), layer)
     }
-    const unreleased = earlierReleases.at(-1)!.lockSnapshot + 1
-    assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5, 6, unreleased], releaseWith), [
-      "0.1.0+3bde2ce",
-      "0.1.0+fbe002c",
-      "0.1.0+5a4fc2e",
-      "0.2.0",
-      "0.3.0",
-      null
-    ])
+    const { lockSnapshot, name } = oldestSupportedRelease
+    assert.deepStrictEqual(yield* Effect.forEach([2, lockSnapshot, lockSnapshot + 1], releaseWith), [name, name, null])
   }))

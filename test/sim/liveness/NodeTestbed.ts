@@ -27,7 +27,6 @@ export const runOnNodes = (scenario: LivenessScenario, recorder: (now: () => num
     scope: "lasting",
     includesLeader: false,
     isIdle: true,
-    oldVersions: [],
     memoryBytesMax: 0
   }
   return Effect.map(simulateNodes(nodeScenario, recorder, drive), (result) => ({ ...result, counts }))

@@ -8,7 +8,6 @@ import { hasAllStores, mayLose } from "../../../src/sim/DiskLossPolicy.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import type { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
-import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import { NodeDisk } from "./NodeDisk.ts"
 import { type HostContext, NodeHost, type Running } from "./NodeHost.ts"
 import type { NodeScenario } from "./NodeScenario.ts"
@@ -127,13 +126,6 @@ export class NodeCluster {
     })
   }
 
-  /** Restarts the node with the current protocol version. Returns false if it has that version already. */
-  upgrade(host: NodeHost): Effect.Effect<boolean> {
-    if (host.version === ourVersions.newest) return Effect.succeed(false)
-    host.version = ourVersions.newest
-    return Effect.as(this.crash(host), true)
-  }
-
   /** Heals all faults, and starts all nodes that are down. */
   heal(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
@@ -141,10 +133,7 @@ export class NodeCluster {
       this.#recorder.note("heal", "all faults are healed; fault injection stops")
       for (const { disk } of this.hosts) disk.restore()
       yield* this.repairAll()
-      for (const host of this.hosts) {
-        yield* this.upgrade(host)
-        yield* this.start(host)
-      }
+      for (const host of this.hosts) yield* this.start(host)
     })
   }
 

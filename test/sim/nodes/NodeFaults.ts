@@ -135,8 +135,6 @@ export class NodeFaults {
         return this.#overload(host, millis)
       case "gateway":
         return raises(() => stats.gatewayRejections, thenWait(() => network.reconfigureBalancer(millis)))
-      case "upgrade":
-        return cluster.upgrade(host)
       case "export":
         return Effect.sync(() => this.#export(host))
       default:

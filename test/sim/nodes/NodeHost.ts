@@ -35,7 +35,6 @@ import { LogStoreError } from "../../../src/storage/LogStore.ts"
 import type { OpenWire } from "../../../src/transport/ByteTransport.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
-import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import * as TransportMemory from "../../../src/transport/TransportMemory.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { ClientAuth, guarded, isSecure, open } from "./ClientAuth.ts"
@@ -83,8 +82,6 @@ export class NodeHost implements ObservedNode {
   keys: ReadonlyArray<ClusterKey> | null = null
   /** Whether the node starts with `--join`. It then never bootstraps a cluster, and rejoins if its data is corrupt. */
   joins: boolean
-  /** The newest peer protocol version that the node offers from its next start on. */
-  version: number
   /** While the node's links are slow, draws the delay of a message. */
   drawLinkDelay: (() => number) | null = null
   /** Whether a restart may change the node's address. */
@@ -113,7 +110,6 @@ export class NodeHost implements ObservedNode {
     this.joins = place.joins
     this.httpPort = 8081 + place.at
     this.rpcPort = 7081 + place.at
-    this.version = context.scenario.oldVersions[place.at] ?? ourVersions.newest
     this.#dataDir = join(context.directory, place.id)
     this.#context = context
     this.#moves = new Rng(context.scenario.seed + place.at).fork()
@@ -279,11 +275,7 @@ export class NodeHost implements ObservedNode {
     const keys = Effect.sync(() => this.keys ?? [])
     const secured = isSecure(scenario) ? { keys: this.keys === null ? Effect.succeed([]) : keys } : {}
     const transport = Layer.provide(
-      TransportMemory.layer({
-        ...secured,
-        listen: peers.get(this.id)!,
-        versions: { ...ourVersions, newest: this.version }
-      }),
+      TransportMemory.layer({ ...secured, listen: peers.get(this.id)! }),
       Layer.succeed(MemoryNetwork, pausable(network, this.clock))
     )
     const entry = isSecure(scenario) ? guarded({ id: this.id, oracle, violations, stats }) : open

@@ -25,7 +25,7 @@ export const slowKinds = Object.keys(slowCauses) as ReadonlyArray<keyof typeof s
 const lastingKinds = [...slowKinds, "hung-disk", "full-disk", "pause", "isolate", "stop"] as const
 
 const repairKinds = ["corrupt", "corrupt-all", "diverge"] as const
-const restartKinds = ["restart", "rolling-restart", "upgrade", "outage"] as const
+const restartKinds = ["restart", "rolling-restart", "outage"] as const
 const addedKinds = [...new Set([...lastingKinds, ...repairKinds, ...restartKinds, "overload", "gateway"] as const)]
 
 export const nodeFaultKinds = [...new Set([...faultKinds, ...addedKinds, "export"] as const)]
@@ -48,8 +48,6 @@ export interface NodeScenario extends Omit<Scenario, "faults"> {
   readonly includesLeader: boolean
   /** Whether the run has no clients. A repair then has the same index as the snapshot that it replaces. */
   readonly isIdle: boolean
-  /** The peer protocol versions with which the first nodes start. The others have the current version. */
-  readonly oldVersions: ReadonlyArray<number>
   /** The memory limit for lock state; 0 means unlimited. */
   readonly memoryBytesMax: number
   /** Whether admission control admits only two requests at a time, so that a few clients cause a backlog. */
@@ -75,7 +73,7 @@ const withAllFaulty = (seed: number, rng: Rng): NodeScenario => {
   const core = draw(seed)
   // Real clients need quiet periods to acquire locks that they can then lose.
   const faultyMillis = 2 * core.faultyMillis
-  const kinds = ["upgrade" as const, ...addedKinds.filter(() => rng.chance(0.4))]
+  const kinds = ["restart" as const, ...addedKinds.filter(() => rng.chance(0.4))]
   const faults = [
     ...core.faults.map((fault) => ({ ...fault, atMillis: 2 * fault.atMillis })),
     ...drawFaults(rng, { kinds, gapMillisMax: faultyMillis / 3, untilMillis: faultyMillis }),
@@ -90,7 +88,6 @@ const withAllFaulty = (seed: number, rng: Rng): NodeScenario => {
     faults: faults.toSorted((a, b) => a.atMillis - b.atMillis),
     includesLeader: false,
     isIdle: false,
-    oldVersions: rng.chance(0.2) ? rng.pick([[6], [6, 6], [5], [5, 5], [4, 5]]) : [],
     memoryBytesMax: rng.pick([0, 30_000])
   }
 }
@@ -151,7 +148,6 @@ const healthyCluster = (seed: number, rng: Rng): NodeScenario => ({
   faults: [],
   includesLeader: rng.chance(0.6),
   isIdle: false,
-  oldVersions: [],
   memoryBytesMax: 0
 })
 

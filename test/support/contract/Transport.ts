@@ -15,10 +15,10 @@ import { peers } from "./transport/Peers.ts"
 import { refusals } from "./transport/Refusals.ts"
 
 /** The protocol versions of n1, which takes part in most tests, and of the other nodes. */
-const ofRelease010 = { oldest: 1, newest: 2 }
+const ofNextRelease = { oldest: ourVersions.newest, newest: ourVersions.newest + 1 }
 const mixtures = {
   "the current versions": { ours: ourVersions, theirs: ourVersions, agreed: ourVersions.newest },
-  "mixed with the first release": { ours: ourVersions, theirs: ofRelease010, agreed: 2 }
+  "mixed with a later release": { ours: ourVersions, theirs: ofNextRelease, agreed: ourVersions.newest }
 } as const
 
 interface Options {
@@ -40,7 +40,7 @@ export const transportContract = (
   // These tests do not measure time, so the timeout allows for a busy machine.
   describe(`${name}, ${versions}`, { timeout: 120_000, concurrent }, () => {
     describe("links", () => links(test, on, agreed))
-    describe("messages", () => messages(test, on, makeHarness, agreed))
+    describe("messages", () => messages(test, on, makeHarness))
     describe("peers", () => peers(test, on))
     describe("joiners", () => joiners(test, on))
     describe("rejected handshakes", () => refusals(test, on))

@@ -1,12 +1,12 @@
 /**
- * Generates the fixtures in `../fixtures` by running the source of each released commit. It only appends, and
+ * Generates the fixtures in `../fixtures` by running the source of the previous release. It only appends, and
  * skips bytes that any release has already contributed, so a second run changes nothing.
  */
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { optionsOf } from "../../../../scripts/CommandLine.ts"
-import { released, unpackSource } from "../../../support/Release.ts"
+import { previous, unpackSource } from "../../../support/Release.ts"
 import { loadGenerators } from "../../../system/upgrade/logs/randomLogs.ts"
 import { type Derivation, derivedNames, type Encoding, fixtureFiles, fixturePath, readFixtures } from "../Fixture.ts"
 import { messageFixtures } from "./messages.ts"
@@ -34,11 +34,8 @@ const append = (release: string, subject: string, fixture: Encoding | Derivation
 }
 
 /** Exports a release's private schema of snapshot records, which the completeness check needs. */
-const exportRecordSchema = (directory: string): void => {
-  const file = join(directory, "src/lock/snapshot/Format.ts")
-  const name = /const (Beyond|Extensions) =/.exec(readFileSync(file, "utf8"))?.[1]
-  if (name !== undefined) appendFileSync(file, `export { ${name} as BeyondSchema }\n`)
-}
+const exportRecordSchema = (directory: string): void =>
+  appendFileSync(join(directory, "src/lock/snapshot/Format.ts"), "export { Extensions as BeyondSchema }\n")
 
 const generate = async (release: string, directory: string): Promise<void> => {
   const before = known.size
@@ -52,10 +49,7 @@ const generate = async (release: string, directory: string): Promise<void> => {
 
 const temporary = mkdtempSync(join(tmpdir(), "holdfast-golden-"))
 try {
-  for (const release of Object.values(released)) {
-    // oxlint-disable-next-line no-await-in-loop -- a fixture belongs to the first release that wrote it
-    await generate(release.commit.slice(0, 7), unpackSource(release, temporary))
-  }
+  await generate(previous.commit.slice(0, 7), unpackSource(previous, temporary))
 } finally {
   rmSync(temporary, { recursive: true })
 }

@@ -25,88 +25,62 @@ const recordAll = (subject: string, codec: Untyped, values: ReadonlyArray<unknow
 
 const stateMachine = async (load: Load): Promise<Fixtures> => {
   const codec = await load("src/node/codec/Codec.ts")
-  const { FlatCommand, gather = (flat: unknown) => flat, LockCommand } = await load("src/lock/LockCommand.ts")
+  const { FlatCommand, gather } = await load("src/lock/LockCommand.ts")
   const { LockAnswer, LockQuery } = await load("src/lock/LockQuery.ts")
   const { LockReply } = await load("src/lock/LockReply.ts")
-  const { AccessAnswer, AccessCommand, AccessQuery, AccessReply } = await load("src/access/AccessCommand.ts") ?? {}
-  const { AccessState } = await load("src/access/AccessState.ts") ?? {}
-  const all = (...schemas: ReadonlyArray<Untyped>) => schemas.flatMap((schema) => schema ? samplesOf(schema) : [])
+  const { AccessAnswer, AccessCommand, AccessQuery, AccessReply } = await load("src/access/AccessCommand.ts")
+  const { AccessState } = await load("src/access/AccessState.ts")
+  const all = (...schemas: ReadonlyArray<Untyped>) => schemas.flatMap((schema) => samplesOf(schema))
 
-  const flat = samplesOf<Untyped>(FlatCommand ?? LockCommand)
+  const flat = samplesOf<Untyped>(FlatCommand)
   const lockCommands = [...flat, ...flat.flatMap(withoutExpiry)].map((command) => gather(command))
   const accessCommands = all(AccessCommand)
   const note = { wallMillis: 1_800_000_000_123, historyMax: 10_000 }
   const batches = [
     ...lockCommands.map((command) => ({ commands: [command], note })),
     ...accessCommands.map((command) => ({ commands: [], access: [command], note })),
-    ...accessCommands.length > 0 ? [{ commands: lockCommands, access: accessCommands, note }] : []
+    { commands: lockCommands, access: accessCommands, note }
   ]
-  // The first release decoded an acquire without `wish`. The fixtures have the shape that all later releases use.
-  const shape = FlatCommand ? (fixture: SubjectEncoding) => fixture : withNestedWish
   return [
-    ...recordAll("entry", codec.batch, batches).map((fixture) =>
-      shape({ ...fixture, subject: `entry-${Buffer.from(fixture.bytes, "base64")[0]}` })
-    ),
-    ...recordAll("forwarded-commands", codec.command, [...lockCommands, ...accessCommands]).map(shape),
+    ...recordAll("entry", codec.batch, batches).map((fixture) => ({
+      ...fixture,
+      subject: `entry-${Buffer.from(fixture.bytes, "base64")[0]}`
+    })),
+    ...recordAll("forwarded-commands", codec.command, [...lockCommands, ...accessCommands]),
     ...recordAll("forwarded-queries", codec.query, all(LockQuery, AccessQuery)),
     ...recordAll("forwarded-outcomes", codec.outcome, all(LockReply, LockAnswer, AccessReply, AccessAnswer)),
     ...recordAll("access-table", codec.accessState, all(AccessState))
   ]
 }
 
-/**
- * Adds a variant with an infinite TTL, which selects a later entry format. Only releases whose renewals have `ttlMs`
- * support it.
- */
-const withoutExpiry = (command: Untyped, _: number, all: ReadonlyArray<Untyped>): ReadonlyArray<unknown> => {
-  if (!all.some(({ _tag, ttlMs }) => _tag === "RenewSession" && ttlMs)) return []
+/** Adds a variant with an infinite TTL, which the samples lack. */
+const withoutExpiry = (command: Untyped): ReadonlyArray<unknown> => {
   if (command._tag === "RenewSession" && command.ttlMs) return [{ ...command, ttlMs: Infinity }]
-  // Release 0.3.0 renamed the field.
-  const field = ["mint", "implicitSession"].find((name) => command[name])
-  return field === undefined ? [] : [{ ...command, [field]: { ...command[field], ttlMs: Infinity } }]
+  const { implicitSession } = command
+  return implicitSession ? [{ ...command, implicitSession: { ...implicitSession, ttlMs: Infinity } }] : []
 }
-
-const withNestedWish = (fixture: SubjectEncoding): SubjectEncoding => ({
-  ...fixture,
-  value: JSON.parse(JSON.stringify(fixture.value), (_, field) => {
-    if (field?._tag !== "Acquire") return field
-    const { lockDelayMillis, maxHoldMillis, mode, permits, value, ...rest } = field
-    return { ...rest, wish: { mode, permits, lockDelayMillis, maxHoldMillis, value } }
-  })
-})
 
 const peerProtocol = async (load: Load): Promise<Fixtures> => {
   const { decodeFrame, encodeFrame } = await load("src/node/transport/Frame.ts")
   const { ourVersions, versionOf } = await load("src/node/transport/Protocol.ts")
   const { Hello, Refusal } = await load("src/node/Transport.ts")
-  const { PeerMessage } = await load("src/node/peers/PeerMessage.ts")
-  const framesWith = (messages: ReadonlyArray<unknown>) => [
+  const messages = samplesOf((await load("src/node/peers/PeerMessage.ts")).PeerMessage)
+  const version = versionOf?.(ourVersions.newest)
+  const codec = {
+    encode: (frame: unknown) => encodeFrame(frame, version),
+    decode: (bytes: Uint8Array) => Result.getOrThrow(decodeFrame(bytes, version))
+  }
+  return recordAll(`peer-${ourVersions.newest}`, codec, [
     ...samplesOf(Hello).map((hello) => ({ _tag: "Hello", hello })),
     ...samplesOf(Refusal).map((refusal) => ({ _tag: "Refusal", refusal })),
     ...messages.map((message) => ({ _tag: "Messages", messages: [message] })),
-    // A list of only replication messages uses a compact layout, and a mixed list uses the schema.
+    // A list of only frequent messages uses a compact layout, and a mixed list uses the schema.
     { _tag: "Messages", messages },
     { _tag: "Ready" },
-    { _tag: "KeepAlive" }
-  ]
-  const keys = [
+    { _tag: "KeepAlive" },
     { _tag: "Keys", pins: [], isStrict: false },
     { _tag: "Keys", pins: ["ab".repeat(32), "cd".repeat(32)], isStrict: true }
-  ]
-  return Array.from({ length: ourVersions.newest - 1 }, (_, index) => index + 2).flatMap((number) => {
-    const version = versionOf(number)
-    const codec = {
-      encode: (frame: unknown) => encodeFrame(frame, version),
-      decode: (bytes: Uint8Array) => Result.getOrThrow(decodeFrame(bytes, version))
-    }
-    const frames = framesWith(samplesOf(PeerMessage).filter((message) => version.supports?.(message) ?? true))
-    const all = version.namesKeys || version.exchangesKeys ? [...frames, ...keys] : frames
-    const subject = `peer-${number}`
-    // An older version omits the fields that it lacks.
-    return number === ourVersions.newest
-      ? recordAll(subject, codec, all)
-      : all.map((one) => record(subject, codec, one))
-  })
+  ])
 }
 
 const clientProtocol = async (load: Load): Promise<Fixtures> => {

@@ -5,15 +5,13 @@ import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Schema, Scope } from "effect"
 import { NodeId } from "../../../../src/raft/Membership.ts"
 import { PeerMessage } from "../../../../src/transport/PeerMessage.ts"
-import { ourVersions, versionOf } from "../../../../src/transport/ProtocolVersions.ts"
 import { numbered } from "../../../transport/Node.ts"
 import { collect, expectNext, expectSilence, type Harness, linked, MiB, n1, n2, type On, range } from "./Harness.ts"
 
 export const messages = (
   test: Vitest.Tester<Scope.Scope>,
   on: On,
-  makeHarness: Effect.Effect<Harness, never, Scope.Scope>,
-  agreed: number
+  makeHarness: Effect.Effect<Harness, never, Scope.Scope>
 ): void => {
   test(
     "messages arrive in order in both directions",
@@ -41,7 +39,7 @@ export const messages = (
   )
 
   test.prop(
-    "messages of every kind arrive intact, as far as the protocol version can encode them",
+    "messages of every kind arrive intact",
     { sent: Schema.Array(PeerMessage) },
     ({ sent }) =>
       Effect.scoped(Effect.gen(function*() {
@@ -49,10 +47,7 @@ export const messages = (
         const [a, b] = yield* linked(harness)
         const whole = sent.filter((message) => !/\\ud[89a-f]/.test(JSON.stringify(message)))
         yield* a.offer(n2, [...whole, numbered(0)])
-        const { messages: layout, supports } = versionOf(agreed)
-        const expected = layout.decode(layout.encode([...whole.filter(supports), numbered(0)]).slice())
-        assert.deepStrictEqual((yield* expectNext(harness, b, "Received")).messages, expected)
-        if (agreed === ourVersions.newest) assert.deepStrictEqual(expected, [...whole, numbered(0)])
+        assert.deepStrictEqual((yield* expectNext(harness, b, "Received")).messages, [...whole, numbered(0)])
       })),
     { arbitrary: { runs: 15 } }
   )
