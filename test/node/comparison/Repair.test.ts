@@ -125,7 +125,7 @@ describe("The source of a repair", () => {
   it.effect.each([
     { options: {}, requests: ["5 to n2", "5 to n3", "5 to n2"] },
     { options: { leaderId: null }, requests: ["5 to n2", "1 to n3", "1 to n2"] },
-    { options: { linkToN2: { isConnected: false } }, requests: ["5 to n3", "5 to n3", "5 to n3"] },
+    { options: { linkToN2: { isConnected: false } }, requests: ["5 to n3", "5 to n3", "5 to n3"] }
   ])("with $options, a node sends the requests $requests", ({ options, requests }) =>
     Effect.gen(function*() {
       const { begin, stepsIn } = yield* setUp(options)
