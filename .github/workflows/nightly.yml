@@ -34,7 +34,7 @@ jobs:
       - run: npm ci
       - run: npm run test:nightly -- ${{ matrix.part }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs-${{ matrix.part }}
           path: |

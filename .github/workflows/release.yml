@@ -35,12 +35,12 @@ jobs:
         with: { distribution: temurin, java-version: 17 }
       - uses: actions/setup-go@v6
         with: { go-version: "1.26", cache: false }
-      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-qemu-action@v4
       - run: npm ci
       - run: npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
       - id: result
         run: echo "coordinates=$(jq --compact-output . release/coordinates.json)" >>"$GITHUB_OUTPUT"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with: { name: release, path: release }
 
   npm:
@@ -51,7 +51,7 @@ jobs:
     permissions: { contents: read, id-token: write }
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: { name: release, path: release }
       - uses: actions/setup-node@v5
         with: { node-version: 24, registry-url: "https://registry.npmjs.org" }
@@ -66,7 +66,7 @@ jobs:
     permissions: { contents: read, id-token: write }
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: { name: release, path: release }
       # Without a password, Twine authenticates with the job's identity token.
       - run: scripts/release/upload.sh python https://upload.pypi.org/legacy/
@@ -78,7 +78,7 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: { name: release, path: release }
       - run: gpg --batch --import <<<"$GPG_PRIVATE_KEY"
         env:
@@ -101,7 +101,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: { name: release, path: release }
       - run: |
           skopeo login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
@@ -122,7 +122,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: { name: release, path: release }
       - uses: actions/setup-node@v5
         with: { node-version: 24 }

@@ -82,7 +82,7 @@ jobs:
       - uses: ./.github/actions/toolchains
       - run: .ci/run ${{ matrix.part }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs-${{ matrix.part }}
           path: |

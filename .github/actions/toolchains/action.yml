@@ -18,7 +18,7 @@ runs:
       with:
         distribution: temurin
         java-version: 17
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
     # The tests with virtual threads search /usr/lib/jvm, and the checkout belongs to the runner's user.
