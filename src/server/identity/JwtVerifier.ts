@@ -60,7 +60,9 @@ export const make = Effect.fnUntraced(function*(
   const verifyUncached = Effect.fnUntraced(function*(token: string, id: string) {
     const claimed = claimsOf(token)
     if (claimed === null) return foreign(claimed)
-    const named = issuers.find((issuer) => (issuer === kubernetes ? issuer.iss : issuer.name) === claimed.iss)
+    // A configured URL takes precedence, because a managed API server may not publish all keys of its issuer.
+    const named = issuers.find((issuer) => issuer !== kubernetes && issuer.name === claimed.iss) ??
+      (kubernetes?.iss === claimed.iss ? kubernetes : undefined)
     const issuer = named ?? (kubernetes !== undefined && mayBeFrom(kubernetes, claimed) ? kubernetes : undefined)
     if (issuer === undefined) return foreign(claimed)
     const verification = yield* verifyWith(settings, issuer, token, claimed)

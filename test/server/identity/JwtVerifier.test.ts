@@ -149,6 +149,18 @@ describe("Token verification", () => {
       assert.deepStrictEqual(elsewhere.requests, [])
     }))
 
+  it.effect("a configured issuer URL takes precedence over an API server that has the same URL", () =>
+    Effect.gen(function*() {
+      const [server, managed] = [yield* start, yield* start]
+      server.discovery = { issuer: managed.url, jwks_uri: `${managed.url}/keys` }
+      const verify = yield* verifierOf(kubernetes(server), oidc(managed))
+      assert.strictEqual(
+        yield* verify(server.sign({ sub: "system:serviceaccount:a:b" })),
+        "Verified: kubernetes system:serviceaccount:a:b"
+      )
+      assert.strictEqual(yield* verify(managed.sign()), `Verified: ${managed.url} worker`)
+    }))
+
   it.effect("verification fails with a retryable error if the API server has not yet supplied any keys", () =>
     Effect.gen(function*() {
       const server = yield* start
