@@ -1,6 +1,5 @@
-# `start` runs this pod's node, `leave` is its preStop hook, and `restore` bootstraps a new cluster from a backup. The
-# pod's name determines its role: holdfast-0, holdfast-1 and holdfast-2 bootstrap the cluster, and additional pods are
-# members only while they run.
+# `start` runs this pod's node, and `leave` is its preStop hook. The pod's name determines its role: holdfast-0,
+# holdfast-1 and holdfast-2 bootstrap the cluster, and additional pods are members only while they run.
 set -u
 service="${HOSTNAME%-*}"
 number="${HOSTNAME##*-}"
@@ -93,29 +92,6 @@ leave() {
   fi
   # A pod cannot know whether it will return, and the cluster must not count on one that does not.
   timeout 20 sh -c 'until holdfast members remove "$0" --nodes "$1"; do sleep 2; done' "$HOSTNAME" "$nodes"
-}
-
-# Reads the backup from standard input, and accepts the flags of `holdfast snapshot restore`. Deprecated in favor of
-# `holdfast snapshot restore-kubernetes`, which also performs the steps before and after this one.
-restore() {
-  # DNS caches may not have this pod's name yet.
-  if ! own=$(holdfast status --json --nodes 127.0.0.1:7081); then
-    echo "The node of $HOSTNAME is unreachable. Nothing was restored: try again before you scale up." >&2
-    exit 1
-  fi
-  look
-  if [ -d "$restored" ] || echo "$own" | grep -q '"lastLogIndex": *[1-9]' || has_cluster; then
-    echo "$HOSTNAME has to run alone, with an empty disk: docs/operate/kubernetes.md has the steps. Nothing was changed." >&2
-    exit 1
-  fi
-  backup="${TMPDIR:-/tmp}/backup"
-  cat >"$backup" || exit
-  rm -rf "$data/restoring"
-  holdfast snapshot restore "$backup" --node-id "$HOSTNAME" --raft "$HOSTNAME.$domain:9081" \
-    --data-dir "$data/restoring" "$@" || exit
-  mv "$data/restoring" "$restored" || exit
-  # The node exits, and Kubernetes restarts it with the new data.
-  kill 1
 }
 
 "$@"

@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: dd7ba1143813ebc64c9594307eea2e0f3e0d6860c1ea02f018ceb1241daae579
+        checksum/script: d38aed4eb925899dfcde365a8f5d66440a352c8cedaf650cdb23c73954d23f71
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten after it has drained its clients.
       terminationGracePeriodSeconds: 65

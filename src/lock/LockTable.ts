@@ -161,6 +161,8 @@ export interface LockTable {
   readonly format: FormatVersion
   /** Raises the required snapshot format, when another state machine that shares the log uses a newer feature. */
   readonly requireFormat: (format: FormatVersion) => void
+  /** The token counter, and the leader's wall clock at the latest entry. */
+  readonly highWaterMarks: () => { readonly lastToken: number; readonly wallMillis: number }
   /** How long a restore of this state would delay its grants. */
   readonly longestTtl: () => number
   /** Makes a restore of this state wait at least this long. Only for a state that applies no further entry. */
@@ -244,6 +246,7 @@ const tableOf = (initial: LockState): LockTable => {
       return state.format
     },
     requireFormat: (format) => state.uses(format),
+    highWaterMarks: () => ({ lastToken: state.lastToken, wallMillis: state.recorder.wallMillis }),
     longestTtl: () => longestTtl(state),
     delayGrants: (millis) => {
       state.grantsAfter = Math.max(state.grantsAfter, state.time + millis)

@@ -4,7 +4,7 @@
  * The old cluster kept running after the backup, and may still be running. The new cluster therefore:
  *
  * - Ends all sessions and frees all locks, except for the grants described in `RestoredGrants.ts`.
- * - Issues only fencing tokens that are higher than any token of the old cluster.
+ * - Issues only fencing tokens above the backup's, and above the value that the caller chooses.
  * - Delays all grants until the lease of every holder in the backup has expired.
  *
  * Other deadlines add one millisecond for rounding. This delay does not, because the new cluster's clock starts at a
@@ -17,7 +17,7 @@ import { copySurvivingGrants, survivesRestore } from "./RestoredGrants.ts"
 export interface RestoreOptions {
   /** The start time of the new cluster's clock. If the time in the backup is later, that time is used instead. */
   readonly time: number
-  /** The highest fencing token that the old cluster is known to have issued, or 0 if unknown. */
+  /** The initial value of the token counter. If the counter in the backup is higher, that value is used instead. */
   readonly tokensAbove: number
   /**
    * Whether to grant locks immediately. Safe only if the old cluster stopped so long ago that no holder still relies on
@@ -47,7 +47,7 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
   state.format = backup.format
   state.recorder.wallMillis = backup.recorder.wallMillis
   state.recorder.history = backup.recorder.history
-  state.lastToken = nextRange(Math.max(backup.lastToken, options.tokensAbove))
+  state.lastToken = Math.max(backup.lastToken, options.tokensAbove)
   const grantsAfterMillis = options.grantNow ? 0 : longestTtl(backup)
   state.grantsAfter = state.time + grantsAfterMillis
   copySurvivingGrants(backup, state)
@@ -60,16 +60,6 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
     grantsAfterMillis
   }]
 }
-
-// The old cluster cannot exhaust a whole range of tokens in any realistic time.
-const nextRange = (token: number): number => {
-  const next = (Math.floor(token / tokensPerRange) + 1) * tokensPerRange
-  if (Number.isSafeInteger(token) && token >= 0 && next < tokenLimit) return next
-  throw new RangeError(`there are no tokens left above ${token}: tokens must be below 2^53, and a restore skips 2^40`)
-}
-
-const tokensPerRange = 2 ** 40
-const tokenLimit = 2 ** 53
 
 /** How long a restore of this state must delay its grants. */
 export const longestTtl = (backup: LockState): number => {

@@ -1,10 +1,11 @@
 /**
- * `holdfast snapshot restore` keeps access keys unless `--forget-keys` is given. Authentication stays enabled either
+ * `holdfast snapshot restore` keeps or removes access keys as the operator decides. Authentication stays enabled either
  * way.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
+import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { AccessCommand } from "../../src/access/AccessCommand.ts"
 import { initialWithAuthentication } from "../../src/access/AccessState.ts"
@@ -54,19 +55,28 @@ const backupAfter = Effect.fnUntraced(function*(...commands: ReadonlyArray<Acces
 })
 
 describe("Restoring a backup with access keys", () => {
-  it.live("a restore keeps the access keys unless --forget-keys is given", () =>
+  it.live("a restore without a decision about the keys lists them, and creates nothing", () =>
+    Effect.gen(function*() {
+      const { path } = yield* backupAfter()
+      const flags = ["--node-id=solo", "--raft=h:9081", "--grant-now", `--data-dir=${join(path, "data")}`]
+      const { code, stderr } = yield* holdfast("snapshot", "restore", join(path, "backup"), ...flags)
+      assert.deepStrictEqual([code, existsSync(join(path, "data"))], [64, false])
+      assert.match(stderr, /key aa of account ann \(see\)\n.*--keep-keys.*--forget-keys/)
+    }))
+
+  it.live("a restore keeps the access keys with --keep-keys, and removes them with --forget-keys", () =>
     Effect.gen(function*() {
       const { access, restore } = yield* backupAfter()
       const restored = (...flags: ReadonlyArray<string>) =>
-        Effect.flatMap(restore(`data${flags.length}`, ...flags), ({ dataDir }) => accessOf(dataDir))
-      assert.strictEqual((yield* restored()).digest(), access.digest())
+        Effect.flatMap(restore(`data${flags.join()}`, ...flags), ({ dataDir }) => accessOf(dataDir))
+      assert.strictEqual((yield* restored("--keep-keys")).digest(), access.digest())
       assert.strictEqual((yield* restored("--forget-keys")).digest(), new AccessTable().digest())
     }))
 
   it.live("a restore keeps authentication enabled, with or without --forget-keys", () =>
     Effect.gen(function*() {
       const { access, restore } = yield* backupAfter({ _tag: "Close", ...origin })
-      const kept = yield* restore("kept")
+      const kept = yield* restore("kept", "--keep-keys")
       assert.strictEqual((yield* accessOf(kept.dataDir)).digest(), access.digest())
       const forgotten = yield* restore("forgotten", "--forget-keys")
       assert.strictEqual(

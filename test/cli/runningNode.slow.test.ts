@@ -124,14 +124,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
       const inspected = yield* local("snapshot", "inspect", file)
       assert.deepInclude(inspected, { index: saved.index, sessions: 1, locks: 1, lastToken: 1, longestTtlMs: ttlMs })
       const where = ["--node-id=solo", "--raft=127.0.0.1:9", `--data-dir=${dataDir}`]
-      const restored = yield* local("snapshot", "restore", file, ...where)
-      assert.deepInclude(restored, { lastToken: { backup: 1, restored: 2 ** 40 }, grantsAfterMs: ttlMs })
+      const restored = yield* local("snapshot", "restore", file, ...where, "--longest-ttl=1s")
+      assert.deepNestedInclude(restored, { "lastToken.backup": 1, grantsAfterMs: ttlMs })
       assert.notStrictEqual(restored.clusterId, inspected.clusterId)
       const renewed = yield* RealNode.start(dataDir)
       const [rejected, granted] = [yield* acquire(renewed.http), yield* acquire(renewed.http, 2 * ttlMs)]
       assert.include(rejected, { type: "/problems/lock-held", queueLength: 0 })
       assert.isAbove(Number(rejected["lockDelayLeftMs"]), 0)
-      assert.strictEqual(granted["token"], 2 ** 40 + 1)
+      assert.strictEqual(granted["token"], restored.lastToken.restored + 1)
     }))
 })
 

@@ -5,6 +5,7 @@ import { NodeServices } from "@effect/platform-node"
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
+import { TestClock } from "effect/testing"
 import fs, { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { join } from "node:path"
@@ -18,25 +19,33 @@ import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
 import { LogStore, type LogStoreError } from "../../src/storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
-import { restored as restoredTable } from "../lock/support/snapshots.ts"
+import { restored as restoredTable, snapshotChunksOf } from "../lock/support/snapshots.ts"
 import { tempDir } from "../support/TempDir.ts"
-import { invalidBackups, writeBackup } from "./support/BackupFile.ts"
+import { backupBytes, invalidBackups, writeBackup } from "./support/BackupFile.ts"
 import { holdfast } from "./support/running.ts"
 
-const range = 2 ** 40
+const now = Date.parse("2030-01-01T00:00:00.123Z")
+const micros = now * 1000
 
 afterEach(() => {
   vi.restoreAllMocks()
   syncBuiltinESMExports()
 })
 
-const makePaths = Effect.map(tempDir, (path) => {
+const makePaths = Effect.map(Effect.andThen(TestClock.setTime(now), tempDir), (path) => {
   const [file, dataDir] = [join(path, "backup"), join(path, "deep", "my data")]
   writeBackup(file)
   return { path, file, dataDir }
 })
 
-const restore = ({ dataDir, file }: { readonly file: string; readonly dataDir: string }, ...flags: Array<string>) =>
+interface Paths {
+  readonly file: string
+  readonly dataDir: string
+}
+
+const restore = (at: Paths, ...flags: Array<string>) => restoreWith(at, "--longest-ttl=1s", ...flags)
+
+const restoreWith = ({ dataDir, file }: Paths, ...flags: Array<string>) =>
   holdfast("snapshot", "restore", file, "--node-id=a", "--raft=h:9081", `--data-dir=${dataDir}`, ...flags)
 
 /** What a node would load from `dataDir`. */
@@ -65,9 +74,7 @@ describe("holdfast snapshot restore", () => {
       assert.deepStrictEqual(rest, [
         `restored from ${at.file} at entry 42.`,
         "Sessions ended: 2; locks freed: 1.",
-        `Tokens continue above ${range}; the last token in the backup is 1.`,
-        `To restore this backup again, or an older one, use --tokens-above ${range},`,
-        "or the two clusters will issue the same tokens.",
+        `Tokens continue above ${micros}; the last token in the backup is 1.`,
         "No locks are granted until the node has run for 1m, the longest known TTL.",
         "Authentication is disabled, as in the old cluster: clients need no key.",
         `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081; ` +
@@ -85,7 +92,7 @@ describe("holdfast snapshot restore", () => {
         index: 42,
         sessionsEnded: 2,
         locksFreed: 1,
-        lastToken: { backup: 1, restored: range },
+        lastToken: { backup: 1, restored: micros },
         grantsAfterMs: 60_000,
         closed: false
       })
@@ -101,7 +108,7 @@ describe("holdfast snapshot restore", () => {
         membership: { clusterId, members: [member] }
       })
       assert.isFalse(table.hasSessions)
-      assert.include(table.digest(), String(range))
+      assert.include(table.digest(), String(micros))
       assert.notStrictEqual(table.digest(), makeLockTable().digest())
     }))
 
@@ -117,16 +124,17 @@ describe("holdfast snapshot restore", () => {
   it.effect("a restore honors --grant-now and --tokens-above", () =>
     Effect.gen(function*() {
       const at = yield* makePaths
-      const above = 5 * range + 7
-      const { stdout } = yield* restore(at, "--grant-now", `--tokens-above=${above}`)
-      assert.include(stdout, `Tokens continue above ${6 * range}; the last token in the backup is 1.`)
+      const above = micros + 7
+      const { stdout } = yield* restoreWith(at, "--grant-now", `--tokens-above=${above}`)
+      assert.include(stdout, `Tokens continue above ${above}; the last token in the backup is 1.`)
+      assert.include(stdout, "That is ahead of the clock, so a later restore needs --tokens-above too.")
       assert.include(stdout, "Locks are granted immediately.")
     }))
 
   it.effect("--longest-ttl extends the wait for the backup's longest TTL, and never shortens it", () =>
     Effect.gen(function*() {
       for (const [ttl, expected] of [["2m", 120_000], ["1s", 60_000]]) {
-        const { stdout } = yield* restore(yield* makePaths, "--json", `--longest-ttl=${ttl}`)
+        const { stdout } = yield* restoreWith(yield* makePaths, "--json", `--longest-ttl=${ttl}`)
         assert.strictEqual(JSON.parse(stdout).grantsAfterMs, expected)
       }
     }))
@@ -140,13 +148,14 @@ describe("holdfast snapshot restore", () => {
 })
 
 describe("A second restore of a backup", () => {
-  it.effect("a second restore issues different tokens if it is given the suggested --tokens-above", () =>
+  it.effect("a second restore starts its tokens above those of the first, without any flag", () =>
     Effect.gen(function*() {
       const at = yield* makePaths
       const first = JSON.parse((yield* restore(at, "--json")).stdout).lastToken.restored
       const elsewhere = { ...at, dataDir: join(at.path, "elsewhere") }
-      const { stdout } = yield* restore(elsewhere, "--json", `--tokens-above=${first}`)
-      assert.deepStrictEqual(JSON.parse(stdout).lastToken, { backup: 1, restored: first + range })
+      yield* TestClock.adjust("1 second")
+      const { stdout } = yield* restore(elsewhere, "--json")
+      assert.deepStrictEqual(JSON.parse(stdout).lastToken, { backup: 1, restored: first + 1_000_000 })
     }))
 })
 
@@ -156,7 +165,7 @@ describe("An interrupted restore", () => {
 
   /** Runs in this process. */
   const restoreHere = Effect.fnUntraced(
-    function*({ dataDir, file }: { readonly file: string; readonly dataDir: string }, change: Partial<Backup.Backup>) {
+    function*({ dataDir, file }: Paths, change: Partial<Backup.Backup>) {
       const backup = yield* Backup.read(file)
       const options = { nodeId: NodeId.make("a"), raft: "h:9081", dataDir, tokensAbove: 0, grantNow: false }
       return yield* restoreBackup({ ...backup, ...change }, { ...options, forgetKeys: false })
@@ -165,7 +174,7 @@ describe("An interrupted restore", () => {
   )
 
   /** Fails when the restore starts to write the snapshot. */
-  const interruptedRestore = Effect.fnUntraced(function*(at: { readonly file: string; readonly dataDir: string }) {
+  const interruptedRestore = Effect.fnUntraced(function*(at: Paths) {
     const full = () => {
       throw new Error("the disk is full")
     }
@@ -174,7 +183,7 @@ describe("An interrupted restore", () => {
   })
 
   /** Restores the backup as if it were taken at a much later entry. */
-  const restoreLater = Effect.fnUntraced(function*(at: { readonly file: string; readonly dataDir: string }) {
+  const restoreLater = Effect.fnUntraced(function*(at: Paths) {
     const { snapshot } = yield* Backup.read(at.file)
     yield* restoreHere(at, { snapshot: { ...snapshot, index: LogIndex.make(99) } })
   })
@@ -244,6 +253,28 @@ describe("An interrupted restore", () => {
 })
 
 describe("A failing restore", () => {
+  it.effect("a restore without --longest-ttl or --grant-now creates nothing, and does not name the backup's TTL", () =>
+    Effect.gen(function*() {
+      const at = yield* makePaths
+      const { code, stderr } = yield* restoreWith(at)
+      assert.deepStrictEqual([code, existsSync(at.dataDir)], [64, false])
+      assert.match(stderr, /--grant-now[^]* --longest-ttl TIME$/)
+      assert.notMatch(stderr, /\b(1m|60s)\b/)
+    }))
+
+  it.effect("a restore creates nothing while the clock is behind the backup", () =>
+    Effect.gen(function*() {
+      const at = yield* makePaths
+      const table = makeLockTable()
+      table.apply(1, [], { wallMillis: now + 1, historyMax: 0 })
+      writeFileSync(at.file, backupBytes(snapshotChunksOf(table.snapshot())))
+      const { code, stderr } = yield* restore(at)
+      assert.deepStrictEqual([code, existsSync(at.dataDir)], [1, false])
+      assert.include(stderr, "correct the clock, or pass --tokens-above")
+      yield* TestClock.adjust(1)
+      assert.strictEqual((yield* restore(at)).code, 0)
+    }))
+
   it.effect("a restore leaves a non-empty directory untouched", () =>
     Effect.gen(function*() {
       const at = yield* makePaths
@@ -281,7 +312,7 @@ describe("A failing restore", () => {
       const at = yield* makePaths
       const { code, stderr } = yield* restore(at, `--tokens-above=${2 ** 53 - 1}`)
       assert.strictEqual(code, 1)
-      assert.include(stderr, "there are no tokens left above 9007199254740991")
+      assert.include(stderr, "too few tokens between 9007199254740991 and 2^53")
       assert.isFalse(existsSync(at.dataDir))
     }))
 

@@ -125,8 +125,9 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         yield* done(documented("ALTER TABLE report"))
         const save = (token: number, text: string) =>
           done(`PREPARE save AS ${documented("UPDATE report")} EXECUTE save ('${text}', ${token}, 1);`)
-        for (const [token, text] of [[34, "new"], [33, "late"], [34, "newer"]] as const) yield* save(token, text)
-        assert.strictEqual(yield* done("SELECT text, token FROM report"), "newer|34")
+        const token = Number.MAX_SAFE_INTEGER
+        for (const [age, text] of [[0, "new"], [0, "newer"], [1, "late"]] as const) yield* save(token - age, text)
+        assert.strictEqual(yield* done("SELECT text, token FROM report"), `newer|${token}`)
       }))
 
     it.effect("holdfast_fence does not record the token of a rolled-back transaction", () =>

@@ -24,8 +24,8 @@ const starts = {
   restored: () => {
     const table = makeLockTable()
     table.apply(0, [open("of the old cluster", 60)])
-    table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
-    return [table, new LockSpec({ time: 0, lastToken: 2 ** 40, grantsAfter: 60 })] as const
+    table.afterRestore({ time: 0, tokensAbove: 1.8e15, grantNow: false })
+    return [table, new LockSpec({ time: 0, lastToken: 1.8e15, grantsAfter: 60 })] as const
   }
 }
 

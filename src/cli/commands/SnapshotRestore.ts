@@ -1,8 +1,8 @@
 /**
  * `holdfast snapshot restore`: creates a new single-node cluster from a backup.
  *
- * The old cluster kept running after the backup, and may still be running. The new fencing tokens therefore start far
- * above those in the backup, and no lock is granted until the leases of all old holders have expired.
+ * The old cluster kept running after the backup, and may still be running. The new fencing tokens therefore start at
+ * the clock, and no lock is granted until the leases of all old holders have expired.
  */
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -13,7 +13,8 @@ import * as Backup from "../../node/backup/Backup.ts"
 import { type Options, restore as restoreBackup, type Restored } from "../../node/backup/Restore.ts"
 import { addressFlag, nodeFlag } from "../flags/MemberArguments.ts"
 import { jsonFlag } from "../flags/NodesFlag.ts"
-import { restoreFlags, tokensAboveFlag } from "../flags/RestoreFlags.ts"
+import { decide } from "../flags/RestoreDecisions.ts"
+import { decisionFlags, tokensAboveFlag } from "../flags/RestoreFlags.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
 import { quoteIfNeeded } from "../output/ShellQuoting.ts"
@@ -26,18 +27,19 @@ const flags = {
     Flag.withDescription("The node's data directory, which must be empty or not exist yet"),
     Flag.withMetavar("directory")
   ),
-  tokensAbove: tokensAboveFlag.pipe(Flag.withDefault(0)),
-  ...restoreFlags,
+  tokensAbove: tokensAboveFlag,
+  ...decisionFlags,
   file: Argument.String("file").pipe(Argument.withDescription("A file written by `snapshot save`"))
 }
 
 export const restore = Command.make(
   "restore",
   flags,
-  ({ file, json, longestTtl, ...options }) =>
+  ({ file, json, ...given }) =>
     Effect.gen(function*() {
       const backup = yield* Backup.read(file)
-      backup.table.delayGrants(longestTtl)
+      const options = { ...given, ...yield* decide(given, backup.access) }
+      backup.table.delayGrants(options.longestTtl)
       const restored = yield* restoreBackup(backup, options)
       yield* show(json, jsonOf(restored, backup, options), textOf(restored, backup, options))
     }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
@@ -72,8 +74,7 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
         `Locks still held: ${locksKept}. They never expire or have a minimum hold; \`holdfast free\` ends one.`
       ]),
     `Tokens continue above ${tokensFrom}; the last token in the backup is ${tokensBefore}.`,
-    `To restore this backup again, or an older one, use --tokens-above ${tokensFrom},`,
-    "or the two clusters will issue the same tokens.",
+    ...restored.isAheadOfClock ? ["That is ahead of the clock, so a later restore needs --tokens-above too."] : [],
     grants,
     isClosed
       ? "Authentication is enabled, as in the old cluster: every client needs a key."

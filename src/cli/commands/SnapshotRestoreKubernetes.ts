@@ -7,7 +7,8 @@ import { Argument, Command, Flag } from "effect/cli"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
 import { jsonFlag } from "../flags/NodesFlag.ts"
-import { restoreFlags, tokensAboveFlag } from "../flags/RestoreFlags.ts"
+import { decide } from "../flags/RestoreDecisions.ts"
+import { decisionFlags, switchFlag, tokensAboveFlag } from "../flags/RestoreFlags.ts"
 import { readBackup } from "../kubernetes/Backup.ts"
 import type { Target } from "../kubernetes/Installation.ts"
 import { connect } from "../kubernetes/Kubectl.ts"
@@ -21,9 +22,6 @@ import { codeOf } from "../run/Signals.ts"
 
 const stringFlag = (name: string, metavar: string, description: string) =>
   Flag.String(name).pipe(Flag.withDescription(description), Flag.withMetavar(metavar))
-
-const switchFlag = (name: string, description: string) =>
-  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
 
 const orNull = <A>(flag: Flag.Flag<A>) => Flag.map(Flag.optional(flag), Option.getOrNull)
 
@@ -53,8 +51,8 @@ const flags = {
     Flag.withDescription("The time limit for each step (default: 5m)"),
     Flag.withDefault(300_000)
   ),
-  tokensAbove: orNull(tokensAboveFlag),
-  ...restoreFlags,
+  tokensAbove: tokensAboveFlag,
+  ...decisionFlags,
   file: Argument.String("file").pipe(Argument.withDescription("A file written by `snapshot save`"), Argument.optional)
 }
 
@@ -80,15 +78,17 @@ export const restoreKubernetes = Command.make(
       (yield* FileSystem.FileSystem).access(`${exportDir}/`, { writable: true }),
       () => new UsageError({ message: `--export-dir must be a writable directory; got ${exportDir}` })
     )
+    const decisions = yield* decide(options, backup?.access ?? null)
     const installation = yield* StatefulSet.find(yield* connect(options), name, exportDir)
-    const { plan, warnings } = yield* makePlan(installation, { ...options, backup, replace: replace?.split(",") ?? [] })
+    const request = { ...options, ...decisions, backup, replace: replace?.split(",") ?? [] }
+    const { plan, warnings } = yield* makePlan(installation, request)
     if (dryRun) {
       yield* Effect.forEach(warnings, warn)
       return yield* show(json, jsonOf(installation.target, plan), "Dry run: nothing was changed.")
     }
     const { clusterId, lastToken } = yield* restore(installation, plan)
     const text = `The restored cluster ${clusterId} is running, and its tokens continue above ${lastToken}.\n` +
-      "Keep that number with your backups. `holdfast status` shows whether the cluster grants locks yet."
+      "`holdfast status` shows whether the cluster grants locks yet."
     yield* show(json, { clusterId, lastToken }, text)
   }, (command) => interruptOnSignal(command))
 ).pipe(Command.withDescription("Replace a cluster on Kubernetes with one restored from a backup"))

@@ -4,25 +4,29 @@
 import { Flag } from "effect/cli"
 import { durationFlag } from "./DurationFlag.ts"
 
+export const switchFlag = (name: string, description: string) =>
+  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
+
 export const tokensAboveFlag = Flag.Int("tokens-above").pipe(
   Flag.filter((token) => token >= 0, () => "a fencing token: a whole number below 2^53"),
-  Flag.withDescription("A token that the old cluster is known to have reached since the backup"),
-  Flag.withMetavar("token")
+  Flag.withDescription("A number above every token ever issued; needed only if the clock's microseconds are not"),
+  Flag.withMetavar("token"),
+  Flag.withDefault(0)
 )
 
-export const restoreFlags = {
+/** See `RestoreDecisions.ts`. */
+export const decisionFlags = {
   longestTtl: durationFlag("longest-ttl").pipe(
-    Flag.withDescription("The longest TTL in use since the backup; no lock is granted for at least this time"),
-    Flag.withDefault(0)
+    Flag.withDescription("The longest TTL that any client uses; no lock is granted for at least this time"),
+    Flag.optional
   ),
-  grantNow: Flag.Boolean("grant-now").pipe(
-    Flag.withDescription("Grant locks immediately; use only if the old cluster and all its clients have stopped"),
-    Flag.withDefault(false)
+  grantNow: switchFlag(
+    "grant-now",
+    "Grant locks immediately; use only if the old cluster and all its clients have stopped"
   ),
-  forgetKeys: Flag.Boolean("forget-keys").pipe(
-    Flag.withDescription(
-      "Omit accounts and access keys, and create new ones with the cluster key; authentication stays enabled if it was"
-    ),
-    Flag.withDefault(false)
+  keepKeys: switchFlag("keep-keys", "Keep the backup's access keys and identities, even those revoked since"),
+  forgetKeys: switchFlag(
+    "forget-keys",
+    "Omit accounts and access keys, and create new ones with the cluster key; authentication stays enabled if it was"
   )
 }

@@ -5,15 +5,16 @@ import { Effect } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import { read } from "../../node/backup/Backup.ts"
 import { type BackupFacts, summarize } from "../../node/backup/Inspect.ts"
+import type { HighWaterMarks } from "../../node/backup/RestoredCounter.ts"
 
-export interface Backup extends Omit<BackupFacts, "bytes" | "locks" | "release" | "sessions"> {
+export interface Backup extends Omit<BackupFacts, "bytes" | "locks" | "release" | "sessions">, HighWaterMarks {
   readonly access: AccessTable
 }
 
 /** Verifies and summarizes a file on the operator's machine. */
 export const readBackup = Effect.fnUntraced(function*(file: string) {
   const backup = yield* read(file)
-  return { ...yield* summarize(backup), access: backup.access } satisfies Backup
+  return { ...yield* summarize(backup), ...backup.table.highWaterMarks(), access: backup.access } satisfies Backup
 })
 
 /** Compares logs as an election does (§5.4.1). */

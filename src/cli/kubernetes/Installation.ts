@@ -3,6 +3,7 @@
  * outcome. `StatefulSet.ts` implements them with kubectl.
  */
 import { Effect, Schema, type Scope } from "effect"
+import type { Decisions } from "../flags/RestoreDecisions.ts"
 import type { Backup } from "./Backup.ts"
 
 /** A step of the restore failed, or would be unsafe. */
@@ -29,8 +30,6 @@ export const Journal = Schema.Struct({
     request: Schema.String,
     /** The longest TTL of the old cluster that was known when the new cluster was created. */
     longestTtl: Schema.Finite,
-    /** The clusters that all restores here have read or created. Release 0.4.0 does not record them. */
-    lineage: Schema.optionalKey(Schema.Array(Schema.String)),
     isComplete: Schema.Boolean
   }))
 })
@@ -48,11 +47,8 @@ export type Contents =
   | { readonly _tag: "Empty" }
   | { readonly _tag: "Unreadable"; readonly reason: string }
 
-export interface StageOptions {
+export interface StageOptions extends Decisions {
   readonly tokensAbove: number
-  readonly longestTtl: number
-  readonly grantNow: boolean
-  readonly forgetKeys: boolean
 }
 
 export interface Volume {

@@ -59,7 +59,9 @@ export class Kubectl {
     const summary = args.filter((arg) => !arg.startsWith("-")).slice(0, 2).join(" ")
     const failed = (reason: string) => fail(`kubectl ${summary} failed: ${reason}`)
     const call = Effect.callback<Buffer, RestoreStopped>((resume, signal) => {
-      const options = { encoding: "buffer", maxBuffer: Infinity, signal } as const
+      // Preferences can change the defaults of flags, for example so that a deletion needs a confirmation.
+      const env = { ...process.env, KUBERC: "off" }
+      const options = { encoding: "buffer", env, maxBuffer: Infinity, signal } as const
       const child = execFile("kubectl", [...this.#flags, ...args], options, (error, stdout, stderr) => {
         resume(error === null ? Effect.succeed(stdout) : failed(String(stderr).trim() || error.message))
       })

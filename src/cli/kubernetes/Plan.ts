@@ -2,9 +2,9 @@
  * What the operator requested, and what the command found before it changed anything.
  */
 import type { Backup } from "./Backup.ts"
-import type { Claim, Journal, NodeData, Restored, Size } from "./Installation.ts"
+import type { Claim, Journal, NodeData, Restored, Size, StageOptions } from "./Installation.ts"
 
-export interface Request {
+export interface Request extends StageOptions {
   /** Null selects the volume with the newest data. */
   readonly backup: Backup | null
   /** The IDs of the clusters that may be deleted although they are not the backup's, or come from a restore. */
@@ -12,10 +12,6 @@ export interface Request {
   /** The claims whose data may be deleted even if it cannot be exported. */
   readonly discard: ReadonlyArray<string>
   readonly acceptWiderAccess: boolean
-  readonly tokensAbove: number | null
-  readonly longestTtl: number
-  readonly grantNow: boolean
-  readonly forgetKeys: boolean
 }
 
 export interface Plan {

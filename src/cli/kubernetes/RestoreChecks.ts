@@ -6,8 +6,9 @@
  */
 import { Clock, Effect } from "effect"
 import { accessAfterRestore } from "../../node/backup/Restore.ts"
+import { restoredCounter } from "../../node/backup/RestoredCounter.ts"
+import { allAccess, widerAccess } from "../accounts/AccessDiff.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
-import { allAccess, widerAccess } from "./AccessDiff.ts"
 import { type Backup, isQuorum, newestByCluster } from "./Backup.ts"
 import { fail, type NodeData, type Step } from "./Installation.ts"
 import type { Plan } from "./Plan.ts"
@@ -30,16 +31,18 @@ export const requireOwnCluster = (plan: Plan, data: ReadonlyArray<NodeData>): St
   )
 }
 
-/** `data` must cover every readable volume that is in use. */
-export const requireKnownTokens = (plan: Plan, source: Backup, data: ReadonlyArray<NodeData>): Step => {
-  const { restored } = plan.journal
-  const isRecorded = restored !== null && (restored.lineage?.includes(source.clusterId) ?? true)
-  const isKnown = plan.request.tokensAbove !== null || isRecorded ||
-    inUse(plan, data).some(({ clusterId }) => clusterId === source.clusterId)
-  return isKnown ? Effect.void : fail(
-    `No volume of pods 0 to ${plan.journal.replicas - 1} has data of the cluster ${source.clusterId}, so an earlier ` +
-      "restore may have issued the same tokens. Add --tokens-above with the highest token issued so far: take it " +
-      "from the output of the latest restore, or from the resources that the locks protect."
+/**
+ * The pod that chose `counter` from its clock saw only the backup. The other data, and the journal, may show that its
+ * clock is behind.
+ */
+export const requireNewTokens = ({ journal, request }: Plan, counter: number, data: ReadonlyArray<Backup>): Step => {
+  const known = {
+    lastToken: Math.max(journal.restored?.lastToken ?? 0, ...data.map(({ lastToken }) => lastToken)),
+    wallMillis: Math.max(0, ...data.map(({ wallMillis }) => wallMillis))
+  }
+  return restoredCounter(counter, known, request.tokensAbove).pipe(
+    Effect.asVoid,
+    Effect.catch(({ message }) => fail(`The machine of pod 0 cannot restore the backup. ${message}`))
   )
 }
 

@@ -7,7 +7,7 @@ import { warn } from "../output/Print.ts"
 import { type Backup, newestByCluster } from "./Backup.ts"
 import { fail, type Installation, replicasMin, type Step, type Target, type TokenCounter } from "./Installation.ts"
 import type { Plan, Request } from "./Plan.ts"
-import { checkAccess, requireKnownTokens, requireOwnCluster } from "./RestoreChecks.ts"
+import { checkAccess, requireOwnCluster } from "./RestoreChecks.ts"
 
 /** The warnings are preliminary: the restore prints its own once it has the exports. */
 export const makePlan = (installation: Installation, request: Request) =>
@@ -20,15 +20,12 @@ const planAndCheck = Effect.fnUntraced(function*(installation: Installation, req
   const plan = yield* inspect(installation, request)
   yield* Console.error(describe(installation.target, plan))
   if (plan.isRunning) return { plan, warnings: [] }
-  const { claims, journal, running } = plan
+  const { running } = plan
   yield* installation.requireRetention
   yield* requireNoPendingDeletion(plan)
   yield* requireNoEarlierRestore(plan)
   yield* requireOwnCluster(plan, running)
   if (request.backup === null) return { plan, warnings: [] }
-  if (claims.every(({ ordinal }) => ordinal >= journal.replicas || hasResponded(plan, ordinal))) {
-    yield* requireKnownTokens(plan, request.backup, running)
-  }
   return { plan, warnings: yield* checkAccess(plan, request.backup, running) }
 })
 
@@ -52,12 +49,10 @@ const inspect = Effect.fnUntraced(function*(installation: Installation, request:
 
 /** The journal stores the result, so its format must not change. */
 export const identify = ({ backup, forgetKeys, grantNow, longestTtl, tokensAbove }: Request): string =>
-  JSON.stringify({ sha256: backup?.sha256, tokensAbove, longestTtl, grantNow, forgetKeys })
+  JSON.stringify({ sha256: backup?.sha256, tokensAbove: tokensAbove || null, longestTtl, grantNow, forgetKeys })
 
 export const continues = (running: TokenCounter, restored: TokenCounter): boolean =>
   running.clusterId === restored.clusterId && running.lastToken >= restored.lastToken
-
-const hasResponded = ({ running }: Plan, ordinal: number): boolean => running.some((node) => node.ordinal === ordinal)
 
 /** Kubernetes postpones the deletion of a claim until its pod stops. */
 const requireNoPendingDeletion = (plan: Plan): Step => {

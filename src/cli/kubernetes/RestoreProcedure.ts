@@ -2,7 +2,8 @@
  * Replaces the cluster of a Kubernetes installation with a restored one. The order of the steps makes a failure safe:
  *
  * - No data is deleted until every volume has been exported, and the new cluster is on the first volume.
- * - The journal records a range of tokens before any node can issue them, and every later restore starts above it.
+ * - Only the first volume gets a new cluster, so the clock is read once. The other nodes copy its state when they join.
+ * - The journal records the token counter before any node can use it, and every later restore must start above it.
  * - A resumed restore reads the volumes to find out what remains to be done, and keeps the new cluster's data.
  */
 import { Console, Effect } from "effect"
@@ -20,7 +21,7 @@ import {
   type Volume
 } from "./Installation.ts"
 import type { Plan, Request } from "./Plan.ts"
-import { checkAccess, requireKnownTokens, requireOwnCluster } from "./RestoreChecks.ts"
+import { checkAccess, requireNewTokens, requireOwnCluster } from "./RestoreChecks.ts"
 import { describeState, missingClaims, type Progress, rollBack } from "./RestoreFailure.ts"
 import { continues, identify } from "./RestorePlanner.ts"
 
@@ -61,7 +62,6 @@ const prepareVolumes = Effect.fnUntraced(function*(installation: Installation, p
   yield* requireOwnCluster(plan, data)
   const kept = resumed === null ? [] : yield* findResumable(resumed, contents, request)
   const source = request.backup ?? kept[0] ?? (yield* newestOf(exports))
-  yield* requireKnownTokens(plan, source, data)
   yield* Effect.forEach(yield* checkAccess(plan, source, data), warn)
   if (resumed !== null && kept.length > 0) {
     yield* Console.error(`Keeping the cluster ${resumed.clusterId}, which an earlier attempt restored.`)
@@ -142,15 +142,14 @@ const findResumable = Effect.fnUntraced(
 )
 
 const stage = Effect.fnUntraced(function*(volume: Volume, plan: Plan, backup: Backup, data: ReadonlyArray<NodeData>) {
-  const { journal: { restored }, request } = plan
+  const { request } = plan
   // The nodes may have holders that are newer than the backup.
   const longestTtl = Math.max(request.longestTtl, ...[backup, ...data].map(({ longestTtlMs }) => longestTtlMs))
   const grants = request.grantNow || longestTtl === 0 ? "immediately" : `after ${duration(longestTtl)}`
   yield* Console.error(`Restoring ${backup.file} to ${volume.claim}. The new cluster will grant locks ${grants}.`)
-  const tokens = [request.tokensAbove ?? 0, restored?.lastToken ?? 0, ...data.map(({ lastToken }) => lastToken)]
-  const counter = yield* volume.stage(backup, { ...request, tokensAbove: Math.max(...tokens), longestTtl })
-  const lineage = [...new Set([...restored?.lineage ?? [], backup.clusterId, counter.clusterId])]
-  return { ...counter, request: identify(request), longestTtl, lineage, isComplete: false } satisfies Restored
+  const counter = yield* volume.stage(backup, { ...request, longestTtl })
+  yield* requireNewTokens(plan, counter.lastToken, data)
+  return { ...counter, request: identify(request), longestTtl, isComplete: false } satisfies Restored
 })
 
 const newestOf = (exports: ReadonlyArray<Backup>): Step<Backup> => {

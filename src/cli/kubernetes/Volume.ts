@@ -95,8 +95,8 @@ const stage = Effect.fnUntraced(function*(kubectl: Kubectl, mount: Mount, backup
   const args = [
     mount.nodeId,
     `--tokens-above=${tokensAbove}`,
-    ...grantNow ? ["--grant-now"] : longestTtl > backup.longestTtlMs ? [`--longest-ttl=${longestTtl}ms`] : [],
-    ...forgetKeys ? ["--forget-keys"] : []
+    grantNow ? "--grant-now" : `--longest-ttl=${longestTtl}ms`,
+    forgetKeys ? "--forget-keys" : "--keep-keys"
   ]
   const bytes = yield* (yield* FileSystem.FileSystem).readFile(backup.file)
   const staged = yield* Effect.flatMap(kubectl.exec(mount.pod, stageScript, args, bytes), parse(Staged))

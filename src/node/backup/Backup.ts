@@ -7,7 +7,6 @@ import { createHash } from "node:crypto"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import { type LockTable, restoreLockTable } from "../../lock/LockTable.ts"
 import { MalformedSnapshot } from "../../lock/snapshot/MalformedSnapshot.ts"
-import type { AfterRestore, RestoreOptions } from "../../lock/StateAfterRestore.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import { readBlocks, readHeader, type Source } from "../../storage/snapshots/SnapshotFile.ts"
 import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts"
@@ -100,10 +99,7 @@ const readTables = Effect.fnUntraced(function*(source: Source) {
   return yield* attempt(source.path, () => ({ table: finish(), access: accessIn(parts()) }))
 })
 
-/**
- * Runs one step of loading a backup. A backup with valid checksums can still fail to load: it may come from a newer
- * release, or its fencing tokens may be exhausted.
- */
+/** Runs one step of loading a backup. A backup with valid checksums can still come from a newer release. */
 const attempt = <A>(path: string, run: () => A): Effect.Effect<A, BackupRefused> =>
   Effect.suspend(() => {
     try {
@@ -116,7 +112,3 @@ const attempt = <A>(path: string, run: () => A): Effect.Effect<A, BackupRefused>
         : Effect.die(thrown)
     }
   })
-
-/** Prepares the backup's lock table for a new cluster, and returns a summary of the changes. */
-export const renew = ({ path, table }: Backup, options: RestoreOptions): Effect.Effect<AfterRestore, BackupRefused> =>
-  attempt(path, () => table.afterRestore(options))

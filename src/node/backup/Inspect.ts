@@ -22,12 +22,9 @@ export interface BackupFacts {
 
 export const inspect = (file: string) => Effect.flatMap(Backup.read(file), summarize)
 
-/** Modifies the backup's lock table. */
 export const summarize = Effect.fnUntraced(function*(backup: Backup.Backup) {
   const { bytes, path: file, release, snapshot: { index, membership: { clusterId, members }, term } } = backup
   const { locks, sessions } = backup.table.totals()
-  // The table is discarded afterward, so a trial restore on it can supply the remaining figures.
-  const facts = yield* Backup.renew(backup, { time: 0, tokensAbove: 0, grantNow: false })
   return {
     file,
     bytes,
@@ -39,7 +36,7 @@ export const summarize = Effect.fnUntraced(function*(backup: Backup.Backup) {
     members: members.map(({ nodeId, raft, voter }) => ({ nodeId, raft, voter })),
     sessions,
     locks,
-    lastToken: facts.tokensBefore,
-    longestTtlMs: facts.grantsAfterMillis
+    lastToken: backup.table.highWaterMarks().lastToken,
+    longestTtlMs: backup.table.longestTtl()
   } satisfies BackupFacts
 })

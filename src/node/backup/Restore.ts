@@ -5,7 +5,7 @@
  * files, except the leftovers of an interrupted restore. A node refuses to start on such leftovers, and the next
  * restore replaces them.
  */
-import { Effect, FileSystem, Layer } from "effect"
+import { Clock, Effect, FileSystem, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
 import { basename } from "node:path"
@@ -23,7 +23,8 @@ import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts
 import { SnapshotStore } from "../../storage/SnapshotStore.ts"
 import { partsOf } from "../LockStore.ts"
 import { blocksOf } from "../snapshots/SnapshotStreams.ts"
-import { type Backup, BackupRefused, renew } from "./Backup.ts"
+import { type Backup, BackupRefused } from "./Backup.ts"
+import { restoredCounter } from "./RestoredCounter.ts"
 
 export interface Options {
   readonly nodeId: NodeId
@@ -40,16 +41,21 @@ export interface Restored extends AfterRestore {
   readonly clusterId: ClusterId
   /** Whether the restored cluster requires authentication. Inherited from the old cluster. */
   readonly isClosed: boolean
+  /** Whether `tokensAbove` has determined the token counter. */
+  readonly isAheadOfClock: boolean
 }
 
 export const restore = Effect.fnUntraced(function*(backup: Backup, options: Options) {
   const { dataDir, grantNow, tokensAbove } = options
   yield* requireEmpty(dataDir)
-  const facts = yield* renew(backup, { time: 0, tokensAbove, grantNow })
+  const clockMicros = Number((yield* Clock.currentTimeNanos) / 1000n)
+  const counter = yield* restoredCounter(clockMicros, backup.table.highWaterMarks(), tokensAbove)
+  const facts = backup.table.afterRestore({ time: 0, tokensAbove: counter, grantNow })
   const clusterId = yield* newClusterId
   yield* attempt(dataDir, () => IncompleteRestoreMarker.mark(dataDir))
   yield* Effect.provide(write(backup, clusterId, options), storesIn(options))
-  return { ...facts, clusterId, isClosed: backup.access.requiresAuthentication } satisfies Restored
+  const isClosed = backup.access.requiresAuthentication
+  return { ...facts, clusterId, isClosed, isAheadOfClock: counter > clockMicros } satisfies Restored
 })
 
 export const accessAfterRestore = (access: AccessTable, forgetKeys: boolean): AccessTable =>

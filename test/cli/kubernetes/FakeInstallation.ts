@@ -1,6 +1,6 @@
 /**
  * An installation in memory, in which any operation can fail before or after it takes effect. It asserts that data is
- * exported before it is deleted, and that no range of tokens is activated twice.
+ * exported before it is deleted, and that each activated cluster has higher tokens.
  */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
@@ -14,7 +14,8 @@ import {
   type Volume
 } from "../../../src/cli/kubernetes/Installation.ts"
 
-export const range = 2 ** 40
+/** The pod's clock advances by this many microseconds before each restore that it stages. */
+export const tick = 1_000_000
 
 export type Data = Backup | "empty" | "corrupt"
 
@@ -22,6 +23,7 @@ export class FakeInstallation implements Installation {
   disks: Array<Data>
   replicas: number
   stops = 0
+  clockMicros = 0
   /** Whether running nodes are ready, and provide snapshots. */
   isResponsive = true
   terminating: ReadonlyArray<number> = []
@@ -86,11 +88,11 @@ export class FakeInstallation implements Installation {
       }),
       stage: (backup, { longestTtl, tokensAbove }) =>
         this.#step(() => {
-          const lastToken = (Math.floor(Math.max(backup.lastToken, tokensAbove) / range) + 1) * range
+          const lastToken = Math.max(this.clockMicros += tick, tokensAbove)
           return staged = { ...backup, clusterId: `new-${attempt}`, lastToken, longestTtlMs: longestTtl }
         }),
       activate: this.#step(() => {
-        assert.isAbove(staged.lastToken, this.activated.at(-1)?.lastToken ?? 0, "a range of tokens was reused")
+        assert.isAbove(staged.lastToken, this.activated.at(-1)?.lastToken ?? 0, "tokens were reused")
         replace(staged)
         this.activated.push(staged)
       }),

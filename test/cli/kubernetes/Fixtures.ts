@@ -33,6 +33,7 @@ export const old = (facts: Partial<Backup> = {}): Backup => ({
   term: 2,
   index: 50,
   lastToken: 9,
+  wallMillis: 0,
   longestTtlMs: 0,
   access: secured(0),
   ...facts
@@ -43,7 +44,7 @@ export const defaults: Request = {
   replace: [],
   discard: [],
   acceptWiderAccess: false,
-  tokensAbove: null,
+  tokensAbove: 0,
   longestTtl: 0,
   grantNow: false,
   forgetKeys: false

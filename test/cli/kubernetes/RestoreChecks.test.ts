@@ -5,7 +5,7 @@ import { AccessTable } from "../../../src/access/AccessTable.ts"
 import { fail } from "../../../src/cli/kubernetes/Installation.ts"
 import type { Request } from "../../../src/cli/kubernetes/Plan.ts"
 import { makePlan } from "../../../src/cli/kubernetes/RestorePlanner.ts"
-import { type Data, FakeInstallation, range } from "./FakeInstallation.ts"
+import { type Data, FakeInstallation, tick } from "./FakeInstallation.ts"
 import { defaults, errorOf, key, old, run, secured, stderr, voter } from "./Fixtures.ts"
 
 const withKey = old({ access: secured(1, { keys: [key("leaked")] }), members: [voter, voter, voter] })
@@ -20,7 +20,7 @@ describe("The plan of a Kubernetes restore", () => {
   it.effect("shows the target, its health, both cluster IDs and the steps, and changes nothing", () =>
     Effect.gen(function*() {
       const fake = new FakeInstallation(other, other, other)
-      yield* makePlan(fake, { ...defaults, replace: ["other"], tokensAbove: 9 })
+      yield* makePlan(fake, { ...defaults, replace: ["other"] })
       assert.match(yield* stderr, /context +staging\nnamespace +locks\n.*\nhealth +healthy, 3 of 3 pods ready/)
       assert.match(yield* stderr, /current cluster +other .*\nbackup's cluster +old [^]*Export data-0, data-1, data-2/)
       yield* assertUntouched(fake)
@@ -54,15 +54,9 @@ interface Refusal {
 const refusals: ReadonlyArray<Refusal> = [{
   condition: "of another cluster's backup",
   disks: [other, other, other],
-  request: { tokensAbove: 0, replace: ["old"] },
+  request: { replace: ["old"] },
   error: /belongs to the cluster old, but this StatefulSet has the cluster other/,
   override: { replace: ["other"] }
-}, {
-  condition: "after unknown earlier restores",
-  disks: [other, other, other],
-  request: { replace: ["other"] },
-  error: /--tokens-above/,
-  override: { tokensAbove: 9 }
 }, {
   condition: "of a revoked key",
   disks: [withKey, revoked, revoked],
@@ -72,7 +66,7 @@ const refusals: ReadonlyArray<Refusal> = [{
 }, {
   condition: "that disables another cluster's authentication",
   disks: [other, other, other],
-  request: { backup: old({ access: new AccessTable() }), replace: ["other"], tokensAbove: 9, forgetKeys: true },
+  request: { backup: old({ access: new AccessTable() }), replace: ["other"], forgetKeys: true },
   error: /authentication is disabled/,
   override: { acceptWiderAccess: true }
 }]
@@ -83,7 +77,7 @@ describe.each(refusals)("A Kubernetes restore $condition", ({ disks, error, over
       const fake = new FakeInstallation(...disks)
       const message = yield* errorOf(fake, request)
       assert.match(message, error)
-      assert.notMatch(message, /--replace other|--tokens-above.*\d/)
+      assert.notMatch(message, /--replace other/)
       yield* assertUntouched(fake)
     }))
 
@@ -92,7 +86,7 @@ describe.each(refusals)("A Kubernetes restore $condition", ({ disks, error, over
       const fake = Object.assign(new FakeInstallation(...disks), { isResponsive: false, replicas: 2 })
       assert.match(yield* errorOf(fake, request), error)
       assert.deepStrictEqual([fake.disks, fake.stops, fake.replicas], [disks, 1, 2])
-      assert.strictEqual((yield* run(fake, { ...request, ...override })).lastToken, range)
+      assert.strictEqual((yield* run(fake, { ...request, ...override })).lastToken, tick)
     }))
 })
 
@@ -101,13 +95,6 @@ describe("A Kubernetes restore", () => {
     Effect.gen(function*() {
       yield* run(new FakeInstallation(revoked, revoked, revoked), { backup: withKey, acceptWiderAccess: true })
       assert.include(yield* stderr, "current cluster denies:\n  key leaked")
-    }))
-
-  it.effect("needs --tokens-above if the recorded restores are those of another cluster", () =>
-    Effect.gen(function*() {
-      const fake = new FakeInstallation(old(), old(), old())
-      yield* run(fake)
-      assert.include(yield* errorOf(fake, { backup: other, replace: ["new-1"] }), "--tokens-above")
     }))
 
   it.effect("leaves the nodes stopped after a refusal if a discarded claim was deleted", () =>
@@ -125,24 +112,36 @@ describe("A Kubernetes restore", () => {
   for (const [title, disks, isListed] of coverage) {
     it.effect(title, () =>
       Effect.gen(function*() {
-        yield* run(new FakeInstallation(...disks), { backup: withKey, tokensAbove: 9 })
+        yield* run(new FakeInstallation(...disks), { backup: withKey })
         assert.strictEqual((yield* stderr).includes("The restore allows:\n  key leaked"), isListed)
       }))
   }
 
-  it.effect.each([{}, { backup: null }])(
-    "needs --tokens-above if only a scaled-away volume has data (%j)",
-    (request) =>
+  const ahead: ReadonlyArray<readonly [string, Data]> = [
+    ["a token", old({ lastToken: 5 * tick })],
+    ["the clock of the last entry", old({ wallMillis: 5_000 })]
+  ]
+  for (const [what, data] of ahead) {
+    it.effect(`replaces no data if ${what} on any volume is ahead of the pod's clock`, () =>
       Effect.gen(function*() {
-        const fake = Object.assign(new FakeInstallation("empty", "empty", "empty", old()), { replicas: 3 })
-        assert.include(yield* errorOf(fake, request), "--tokens-above")
-        assert.strictEqual((yield* run(fake, { ...request, tokensAbove: range })).lastToken, 2 * range)
-      })
-  )
+        const fake = Object.assign(new FakeInstallation(old(), old(), old(), data), { replicas: 3 })
+        assert.match(yield* errorOf(fake), /correct the clock, or pass --tokens-above\D*\n.*back to 3 replicas/)
+        assert.deepStrictEqual(fake.disks, [old(), old(), old(), data])
+        assert.strictEqual((yield* run(fake, { tokensAbove: 6 * tick })).lastToken, 6 * tick)
+      }))
+  }
+
+  it.effect("fails if the pod's clock is behind the latest restore, even after the loss of all volumes", () =>
+    Effect.gen(function*() {
+      const fake = new FakeInstallation(old(), old(), old())
+      yield* run(fake)
+      Object.assign(fake, { clockMicros: 0, disks: ["empty", "empty", "empty"] })
+      assert.include(yield* errorOf(fake, { replace: ["new-1"] }), `tokens have reached ${tick}`)
+    }))
 
   it.effect("of the cluster's own backup needs no flag for a scaled-away volume of an earlier cluster", () =>
     Effect.gen(function*() {
       const fake = Object.assign(new FakeInstallation(withKey, withKey, withKey, other), { replicas: 3 })
-      assert.strictEqual((yield* run(fake, { backup: withKey })).lastToken, range)
+      assert.strictEqual((yield* run(fake, { backup: withKey })).lastToken, tick)
     }))
 })

@@ -7,7 +7,7 @@ import { TestClock } from "effect/testing"
 import type { Backup } from "../../../src/cli/kubernetes/Backup.ts"
 import { fail } from "../../../src/cli/kubernetes/Installation.ts"
 import type { Request } from "../../../src/cli/kubernetes/Plan.ts"
-import { type Data, FakeInstallation, range } from "./FakeInstallation.ts"
+import { type Data, FakeInstallation, tick } from "./FakeInstallation.ts"
 import { errorOf, old, run, stderr, voter } from "./Fixtures.ts"
 
 /** Returns one installation for each point at which a restore can fail before it has completed. */
@@ -44,10 +44,10 @@ describe("A Kubernetes restore that fails at any point", () => {
 
   it.effect("neither reuses tokens nor starts an empty cluster if all volumes are then lost", () =>
     Effect.gen(function*() {
-      for (const fake of yield* failAtEveryPoint({ tokensAbove: 0 })) {
+      for (const fake of yield* failAtEveryPoint()) {
         const before = fake.activated[0]?.lastToken ?? 0
         fake.disks.fill("empty")
-        assert.isAbove((yield* run(fake, { tokensAbove: 0 })).lastToken, before)
+        assert.isAbove((yield* run(fake)).lastToken, before)
       }
     }))
 
@@ -66,7 +66,7 @@ describe("A Kubernetes restore that fails at any point", () => {
         Object.assign(fake, { disks: disksOf(fake.activated[0]!), replicas: 0 })
         assert.include(yield* errorOf(fake, { discard: ["data-0"] }), reason)
         assert.deepStrictEqual(fake.disks, disksOf(fake.activated[0]!))
-        assert.strictEqual((yield* run(fake, { discard: ["data-0"], replace: ["new-1"] })).lastToken, 2 * range)
+        assert.strictEqual((yield* run(fake, { discard: ["data-0"], replace: ["new-1"] })).lastToken, 2 * tick)
       }))
   }
 
@@ -93,16 +93,16 @@ describe("A Kubernetes restore", () => {
       yield* run(fake)
       assert.match(yield* errorOf(fake), /already completed.*new-1.*--replace/)
       fake.disks.fill("empty")
-      assert.strictEqual((yield* run(fake, { replace: ["new-1"] })).lastToken, 2 * range)
+      assert.strictEqual((yield* run(fake, { replace: ["new-1"] })).lastToken, 2 * tick)
       assert.match(yield* errorOf(fake, { replace: ["new-1"] }), /new-2.*--replace/)
       assert.strictEqual(fake.stops, 2)
     }))
 
-  it.effect("respects the tokens and TTLs of volumes that are newer than the backup", () =>
+  it.effect("respects the TTLs of volumes that are newer than the backup", () =>
     Effect.gen(function*() {
-      const fake = new FakeInstallation(old(), "corrupt", old({ lastToken: 3 * range + 1, longestTtlMs: 90_000 }))
+      const fake = new FakeInstallation(old(), "corrupt", old({ longestTtlMs: 90_000 }))
       yield* run(fake, { discard: ["data-1"] })
-      assert.include(fake.activated[0], { file: "backup", lastToken: 4 * range, longestTtlMs: 90_000 })
+      assert.include(fake.activated[0], { file: "backup", longestTtlMs: 90_000 })
     }))
 
   const unsafe: ReadonlyArray<readonly [string, Array<Data>, Partial<Request>, RegExp]> = [
@@ -182,7 +182,7 @@ describe("A Kubernetes restore", () => {
       assert.strictEqual(fake.replicas, 0)
     }))
 
-  it.effect.each([{ clusterId: "new-1", lastToken: 5 }, { clusterId: "other", lastToken: range }])(
+  it.effect.each([{ clusterId: "new-1", lastToken: 5 }, { clusterId: "other", lastToken: tick }])(
     "stops the nodes if they run the cluster $clusterId at token $lastToken",
     (counter) =>
       Effect.gen(function*() {

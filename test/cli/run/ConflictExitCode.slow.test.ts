@@ -34,7 +34,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       const path = yield* tempDir
       const [file, dataDir] = [join(path, "backup"), join(path, "data")]
       writeBackup(file)
-      yield* holdfast("snapshot", "restore", file, "--node-id=solo", "--raft=127.0.0.1:9", `--data-dir=${dataDir}`)
+      const flags = ["--node-id=solo", "--raft=127.0.0.1:9", `--data-dir=${dataDir}`, "--longest-ttl=1m"]
+      yield* holdfast("snapshot", "restore", file, ...flags)
       const { rpc } = yield* RealNode.start(dataDir)
       const { code, stderr } = yield* holdfast("run", `--nodes=${rpc}`, "a", "--wait=0", "-E", "0", "--", "true")
       assert.strictEqual(code, 69, stderr)

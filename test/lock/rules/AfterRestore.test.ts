@@ -7,7 +7,7 @@ import { acquire, acquireImplicit, end, name, open, queue, release, renew, token
 import { bytesOf, restored as restoredTable } from "../support/snapshots.ts"
 import { Story } from "../support/Story.ts"
 
-const range = 2 ** 40
+const counter = 1_800_000_000_123_456
 const ttl = 60_000
 
 /** A backup taken at time 1,000, in which `ann` holds `l` with token 1 and `bob` waits for it. */
@@ -19,7 +19,7 @@ const backup = () => {
 
 const restored = (options: Partial<RestoreOptions> = {}) => {
   const story = backup()
-  const facts = story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false, ...options })
+  const facts = story.table.afterRestore({ time: 0, tokensAbove: counter, grantNow: false, ...options })
   return { story, facts }
 }
 
@@ -30,13 +30,13 @@ const firstToken = (options: Partial<RestoreOptions>) => {
 }
 
 describe("A restore from a backup", () => {
-  it("afterRestore reports the ended sessions, the freed locks, the token range and the grant delay", () => {
+  it("afterRestore reports the ended sessions, the freed locks, the token counter and the grant delay", () => {
     assert.deepStrictEqual(restored().facts, {
       sessionsEnded: 2,
       locksFreed: 1,
       locksKept: 0,
       tokensBefore: 1,
-      tokensFrom: range,
+      tokensFrom: counter,
       grantsAfterMillis: ttl
     })
   })
@@ -57,7 +57,7 @@ describe("A restore from a backup", () => {
     const story = new Story({ ann: 15_000, bob: ttl })
     story.at(1_000, acquireImplicit("a", "redis", { implicitSession: { ttlMs: Infinity, label: "redis" }, value: "v" }))
     story.at(1_000, queue("b", "bob"), acquire("c", "ann", { lock: "other" }))
-    const facts = story.table.afterRestore({ time: 5_000, tokensAbove: 0, grantNow: false })
+    const facts = story.table.afterRestore({ time: 5_000, tokensAbove: counter, grantNow: false })
     assert.deepInclude(facts, { sessionsEnded: 2, locksFreed: 1, locksKept: 1, grantsAfterMillis: ttl })
     const [holder] = story.table.lock(name("l"), 5_000).holders
     assert.deepInclude(holder, { label: "redis", token: token(1), value: "v", expires: "never" })
@@ -68,7 +68,7 @@ describe("A restore from a backup", () => {
     ])
     assert.deepStrictEqual(story.at(7_000, release("r", "redis", 1)), ["r: Released"])
     assert.deepStrictEqual(story.at(5_000 + ttl - 1), [])
-    assert.deepStrictEqual(story.at(5_000 + ttl), [`d: granted #${range + 1} for 61000`])
+    assert.deepStrictEqual(story.at(5_000 + ttl), [`d: granted #${counter + 1} for 61000`])
   })
 
   it("waiters for a semaphore with a surviving holder are granted when the post-restore delay ends", () => {
@@ -78,14 +78,14 @@ describe("A restore from a backup", () => {
       acquireImplicit("a", "redis", { implicitSession: { ttlMs: Infinity, label: "redis" }, permits: 3 }),
       open("ann", ttl)
     )
-    story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
+    story.table.afterRestore({ time: 0, tokensAbove: counter, grantNow: false })
     const asked = { permits: 3, waitMs: 2 * ttl }
     story.at(2_000, open("cy", 2 * ttl), queue("b", "cy", asked), open("dan", 2 * ttl), queue("c", "dan", asked))
     const copy = restoredTable([bytesOf(story.table)])
     assert.deepStrictEqual(copy.nextDeadline(), story.table.nextDeadline())
     assert.deepStrictEqual(story.at(1_000 + ttl), [
-      `b: granted #${range + 1} for 61000`,
-      `c: granted #${range + 2} for 61000`
+      `b: granted #${counter + 1} for 61000`,
+      `c: granted #${counter + 2} for 61000`
     ])
     assert.lengthOf(copy.apply(1_000 + ttl, []), 2)
   })
@@ -96,25 +96,12 @@ describe("A restore from a backup", () => {
 })
 
 describe("Fencing tokens after a restore", () => {
-  it("tokens start above the next multiple of 2^40 after a restore", () => {
-    assert.strictEqual(firstToken({}), `c: granted #${range + 1} for ${ttl}`)
+  it("the first token after a restore follows `tokensAbove`", () => {
+    assert.strictEqual(firstToken({}), `c: granted #${counter + 1} for ${ttl}`)
   })
 
-  it("restored tokens start above the multiple of 2^40 that follows `tokensAbove`", () => {
-    assert.strictEqual(firstToken({ tokensAbove: 5 * range - 1 }), `c: granted #${5 * range + 1} for ${ttl}`)
-    assert.strictEqual(firstToken({ tokensAbove: 5 * range }), `c: granted #${6 * range + 1} for ${ttl}`)
-  })
-
-  it("each further restore moves tokens to a higher range", () => {
-    const { story } = restored()
-    assert.strictEqual(story.table.afterRestore({ time: 0, tokensAbove: 7, grantNow: true }).tokensFrom, 2 * range)
-  })
-
-  it("a restore throws if `tokensAbove` is invalid or leaves no token range", () => {
-    assert.strictEqual(restored({ tokensAbove: 2 ** 53 - 2 * range - 1 }).facts.tokensFrom, 2 ** 53 - 2 * range)
-    for (const tokensAbove of [2 ** 53 - range, 2 ** 53, 1.5, NaN, Infinity]) {
-      assert.throws(() => restored({ tokensAbove }), /^there are no tokens left above /)
-    }
+  it("a restore never lowers the backup's token counter", () => {
+    assert.strictEqual(firstToken({ tokensAbove: 0 }), `c: granted #2 for ${ttl}`)
   })
 })
 
@@ -136,13 +123,13 @@ describe("The grant delay after a restore", () => {
     assert.strictEqual(story.table.nextDeadline(), 61_000)
     assert.deepStrictEqual(story.at(60_999), [])
     assert.deepStrictEqual(story.at(61_000), [
-      `c: granted #${range + 1} for 40000`,
-      `m: granted #${range + 2} for 40000`
+      `c: granted #${counter + 1} for 40000`,
+      `m: granted #${counter + 2} for 40000`
     ])
-    assert.strictEqual(story.look(), `held by cy#${range + 1}, 1 wait`)
-    assert.deepStrictEqual(story.at(61_001, release("r", "cy", range + 1)), [
+    assert.strictEqual(story.look(), `held by cy#${counter + 1}, 1 wait`)
+    assert.deepStrictEqual(story.at(61_001, release("r", "cy", counter + 1)), [
       "r: Released",
-      `d: granted #${range + 3} for 39999`
+      `d: granted #${counter + 3} for 39999`
     ])
   })
 
@@ -153,7 +140,7 @@ describe("The grant delay after a restore", () => {
     assert.deepStrictEqual(story.at(61_000), [
       "c: SessionExpired",
       "d: WaitTimedOut",
-      `e: granted #${range + 1} for 39000`
+      `e: granted #${counter + 1} for 39000`
     ])
   })
 
@@ -169,9 +156,9 @@ describe("The grant delay after a restore", () => {
     const { story } = restored()
     assert.strictEqual(
       story.at(61_000, open("cy", ttl), acquire("c", "cy"))[1],
-      `c: granted #${range + 1} for ${ttl}`
+      `c: granted #${counter + 1} for ${ttl}`
     )
-    assert.strictEqual(story.look(), `held by cy#${range + 1}`)
+    assert.strictEqual(story.look(), `held by cy#${counter + 1}`)
   })
 
   it("`grantNow` skips the grant delay", () => {
@@ -179,14 +166,17 @@ describe("The grant delay after a restore", () => {
     assert.strictEqual(facts.grantsAfterMillis, 0)
     assert.strictEqual(
       story.at(1_000, open("cy", ttl), acquire("c", "cy"))[1],
-      `c: granted #${range + 1} for ${ttl}`
+      `c: granted #${counter + 1} for ${ttl}`
     )
   })
 
   it("a second restore preserves the remaining grant delay", () => {
     const { story } = restored()
     story.at(11_000, open("cy", 1_000))
-    assert.strictEqual(story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false }).grantsAfterMillis, 50_000)
+    assert.strictEqual(
+      story.table.afterRestore({ time: 0, tokensAbove: counter, grantNow: false }).grantsAfterMillis,
+      50_000
+    )
   })
 
   it("at most 1,000 locks are granted per log entry when the grant delay ends", () => {
@@ -197,7 +187,7 @@ describe("The grant delay after a restore", () => {
     assert.strictEqual(story.table.nextDeadline(), 61_001)
     // A new acquire does not overtake the waiter of a lock that has not been processed yet.
     assert.deepStrictEqual(story.at(61_000, queue("late", "cy", { lock: "lock 2400", owner: "late" })).slice(-1), [
-      `lock 2400: granted #${range + 2_001} for 40000`
+      `lock 2400: granted #${counter + 2_001} for 40000`
     ])
     assert.strictEqual(story.at(61_001).length, 499)
     assert.strictEqual(story.table.nextDeadline(), 101_001)

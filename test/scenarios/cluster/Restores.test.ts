@@ -18,7 +18,7 @@ describe("A cluster restored from a backup", () => {
   const tableOf = () => {
     const story = new Story({ ann: 10_000 })
     story.at(1_000, acquire("a", "ann"))
-    story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
+    story.table.afterRestore({ time: 0, tokensAbove: 1.8e15, grantNow: false })
     return story.table
   }
 
@@ -48,7 +48,7 @@ describe("A cluster restored from a backup", () => {
       "an idle cluster appends no ticks"
     )
     const { token } = yield* during(cluster.at(node).locks.acquire("a", wanted))
-    assert.strictEqual(token, 2 ** 40 + 1)
+    assert.strictEqual(token, 1.8e15 + 1)
   })
 })
 

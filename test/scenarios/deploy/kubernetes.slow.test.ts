@@ -56,22 +56,17 @@ const run = (
   program("getent", `printf '%s\\n' ${records.join(" ")} | grep -F "$2"`)
   // The stubs return immediately and print how long they would take. A second sleep fails, which ends a loop.
   program("sleep", `mkdir "${place}/slept" 2>/dev/null && echo $1`)
-  // A restore ends when it reads the backup, before it changes the volume or signals the node.
-  program("cat", "echo reading the backup >&2; exit 1")
   program("timeout", "echo $1")
   const data = join(place, "data")
   mkdirSync(data)
   for (const file of disk) writeFileSync(join(data, file), "")
   const env = {
     PATH: `${place}:${process.env["PATH"]}`,
-    TMPDIR: place,
     HOSTNAME: name,
     POD_NAMESPACE: "locks",
     HOLDFAST_DATA_DIR: data
   }
-  // `kill` is built into the shell, so its stub is a function.
-  const args = ["-c", `kill() { :; }; . "$0"`, join(directory, "node.sh"), what]
-  const { status: code, stderr, stdout } = runSync("sh", args, { env })
+  const { status: code, stderr, stdout } = runSync("sh", [join(directory, "node.sh"), what], { env })
   const files = readdirSync(data)
   rmSync(place, { recursive: true })
   if (code !== 0) throw new Error(stderr)
@@ -129,14 +124,6 @@ describe("deploy/kubernetes", () => {
 
   it("a pod whose volume a restore has emptied joins, even if no other node is reachable", () => {
     assert.match(run("holdfast-1", "start", {}, ["join"]).said, / --join$/)
-  })
-
-  it.each([
-    ["proceeds while the pod's name does not resolve", "\"lastLogIndex\": 0", /reading the backup/],
-    ["is rejected if the node has data", "\"lastLogIndex\": 42", /with an empty disk/],
-    ["reports an unreachable node", "", /is unreachable/]
-  ])("a restore in the pod %s", (_title, ownStatus, expected) => {
-    assert.throws(() => run("holdfast-0", "restore", { ownStatus }), expected)
   })
 
   it("a pod with an empty volume does not bootstrap a cluster while an additional pod has log entries", () => {

@@ -17,8 +17,8 @@ const blocks = ["backup.md", "kubernetes.md"].flatMap((page) => {
 const run = (block: string, failing = ""): ReadonlyArray<string> => {
   const stubs = programs.map((name) => `${name}() { echo "${name} $*" >&2; [ "${name} $*" != "$FAILING" ]; }`)
   // The exit code of a pipeline is that of its last command.
-  const script = ["PATH=/nonexistent", ...stubs, block.replaceAll(/^.*\|\n| \| grep [^&]*/gm, "")].join("\n")
-  const env = { FAILING: failing, TOKENS_ABOVE: "0" }
+  const script = ["PATH=/nonexistent", ...stubs, block.replaceAll(/^.*\|\n/gm, "")].join("\n")
+  const env = { FAILING: failing }
   return runSync("/bin/sh", ["-c", script], { env }).stderr.trim().split("\n")
 }
 

@@ -15,7 +15,8 @@ const restoredNode = Effect.gen(function*() {
   const path = yield* tempDir
   const [file, dataDir] = [join(path, "backup"), join(path, "data")]
   writeBackup(file)
-  yield* holdfast("snapshot", "restore", file, "--node-id=solo", "--raft=127.0.0.1:1", `--data-dir=${dataDir}`)
+  const flags = ["--node-id=solo", "--raft=127.0.0.1:1", `--data-dir=${dataDir}`, "--longest-ttl=1m"]
+  yield* holdfast("snapshot", "restore", file, ...flags)
   return yield* RealNode.start(dataDir)
 })
 

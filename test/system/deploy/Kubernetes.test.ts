@@ -58,7 +58,6 @@ const podOf = (number: number, node = script): Container => ({
     "--env=POD_NAMESPACE=locks",
     `--volume=${node}:/etc/holdfast/node.sh:ro`,
     `--volume=${secret}:/etc/holdfast-key:ro`,
-    `--volume=${outside}:/outside`,
     `--entrypoint=${command[0]}`
   ],
   args: command.slice(1)
@@ -84,40 +83,13 @@ const addresses = Effect.map(holdfast(nameOf(0), "members", "list", "--json"), (
   return members.map(({ raft }) => raft).toSorted()
 })
 
-/** As `kubectl exec --stdin` does it. */
-const restore = Effect.suspend(() => {
-  const [shell = "", file = ""] = command
-  return podman("exec", nameOf(0), shell, "-c", `${shell} ${file} restore --grant-now </outside/backup`)
-})
-
-/** Follows the manual steps of 0.3.0: deletes all volumes, and restores the backup in the first pod. */
-const beginAnew = Effect.fnUntraced(function*({ loseVolume, remove, restart, start }: Effect.Success<typeof makeHost>) {
-  yield* holdfast(nameOf(0), "snapshot", "save", "/outside/backup")
-  assert.match((yield* Effect.flip(restore)).message, /has to run alone, with an empty disk/)
-  yield* Effect.forEach([0, 1, 2], (number) => remove(nameOf(number)), together)
-  yield* Effect.forEach([0, 1, 2], (number) => loseVolume(nameOf(number)))
-  yield* start(podOf(0))
-  assert.match(yield* until("the first pod takes the backup", restore, 120_000), /the only member of the new cluster/)
-  const state = podman("inspect", "--format", "{{.State.Status}} {{.State.ExitCode}}", nameOf(0))
-  yield* until("its node has ended", Effect.map(state, (text) => text === "exited 0" || null), 120_000)
-  yield* restart(podOf(0))
-  // The other pods would exit and restart until this one responds.
-  const key = "--env=HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast-key/cluster.pem"
-  yield* until("the first pod is back", podman("exec", key, nameOf(0), "holdfast", "status"), 120_000)
-  yield* Effect.forEach([1, 2], (number) => start(podOf(number)), together)
-  yield* settled(nameOf(0), 3)
-  const token = yield* holdfast(nameOf(0), "run", "new", "--", "sh", "-c", "echo $HOLDFAST_TOKEN")
-  assert.isAbove(Number(token), 2 ** 40)
-})
-
 const together = { concurrency: "unbounded", discard: true } as const
 
 it.live.runIf(has(...prerequisites))(
-  "A lock stays held while pods are replaced and scaled, and a backup bootstraps a new cluster",
+  "A lock stays held while pods are replaced and scaled",
   () =>
     Effect.gen(function*() {
-      const host = yield* makeHost
-      const { loseVolume, remove, restart, start } = host
+      const { loseVolume, remove, restart, start } = yield* makeHost
       const update = (number: number) =>
         Effect.andThen(Effect.andThen(stop(number), restart(podOf(number))), untilReady(number))
       const oldScript = yield* makeOldScript
@@ -164,6 +136,5 @@ it.live.runIf(has(...prerequisites))(
         ),
         [[held]]
       )
-      yield* beginAnew(host)
     }).pipe(Effect.scoped)
 )

@@ -16,17 +16,26 @@ const fromVolumes = codeBlock("kubernetes.md", "Recover from lost volumes").trim
 
 const inPod = "kubectl --namespace locks exec holdfast-0 -- env HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast-key/cluster.pem"
 
-/** Returns the ID of the restored cluster. */
-const restore = async (cluster: Cluster, command: string): Promise<string> =>
-  JSON.parse(await shell(cluster, `${command} --json`)).clusterId
+/** The clock's microseconds when the latest restore began. */
+let restoredAt = Infinity
 
-/** Each restore must issue tokens from the next range of 2^40. */
-const tokenRange = (cluster: Cluster): Promise<number> =>
-  eventually(async () => {
-    const path = `/v1/locks/${crypto.randomUUID()}/acquire`
-    const { token } = await asOperator<{ token: number }>(cluster, "POST", path, { ttlMs: 1000 })
-    return Math.floor(token / 2 ** 40)
-  })
+/** Returns the ID of the restored cluster. */
+const restore = async (cluster: Cluster, command: string): Promise<string> => {
+  const startedAt = Date.now() * 1000
+  const { clusterId } = JSON.parse(await shell(cluster, `${command} --grant-now --keep-keys --json`))
+  restoredAt = startedAt
+  return clusterId
+}
+
+const isFromRestore = (token: number): boolean => token > restoredAt && token < Date.now() * 1000
+
+const assertRestored = async (cluster: Cluster, voters: number, accounts: ReadonlyArray<string>): Promise<void> => {
+  await awaitVoters(cluster, voters)
+  const { token } = await eventually(() =>
+    asOperator<{ token: number }>(cluster, "POST", `/v1/locks/${crypto.randomUUID()}/acquire`, { ttlMs: 1000 })
+  )
+  assert.deepEqual([await accountNames(cluster), isFromRestore(token)], [accounts, true])
+}
 
 const createAccount = (cluster: Cluster, account: string): Promise<unknown> =>
   eventually(() => asOperator(cluster, "POST", "/access/keys", { account, may: ["see"] }))
@@ -60,9 +69,17 @@ const loseVolumes = async (cluster: Cluster, ...ordinals: ReadonlyArray<number>)
 
 /** Requires the running holders, and the backup of the CronJob. */
 export const checkRestoreWithHolders = (step: Step<Cluster>): void => {
+  step("a restore without decisions prints its command with placeholders, and stops no node", async (cluster) => {
+    const before = await generation()
+    await assert.rejects(
+      shell(cluster, fromBackup),
+      new RegExp(`exited with 64[^]*${fromBackup} --longest-ttl TIME KEYS`)
+    )
+    assert.equal(await generation(), before)
+  })
   step("a dry run reads the cluster ID from the nodes, and stops no node", async (cluster) => {
     const before = await generation()
-    const plan = JSON.parse(await shell(cluster, `${fromBackup} --dry-run --json`))
+    const plan = JSON.parse(await shell(cluster, `${fromBackup} --longest-ttl 1m --keep-keys --dry-run --json`))
     assert.partialDeepStrictEqual(plan, { context: "test", replicas: 3, currentClusterIds: [plan.backupClusterId] })
     assert.equal(await generation(), before)
   })
@@ -71,9 +88,9 @@ export const checkRestoreWithHolders = (step: Step<Cluster>): void => {
     await expectRejected(cluster, /key \w+ of account holdfast-backup \(backup\)/)
   })
   step("after restoring the CronJob's backup, every holder loses its lock and gets a higher token", async (cluster) => {
-    await restore(cluster, `${fromBackup} --grant-now --accept-wider-access`)
+    await restore(cluster, `${fromBackup} --accept-wider-access`)
     await awaitVoters(cluster, 3)
-    assert.deepEqual((await awaitGrants(cluster)).map(({ token }) => Math.floor(token / 2 ** 40)), [1, 1, 1, 1])
+    assert.deepEqual((await awaitGrants(cluster)).map(({ token }) => isFromRestore(token)), [true, true, true, true])
   })
 }
 
@@ -91,11 +108,10 @@ export const checkRestore = (step: Step<Cluster>): void => {
     await shell(cluster, `${inPod} cat /tmp/backup >backup`)
     await createAccount(cluster, "later")
     const failure = "FAIL_KUBECTL='restore-1-4 .*delete_data.flush'"
-    await assert.rejects(restore(cluster, `${failure} ${fromBackup} --grant-now`), /injected failure/)
+    await assert.rejects(restore(cluster, `${failure} ${fromBackup}`), /injected failure/)
     assert.equal(globSync("data-holdfast-*.backup", { cwd: cluster.directory }).length, 5)
-    clusterId = await restore(cluster, `${fromBackup} --grant-now`)
-    await awaitVoters(cluster, 5)
-    assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [accounts, 1])
+    clusterId = await restore(cluster, fromBackup)
+    await assertRestored(cluster, 5, accounts)
   })
   step(
     "repeating a completed restore stops no node",
@@ -109,18 +125,16 @@ export const checkRestore = (step: Step<Cluster>): void => {
     for (const file of globSync(join(corrupt, "restored/log.*"))) writeFileSync(file, "corrupt")
     await scale(cluster, 3)
     await eventually(async () => fetch(`http://${await httpAddress(cluster, 1)}/healthz`))
-    const command = `${fromVolumes} --grant-now --replace ${clusterId}`
+    const command = `${fromVolumes} --replace ${clusterId}`
     await assert.rejects(restore(cluster, command), /no export of data-holdfast-0.*\n.*back to 3 replicas/)
     clusterId = await restore(cluster, `${command} --discard data-holdfast-0`)
-    await awaitVoters(cluster, 3)
-    assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [[...accounts, "survivor"], 2])
+    await assertRestored(cluster, 3, [...accounts, "survivor"])
   })
   step("restoring the same backup again after the loss of all volumes issues higher tokens", async (cluster) => {
     await loseVolumes(cluster, 0, 1, 2)
     // A claim that remains from five replicas is mounted too.
     await createClaim(cluster, "data-holdfast-4")
-    await restore(cluster, `${fromBackup} --grant-now --replace ${clusterId}`)
-    await awaitVoters(cluster, 3)
-    assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [accounts, 3])
+    await restore(cluster, `${fromBackup} --replace ${clusterId}`)
+    await assertRestored(cluster, 3, accounts)
   })
 }

@@ -2,6 +2,9 @@
 import { NodeServices } from "@effect/platform-node"
 import { Effect } from "effect"
 import assert from "node:assert/strict"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { vi } from "vitest"
 import { connect } from "../../../src/cli/kubernetes/Kubectl.ts"
 import { find } from "../../../src/cli/kubernetes/StatefulSet.ts"
 import { kubectl, run, timeoutSeconds } from "./Commands.ts"
@@ -25,14 +28,15 @@ const create = ({ api }: ControlPlane, name: string, whenScaled = "Retain"): Pro
     }
   })
 
+const connected = connect({ namespace: "default", context: null, timeoutMillis: timeoutSeconds * 1000 })
+
 /** Inspects a StatefulSet, and returns the function that scales it to zero. */
 const inspect = async (name: string): Promise<() => Promise<void>> => {
-  const installation = await connect({ namespace: "default", context: null, timeoutMillis: timeoutSeconds * 1000 })
-    .pipe(
-      Effect.flatMap((connected) => find(connected, name, ".")),
-      Effect.provide(NodeServices.layer),
-      Effect.runPromise
-    )
+  const installation = await connected.pipe(
+    Effect.flatMap((client) => find(client, name, ".")),
+    Effect.provide(NodeServices.layer),
+    Effect.runPromise
+  )
   return () => Effect.runPromise(Effect.asVoid(installation.scale(0)))
 }
 
@@ -48,6 +52,22 @@ export const checkRestoreTarget = (step: Step<ControlPlane>): void => {
     await kubectl("config", "use-context", "other")
     await stop().finally(() => kubectl("config", "use-context", "test"))
     assert.equal(await replicas("switched"), "0")
+  })
+  step("a restore deletes objects although kubectl's preferences ask for a confirmation", async ({ directory }) => {
+    const defaults = [{ command: "delete", options: [{ name: "interactive", default: "true" }] }]
+    const file = join(directory, "kuberc")
+    writeFileSync(file, JSON.stringify({ apiVersion: "kubectl.config.k8s.io/v1beta1", kind: "Preference", defaults }))
+    await kubectl("create", "configmap", "doomed")
+    const remaining = () => kubectl("get", "configmap/doomed", "--ignore-not-found", "--output=name")
+    vi.stubEnv("KUBERC", file)
+    try {
+      await kubectl("delete", "configmap/doomed")
+      assert.notEqual(await remaining(), "")
+      await Effect.runPromise(Effect.flatMap(connected, (client) => client.run(["delete", "configmap/doomed"])))
+      assert.equal(await remaining(), "")
+    } finally {
+      vi.unstubAllEnvs()
+    }
   })
   step("a restore does not scale another StatefulSet with the same name", async (plane) => {
     await create(plane, "recreated")

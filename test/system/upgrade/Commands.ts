@@ -54,7 +54,8 @@ export const assertRestores = Effect.fnUntraced(function*(node: TestNode, from: 
   assert.isAtLeast(locks, held, `the locks that ${versionOf(by)} finds in a backup of ${versionOf(from)}`)
   const [spare] = yield* nodesAt([{ ...loopback, release: by }])
   const location = [`--node-id=${spare.nodeId}`, `--data-dir=${spare.dataDir}`, `--raft=127.0.0.1:${spare.raftPort}`]
-  yield* holdfast(by, ["snapshot", "restore", file, "--grant-now", ...location])
+  const decisions = ["--grant-now", ...by === "current" ? ["--keep-keys"] : []]
+  yield* holdfast(by, ["snapshot", "restore", file, ...decisions, ...location])
   yield* Effect.andThen(spare.start, spare.ready)
   const { body } = yield* spare.request("POST", "/v1/locks/restored/acquire", { ttlMs: 1_000 })
   assert.isAbove(Number(body["token"]), lastToken, JSON.stringify(body))

@@ -8,12 +8,16 @@ import { Permissions } from "../../access/Permissions.ts"
 /** Lists every way to use a cluster with this table. */
 export const allAccess = (table: AccessTable, now: number): ReadonlyArray<string> => [
   ...table.requiresAuthentication ? [] : [unauthenticated],
-  ...table.state.accounts.flatMap((account) => [
+  ...revocableAccess(table, now)
+]
+
+/** Lists the access that ends if the accounts are removed. */
+export const revocableAccess = (table: AccessTable, now: number): ReadonlyArray<string> =>
+  table.state.accounts.flatMap((account) => [
     ...account.name === anonymous ? account.may.map((permission) => permissionLine(permission, account)) : [],
     ...validKeys(account, now).map((key) => `key ${idOf(key)} of ${describe(account)}`),
     ...(account.identities ?? []).map((identity) => identityLine(identity, account))
   ])
-]
 
 /** Lists what `restored` allows and `current` denies. */
 export const widerAccess = (restored: AccessTable, current: AccessTable, now: number): ReadonlyArray<string> => [

@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { type Account, mappingOf } from "../../../src/access/AccessState.ts"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
-import { allAccess, widerAccess } from "../../../src/cli/kubernetes/AccessDiff.ts"
-import { key, secured } from "./Fixtures.ts"
+import { allAccess, widerAccess } from "../../../src/cli/accounts/AccessDiff.ts"
+import { key, secured } from "../kubernetes/Fixtures.ts"
 
 const now = 1_000
 const prefix = mappingOf({ issuer: "k8s", subjectPrefix: "billing:" })
