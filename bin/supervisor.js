@@ -6,14 +6,14 @@
  * It is JavaScript because Node does not strip types inside `node_modules`, and stripping would double its memory.
  *
  * Its argument is the descriptor of a pipe that carries JSON lines. It receives `{"deadline": {monotonicMs, uptimeMs,
- * graceMs}}` first and after every renewal, `{"start": {command, args, env, descriptors, ignored}}` once,
- * `{"signal": NAME}` and `{"kill": true}`. It sends `{"ready": true}`, `{"started": PID}`, and finally
- * `{"ended": {code, signal, cause}}` or `{"cannot": ERRNO}`.
+ * graceMs}}` first and after every renewal, `{"start": {command, args, env, descriptors, ignored, id}}` once,
+ * `{"signal": NAME, "stops": BOOLEAN}` and `{"kill": true}`. It sends `{"ready": true}`, `{"started": PID}`, and finally
+ * `{"ended": {code, signal, cause}}`, `{"survivors": [NAME]}` or `{"cannot": ERRNO}`.
  */
 import { spawn } from "node:child_process"
-import { readdirSync, readFileSync, readlinkSync } from "node:fs"
 import { Socket } from "node:net"
 import { constants, uptime } from "node:os"
+import { Job, supervisorName } from "./job.js"
 
 /** The longest interval between deadline checks. Timers do not advance while the machine is suspended. */
 const checkMillisMax = 250
@@ -21,23 +21,22 @@ const checkMillisMax = 250
 /** How long leftover processes get to exit after the command, and again after SIGTERM. */
 const lingerMillis = 1000
 
-/** A process survives SIGKILL only if it is stuck in the kernel, and then nothing more can be done. */
-const killMillisMax = 5000
-
 /** @typedef {{ monotonicMs: number, uptimeMs: number, graceMs: number }} Deadline */
 /** @typedef {{ command: string, args: string[], env: Record<string, string>, descriptors: number[],
- * ignored?: NodeJS.Signals[] }} Start */
+ * ignored?: NodeJS.Signals[], id: string }} Start */
 
 const cli = new Socket({ fd: Number(process.argv[2]) })
 
 /** @type {Deadline | null} */
 let deadline = null
-/** The command's PID, which is also its process group ID and session ID. */
-let group = 0
+/** @type {Job | null} */
+let job = null
 /** @type {{ code: number | null, signal: string | null } | null} */
 let commandEnd = null
 /** Why the command was stopped early. @type {"deadline" | "end-of-file" | "told" | null} */
 let cause = null
+/** The CLI has sent a signal that tells the command to stop. */
+let isToldToStop = false
 let isWarned = false
 let isKilling = false
 /** The final message has been sent. */
@@ -59,7 +58,8 @@ const millisLeft = () => {
 
 const checkDeadline = () => {
   clearTimeout(nextCheck)
-  if (group === 0 || isKilling || isOver) return
+  if (job === null || isKilling || isOver) return
+  job.forgetEndedSessions()
   const left = millisLeft()
   const grace = deadline === null ? 0 : deadline.graceMs
   if (left <= 0) return kill("deadline")
@@ -72,7 +72,7 @@ const checkDeadline = () => {
 const warn = () => {
   isWarned = true
   if (commandEnd === null) cause = "deadline"
-  send("SIGTERM")
+  job?.signal("SIGTERM")
 }
 
 /** Renewals have resumed and the command is still running. Its exit code counts again, and it can be warned again. */
@@ -86,13 +86,9 @@ const kill = (/** @type {typeof cause} */ why) => {
   isKilling = true
   cause ??= why
   clearTimeout(nextCheck)
-  const timeoutAt = monotonicMillis() + killMillisMax
-  const again = () => {
-    const isGone = send("SIGKILL") === 0 && commandEnd !== null
-    if (isGone || monotonicMillis() > timeoutAt) return report()
-    setTimeout(again, 10)
-  }
-  again()
+  // The command's exit status may arrive after its process has ended.
+  const reportExit = () => commandEnd === null ? setTimeout(reportExit, 10) : report()
+  void job?.kill().then((survivors) => survivors.length > 0 ? end({ survivors }) : reportExit())
 }
 
 /** The command has exited. Other processes in its group, such as the end of a pipeline, may be about to exit too. */
@@ -102,76 +98,20 @@ const drain = () => {
   const again = () => {
     if (isKilling) return
     const since = monotonicMillis() - endedAt
-    if (members().length === 0) return report()
+    if (job?.members({ withOrphans: true }).length === 0) return report()
     if (since > 2 * lingerMillis) return kill(null)
     if (since > lingerMillis && !isSignaled) {
       isSignaled = true
-      send("SIGTERM")
+      job?.signal("SIGTERM")
     }
     setTimeout(again, 20)
   }
   again()
 }
 
-/**
- * Signals every process in the group and the session, and returns how many are still alive. Stopped processes are
- * resumed so that they handle the signal. The group is signaled first, because scanning /proc for processes that have
- * left it is slow on a busy machine, and the deadline is strict.
- */
-const send = (/** @type {NodeJS.Signals} */ signal) => {
-  const signals = isFinal(signal) ? [signal, /** @type {const} */ ("SIGCONT")] : [signal]
-  for (const each of signals) trySend(-group, each)
-  const targets = members()
-  for (const each of signals) {
-    for (const { pid, pgid } of targets) if (pgid !== group) trySend(pid, each)
-  }
-  return targets.length
-}
-
-const isFinal = (/** @type {string} */ signal) => signal === "SIGTERM" || signal === "SIGHUP"
-
-const trySend = (/** @type {number} */ pid, /** @type {NodeJS.Signals | 0} */ signal) => {
-  try {
-    return process.kill(pid, signal)
-  } catch {
-    return false
-  }
-}
-
-/** The live processes in the group or the session, excluding zombies. */
-const members = () => {
-  const pids = processes()
-  if (pids === null) return trySend(-group, 0) ? [{ pid: group, pgid: group }] : []
-  return pids.flatMap((pid) => {
-    const [state = "Z", , pgid = "", session = ""] = statOf(pid)
-    const isOurs = Number(pgid) === group || Number(session) === group
-    return isOurs && !/[ZXx]/.test(state) ? [{ pid, pgid: Number(pgid) }] : []
-  })
-}
-
-/** Null if /proc is empty or belongs to another PID namespace. The caller then probes the group with signal 0. */
-const processes = () => {
-  try {
-    if (readlinkSync("/proc/self") !== String(process.pid)) return null
-    return readdirSync("/proc").map(Number).filter((pid) => pid > 0)
-  } catch {
-    return null
-  }
-}
-
-/** State, parent, group and session. The process name before them may contain any character. */
-const statOf = (/** @type {number} */ pid) => {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "latin1")
-    return stat.slice(stat.lastIndexOf(")") + 2).split(" ", 4)
-  } catch {
-    return []
-  }
-}
-
 const notify = (/** @type {object} */ message) => cli.write(`${JSON.stringify(message)}\n`)
 
-const report = () => end({ ended: { ...commandEnd ?? { code: null, signal: "SIGKILL" }, cause } })
+const report = () => end({ ended: { ...commandEnd, cause } })
 
 /**
  * Sends the final message, and stays alive until the CLI closes the pipe or exits. If the CLI wrote to a closed pipe,
@@ -223,35 +163,40 @@ const trySpawn = (/** @type {Start} */ start) => {
 }
 
 const start = (/** @type {Start} */ command) => {
-  if (group !== 0) return
+  if (job !== null) return
   if (millisLeft() <= 0) return end({ ended: { code: null, signal: null, cause: "deadline" } })
   const child = trySpawn(command)
   if (child === null) return
   child.on("error", (error) => {
     if (child.pid === undefined) cannot(error)
   })
-  child.on("exit", (code, signal) => {
-    commandEnd = { code, signal }
-    if (!isKilling) drain()
-  })
   if (child.pid === undefined) return
-  group = child.pid
-  notify({ started: group })
+  job = new Job(child.pid, command.id)
+  child.on("exit", onExit)
+  notify({ started: child.pid })
   checkDeadline()
 }
 
-const onMessage = (/** @type {any} */ { deadline: later, kill: isKill, signal, start: command }) => {
+const onExit = (/** @type {number | null} */ code, /** @type {string | null} */ signal) => {
+  commandEnd = { code, signal }
+  if (job === null || isKilling) return
+  job.includesDescendants = isToldToStop || cause !== null || signal !== null
+  drain()
+}
+
+const onMessage = (/** @type {any} */ { deadline: later, kill: isKill, signal, start: command, stops }) => {
   if (isOver) return
   if (later !== undefined) {
     deadline = later
     checkDeadline()
   }
   if (command !== undefined) start(command)
-  if (signal !== undefined && group !== 0) send(signal)
+  if (stops === true) isToldToStop = true
+  if (signal !== undefined) job?.signal(signal)
   if (isKill === true) shutDown("told")
 }
 
-const shutDown = (/** @type {NonNullable<typeof cause>} */ why) => isOver || group === 0 ? process.exit(0) : kill(why)
+const shutDown = (/** @type {NonNullable<typeof cause>} */ why) => isOver || job === null ? process.exit(0) : kill(why)
 
 let unread = ""
 cli.setEncoding("utf8")
@@ -271,4 +216,5 @@ for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP", "SIGQ
 // After a crash here, nothing would enforce the deadline.
 process.on("uncaughtException", () => shutDown("told"))
 
+process.title = supervisorName
 notify({ ready: true })

@@ -7,6 +7,8 @@
 import { Effect, Stream } from "effect"
 import { ExitWith } from "../CommandErrors.ts"
 import * as codes from "../ExitCodes.ts"
+import { warn } from "../output/Print.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { ignored } from "../process/SignalsIgnoredAtStart.ts"
 import type { Deadline } from "./CrossProcessDeadline.ts"
 import { codeOf, type Signals } from "./Signals.ts"
@@ -59,14 +61,25 @@ export const runUnderLease = Effect.fnUntraced(function*(
     Stream.runForEach(lease.renewals, (deadline) => Effect.sync(() => supervisor.setDeadline(deadline)))
   )
   yield* Effect.forkScoped(Effect.andThen(lease.lost, Effect.sync(supervisor.kill)))
-  yield* Effect.forkScoped(Effect.andThen(lease.noticed, Effect.sync(() => supervisor.signal(noticeSignal))))
+  yield* Effect.forkScoped(Effect.andThen(lease.noticed, Effect.sync(() => supervisor.signal(noticeSignal, true))))
   const outcome = yield* supervisor.outcome
+  if (outcome._tag === "Survived") return yield* exitWithoutRelease(outcome.processes)
   if ("cause" in outcome && outcome.cause !== null) yield* lease.explainStop
   return yield* exitOf(outcome, command, yield* lease.why)
 }, Effect.scoped)
 
+/** Exits at once, because closing the caller's scope would release the locks while these processes still work. */
+const exitWithoutRelease = (survivors: ReadonlyArray<string>): Effect.Effect<never> =>
+  Effect.andThen(
+    warn(escapeForTerminal(
+      `cannot stop ${survivors.join(", ")}. The lock is not released, but it expires with its TTL: ` +
+        "stop the command before another client acquires the lock"
+    )),
+    Effect.sync(() => process.exit(codes.lost))
+  )
+
 const exitOf = (
-  outcome: Supervisor.Outcome,
+  outcome: Exclude<Supervisor.Outcome, { readonly _tag: "Survived" }>,
   command: string,
   why: "lost" | "silent" | "freed" | "taken"
 ): Effect.Effect<number, ExitWith> => {

@@ -19,17 +19,25 @@ export interface Signals {
   /** Checks synchronously whether a termination signal has arrived. */
   readonly isTerminating: () => boolean
   /** Forwards all later signals to `to`, or stops forwarding if it is null. */
-  readonly forwardTo: (to: ((signal: NodeJS.Signals) => void) | null) => void
+  readonly forwardTo: (to: Target | null) => void
+  /** Whether a forwarded signal explains the command's exit code. */
+  readonly causedFailure: (code: number) => boolean
 }
+
+type Target = (signal: NodeJS.Signals, isTermination: boolean) => void
 
 /** Catches signals until the scope closes. Unless signals are being forwarded, a second termination signal exits. */
 export const make = Effect.gen(function*() {
   const received = yield* Deferred.make<NodeJS.Signals>()
   let isTerminating = false
-  let target: ((signal: NodeJS.Signals) => void) | null = null
+  let target: Target | null = null
+  const forwarded = new Set<NodeJS.Signals>()
   const onSignal = (signal: NodeJS.Signals) => {
-    if (target !== null) return target(signal)
-    if (!isTermination(signal) || ignored.has(signal)) return
+    if (target !== null) {
+      forwarded.add(signal)
+      return target(signal, isTermination(signal))
+    }
+    if (!isTermination(signal)) return
     if (isTerminating) process.exit(codeOf(signal))
     isTerminating = true
     Deferred.doneUnsafe(received, Effect.succeed(signal))
@@ -37,7 +45,7 @@ export const make = Effect.gen(function*() {
   // Ctrl-Z suspends the command and then this process, as a shell expects of a job. The lock is not renewed meanwhile.
   // The command runs in its own session and would ignore SIGTSTP, so it gets SIGSTOP.
   const onStop = () => {
-    target?.("SIGSTOP")
+    target?.("SIGSTOP", false)
     process.kill(process.pid, "SIGSTOP")
   }
   yield* Effect.acquireRelease(
@@ -56,11 +64,14 @@ export const make = Effect.gen(function*() {
     isTerminating: () => isTerminating,
     forwardTo: (to) => {
       target = to
-    }
+    },
+    causedFailure: (code) =>
+      code !== 0 && [...forwarded].some((signal) => isTermination(signal) || code === codeOf(signal))
   } satisfies Signals as Signals
 })
 
-const isTermination = (signal: NodeJS.Signals): boolean => terminating.some((each) => each === signal)
+const isTermination = (signal: NodeJS.Signals): boolean =>
+  !ignored.has(signal) && terminating.some((each) => each === signal)
 
 /** The exit code that a shell reports for a process killed by this signal. */
 export const codeOf = (signal: string): number =>

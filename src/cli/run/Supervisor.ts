@@ -1,13 +1,15 @@
 /**
  * The CLI's interface to the supervisor (`bin/supervisor.js`), a separate process that runs the command. The supervisor
- * kills the command's process group at the last deadline that it received, or when the pipe closes.
+ * kills the command's processes at the last deadline that it received, or when the pipe closes.
  *
  * The command therefore cannot outlive the deadline, even if this process dies or hangs.
  */
 import { Data, Deferred, Effect, Schema, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
+import { randomUUID } from "node:crypto"
 import { Duplex } from "node:stream"
 import { fileURLToPath } from "node:url"
+import { Job, jobsVariable } from "../../../bin/job.js"
 import type { Deadline } from "./CrossProcessDeadline.ts"
 
 /** How the command ended. */
@@ -15,8 +17,10 @@ export type Outcome = Data.TaggedEnum<{
   /** The command has exited. `cause` is the reason why the supervisor stopped it, or null if it exited by itself. */
   Ended: { readonly code: number | null; readonly signal: NodeJS.Signals | null; readonly cause: string | null }
   CannotRun: { readonly errno: string }
-  /** The supervisor exited without reporting a result. The CLI then tries to kill the command's process group. */
+  /** The supervisor exited without reporting a result. The CLI has then killed the command. */
   SupervisorLost: {}
+  /** These processes of the command are still alive five seconds after SIGKILL. */
+  Survived: { readonly processes: ReadonlyArray<string> }
 }>
 export const Outcome = Data.taggedEnum<Outcome>()
 
@@ -31,9 +35,9 @@ export interface Command {
 export interface Supervisor {
   readonly setDeadline: (deadline: Deadline) => void
   readonly start: (command: Command) => void
-  /** Sends a signal to the command's process group. */
-  readonly signal: (signal: NodeJS.Signals) => void
-  /** Kills the process group immediately, because the lock is lost. */
+  /** Sends a signal to the command. If the signal `stops` the command, no descendant may outlive it. */
+  readonly signal: (signal: NodeJS.Signals, stops?: boolean) => void
+  /** Kills the command immediately, because the lock is lost. */
   readonly kill: () => void
   readonly outcome: Effect.Effect<Outcome>
   /** The supervisor's own process ID. */
@@ -57,22 +61,30 @@ export const launch = Effect.fnUntraced(function*(
   const end = ({ pipe }: Spawned) => Effect.andThen(Effect.sync(() => pipe.end()), Deferred.await(outcome))
   const spawned = yield* Effect.acquireRelease(Effect.sync(() => spawnWith(descriptors)), end)
   const { pipe, process: supervisor } = spawned
-  let group = 0
+  const id = randomUUID()
+  let job: Job | null = null
   const settle = (how: Outcome) => Deferred.doneUnsafe(outcome, Effect.succeed(how))
   listen(pipe, (report) => {
     if (report.ready === true) Deferred.doneUnsafe(ready, Effect.void)
-    if (report.started !== undefined) group = report.started
+    if (report.started !== undefined) job = new Job(report.started, id)
     if (report.ended !== undefined) settle(Outcome.Ended(report.ended))
+    if (report.survivors !== undefined) settle(Outcome.Survived({ processes: report.survivors }))
     if (report.cannot !== undefined) settle(Outcome.CannotRun({ errno: report.cannot }))
   })
   supervisor.once("close", () => {
-    if (settle(Outcome.SupervisorLost())) killGroup(group)
+    if (job === null || Deferred.isDoneUnsafe(outcome)) return void settle(Outcome.SupervisorLost())
+    void job.kill().then((processes) =>
+      settle(processes.length > 0 ? Outcome.Survived({ processes }) : Outcome.SupervisorLost())
+    )
   })
   const send = (message: object) => void pipe.write(`${JSON.stringify(message)}\n`)
   const handle: Supervisor = {
     setDeadline: (deadline) => send({ deadline }),
-    start: (command) => send({ start: { ...command, descriptors } }),
-    signal: (signal) => send({ signal }),
+    start: ({ env, ...command }) => {
+      const jobs = `${env[jobsVariable] ?? ""} ${id}`.trim()
+      send({ start: { ...command, env: { ...env, [jobsVariable]: jobs }, descriptors, id } })
+    },
+    signal: (signal, stops = false) => send({ signal, stops }),
     kill: () => send({ kill: true }),
     outcome: Deferred.await(outcome),
     pid: supervisor.pid ?? 0
@@ -114,6 +126,7 @@ const spawnWith = (descriptors: ReadonlyArray<number>): Spawned => {
 const Report = Schema.Struct({
   ready: Schema.optionalKey(Schema.Literal(true)),
   started: Schema.optionalKey(Schema.Int),
+  survivors: Schema.optionalKey(Schema.Array(Schema.String)),
   cannot: Schema.optionalKey(Schema.String),
   ended: Schema.optionalKey(Schema.Struct({
     code: Schema.NullOr(Schema.Int),
@@ -130,13 +143,4 @@ const listen = (pipe: Duplex, onReport: (report: typeof Report.Type) => void) =>
     unread = lines.pop() ?? ""
     for (const line of lines) onReport(decodeReport(line))
   })
-}
-
-const killGroup = (group: number): void => {
-  if (group === 0) return
-  try {
-    process.kill(-group, "SIGKILL")
-  } catch {
-    // The group no longer exists.
-  }
 }

@@ -164,6 +164,66 @@ describe.runIf(hasProcFs)("A process that outlives the command", { concurrent: t
     }))
 })
 
+describe.runIf(hasProcFs)("A descendant in another process session", { concurrent: true }, () => {
+  /** Scripts that start a `sleep` which ignores SIGTERM. Only its arguments have the mark. */
+  const stubborn = `sh -c 'trap "" TERM INT; exec sleep $0' $MARK`
+  const scripts = {
+    "a child with an empty environment": `env -i PATH="$PATH" setsid ${stubborn} & wait`,
+    "an orphan": `setsid --fork ${stubborn}; exec sleep 600`,
+    "an orphan with an empty environment, in the session of a child":
+      `setsid sh -c '(env -i PATH="$PATH" "$@" &); exec sleep 600' sh ${stubborn} & wait`
+  }
+  const stops: Record<string, (supervisor: Supervisor.Supervisor) => void> = {
+    "the lock is lost": ({ kill }) => kill(),
+    "renewals stop": ({ setDeadline }) => setDeadline(deadlineAt(now(), 10_000, aMinute)),
+    "SIGTERM is forwarded": ({ signal }) => signal("SIGTERM", true),
+    "the supervisor is killed": ({ pid }) => process.kill(pid, "SIGKILL")
+  }
+  const withMark = (script: string, mark: string) => ({ ...shell(script), env: { ...env, MARK: mark } })
+  const killMarked = (mark: string) =>
+    Effect.addFinalizer(() => Effect.sync(() => marked(mark).forEach(({ pid }) => process.kill(pid, "SIGKILL"))))
+
+  for (const [descendant, script] of Object.entries(scripts)) {
+    it.live.each(Object.entries(stops))(`${descendant} is killed if %s`, ([, stop]) =>
+      Effect.gen(function*() {
+        const mark = newMark()
+        yield* killMarked(mark)
+        const supervisor = yield* started(withMark(script, mark))
+        yield* untilMarked(`sleep ${mark}`, 1)
+        stop(supervisor)
+        assert.notStrictEqual((yield* supervisor.outcome)._tag, "Survived")
+        assert.deepStrictEqual(marked(mark), [])
+      }))
+  }
+
+  it.live.each([true, false])(
+    "a daemon outlives a command that exits with 0 unless told to stop: %s",
+    (stops) =>
+      Effect.gen(function*() {
+        const mark = newMark()
+        yield* killMarked(mark)
+        const script = `trap 'exit 0' USR1; setsid --fork sh -c 'trap "" USR1; exec sleep $MARK'; sleep 600 & wait`
+        const { outcome, signal } = yield* started(withMark(script, mark))
+        yield* untilMarked(`sleep ${mark}`, 1)
+        signal("SIGUSR1", stops)
+        assert.deepStrictEqual(yield* outcome, Ended({ code: 0, signal: null, cause: null }))
+        assert.lengthOf(marked(mark), stops ? 0 : 1)
+      })
+  )
+
+  it.live("SIGTERM reaches a descendant for which the command waits, and spares the daemon of another job", () =>
+    Effect.gen(function*() {
+      const [mark, other] = [newMark(), newMark()]
+      yield* killMarked(other)
+      const { outcome, signal } = yield* started(withMark("trap : TERM; setsid sleep $MARK; exit 3", mark))
+      yield* outcomeOf(withMark("setsid --fork sleep $MARK", other))
+      yield* untilMarked(`sleep ${mark}`, 1)
+      signal("SIGTERM", true)
+      assert.deepStrictEqual(yield* outcome, Ended({ code: 3, signal: null, cause: null }))
+      assert.lengthOf(marked(other), 1)
+    }))
+})
+
 describe.runIf(hasProcFs)("The supervisor", { concurrent: true }, () => {
   it.live("the supervisor forwards signals to the whole process group", () =>
     Effect.gen(function*() {
@@ -237,7 +297,8 @@ describe.runIf(hasProcFs)("A command", () => {
       const signals: Signals = {
         termination: Effect.never,
         isTerminating: () => true,
-        forwardTo: () => (hasPassedOn = true)
+        forwardTo: () => (hasPassedOn = true),
+        causedFailure: () => false
       }
       const running = yield* Effect.forkChild(
         runUnderLease(lease, ["sleep", mark], signals, yield* Supervisor.launch())
@@ -253,6 +314,28 @@ const supervised = join(import.meta.dirname, "../support/supervised.main.ts")
 
 const commandLine = (millis: number, script: string) =>
   startProcess([process.execPath, supervised, String(millis), "/bin/sh", "-c", script])
+
+describe.runIf(hasProcFs)("A nested job", () => {
+  it.live("a nested job gets SIGTERM only from its own `run`, and is killed with the enclosing job", () =>
+    Effect.gen(function*() {
+      const mark = newMark()
+      const args = [supervised, String(aMinute), "/bin/sh", "-c", "exec sleep $MARK"]
+      // SIGTERM blocks this `run`, so that it forwards nothing.
+      const freeze = "process.on('SIGTERM', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0))"
+      const { kill, outcome, signal } = yield* started({
+        command: process.execPath,
+        args: ["--import", `data:text/javascript,${freeze}`, ...args],
+        env: { ...env, MARK: mark }
+      })
+      yield* untilMarked(`sleep ${mark}`, 1)
+      signal("SIGTERM", true)
+      yield* Effect.sleep("1 second")
+      assert.lengthOf(marked(mark), 1)
+      kill()
+      yield* outcome
+      assert.deepStrictEqual(marked(mark), [])
+    }))
+})
 
 describe.runIf(hasProcFs)("A CLI process that was blocked", () => {
   it.live("a blocked CLI process still gets the outcome if it writes to the supervisor before reading", () =>
