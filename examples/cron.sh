@@ -5,6 +5,7 @@
 #
 # The host that acquires the lock runs the job, and the others exit immediately. Clocks differ slightly between hosts
 # and the job may finish quickly, so the lock is held for at least ten minutes, even if the job fails.
+# Only a job that is stopped by a signal releases the lock early, so that the scheduler's retry runs it again.
 set -u
 lock=$1
 shift
@@ -14,4 +15,4 @@ PATH=/opt/jobs/node_modules/.bin:/usr/local/bin:$PATH
 export PATH
 
 # With -E 0, a host that does not get the lock exits with 0, so cron reports only real failures.
-exec holdfast run "$lock" --at-least 10m --wait 0 --quiet -E 0 -- "$@"
+exec holdfast run "$lock" --at-least 10m --quiet -E 0 -- "$@"

@@ -63,6 +63,50 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     slow
   )
 
+  it.effect(
+    "an unset lock name, or one that ends with a carriage return, is a usage error",
+    () =>
+      Effect.gen(function*() {
+        const { out } = yield* bash(String.raw`
+        exec 2>&1
+        holdfast run $UNSET -- nice echo ran; echo $?
+        holdfast run $'a\r' -- echo ran; echo $?
+        holdfast run -l b -l $'a\r' -- echo ran; echo $?
+        holdfast acquire $'a\r'; echo $?`)
+        assert.deepStrictEqual(out.match(/^(\d+|ran)$/gm), ["64", "64", "64", "64"])
+        assert.lengthOf(out.match(/does not end with a carriage return/g) ?? [], 3)
+        assert.notInclude(out, "\r")
+      }),
+    slow
+  )
+
+  it.effect("`run` names the missing interpreter of a script with CRLF line endings", () =>
+    Effect.gen(function*() {
+      const { out } = yield* bash(String.raw`
+        printf '#!/bin/sh\r\necho ran\r\n' > job; chmod +x job
+        holdfast run crlf -- ./job; echo $?
+        trap '' HUP; holdfast run -l crlf -- job; echo $?`)
+      const problem = String.raw`job: its interpreter "/bin/sh\r" was not found. The script has CRLF line endings`
+      assert.match(out, /^127\n127\n/)
+      for (const path of ["./", ""]) assert.include(out, `holdfast: ${path}${problem}`)
+    }), slow)
+
+  it.effect.runIf(hasProcFs && canBeNumbered)(
+    "`run` names a process that it cannot kill, and does not release",
+    () =>
+      Effect.gen(function*() {
+        const { out } = yield* bash(`
+        job='echo $$ > pid; exec setpriv --reuid 12345 sleep 80'
+        setpriv --bounding-set=-kill holdfast run survived --ttl 1m -- sh -c "setsid sh -c '$job' > /dev/null 2>&1" &
+        until grep -qs '^Name:.sleep' /proc/$(cat pid 2> /dev/null)/status; do sleep 0.05; done
+        kill $!; wait $!; echo $?
+        holdfast run survived --wait 0 --quiet -- true; echo $?
+        kill -9 $(cat pid)`)
+        assert.match(out, /^74\n75\nholdfast: cannot stop sleep \(PID \d+\)\. The lock is not released/)
+      }),
+    slow
+  )
+
   it.effect("commands connect to the nodes directly even if HTTP_PROXY is set", () =>
     Effect.gen(function*() {
       const proxy = "NODE_USE_ENV_PROXY=1 HTTP_PROXY=http://127.0.0.1:9 http_proxy=http://127.0.0.1:9"

@@ -2,12 +2,22 @@
  * `holdfast run`: runs a command while holding a lock. Even if the lock is lost, or a node or this process dies, the
  * command ends before another client can acquire the lock. The implementation is in `../run/`.
  */
-import { Effect, Option } from "effect"
+import { Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { notFound, notInTime } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
-import { permitsFlag, resizeFlag, sharedFlag, takeBackFlag, takeFlag, waitFlag } from "../flags/LockFlags.ts"
+import {
+  expectedName,
+  hasNoLineEnding,
+  nameArgument,
+  permitsFlag,
+  resizeFlag,
+  sharedFlag,
+  takeBackFlag,
+  takeFlag,
+  waitFlag
+} from "../flags/LockFlags.ts"
 import { nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { warn } from "../output/Print.ts"
@@ -15,24 +25,28 @@ import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { processLabelFlag, withClient } from "../requests/LockClientSetup.ts"
 import { hold } from "../run/HeldLocks.ts"
 import { inherited } from "../run/InheritedDescriptors.ts"
+import { missingInterpreterOf } from "../run/MissingInterpreter.ts"
 import { runUnderLease } from "../run/RunningCommand.ts"
 import { codeOf, make as makeSignals, signalOf } from "../run/Signals.ts"
 import * as Supervisor from "../run/Supervisor.ts"
 
 const flags = {
   nodes: nodesFlag,
-  name: Argument.String("name").pipe(Argument.withDescription("The lock name; omit it if you use --lock")),
+  name: nameArgument.pipe(Argument.withDescription("The lock name; omit it if you use --lock")),
   locks: Flag.String("lock").pipe(
     Flag.withAlias("l"),
     Flag.withMetavar("name"),
     Flag.withDescription("A lock name; repeat the flag to hold several locks"),
+    Flag.filter(hasNoLineEnding, expectedName),
     Flag.atLeast(0)
   ),
   ttl: durationFlag("ttl").pipe(
     Flag.withDescription("How long the lock stays held if this process dies (default 15s)"),
     Flag.withDefault(15_000)
   ),
-  wait: waitFlag,
+  wait: waitFlag.pipe(
+    Flag.withDescription("How long to wait for the lock; 0 does not wait (default: indefinitely, or 0 with --at-least)")
+  ),
   conflictExitCode: Flag.Int("conflict-exit-code").pipe(
     Flag.withAlias("E"),
     Flag.filter((code) => code >= 0 && code <= 255, () => "an exit code from 0 to 255"),
@@ -64,7 +78,7 @@ const flags = {
   label: processLabelFlag,
   quiet: Flag.Boolean("quiet").pipe(
     Flag.withAlias("q"),
-    Flag.withDescription("Do not report that another client holds the lock, or that --at-least has no --wait"),
+    Flag.withDescription("Do not report that another client holds the lock"),
     Flag.withDefault(false)
   ),
   noKey: Flag.Boolean("no-key").pipe(
@@ -82,16 +96,6 @@ const withoutKey = { HOLDFAST_KEY: undefined, HOLDFAST_KEY_FILE: undefined, HOLD
 
 const noCommand = "the command is missing: holdfast run NAME -- COMMAND"
 
-const minimumHoldWithoutWait = "warning: with --at-least but no --wait, a second invocation waits and then runs the " +
-  "command again. Add --wait 0 to skip it, or a longer --wait if this is intended"
-
-/** Extends a "not found" error with a hint: in `run NAME --lock OTHER -- COMMAND`, NAME is parsed as the command. */
-const withLockFlagHint = ({ code, message }: ExitWith) =>
-  new ExitWith({
-    code,
-    message: `${message}. The first argument was run as the command: use one --lock for each lock`
-  })
-
 type Options = Command.Command.Config.Infer<typeof flags>
 
 export const run = Command.make("run", flags, (given) =>
@@ -104,18 +108,14 @@ export const run = Command.make("run", flags, (given) =>
     if (command === undefined) {
       return yield* new UsageError({ message: noCommand })
     }
-    if (given.atLeast > 0 && Option.isNone(given.wait) && !given.quiet) {
-      yield* warn(minimumHoldWithoutWait)
-    }
     const supervisor = yield* Supervisor.launch(descriptors)
-    const { atLeast, nodes, noKey, noticeSignal, permits, progress, quiet, resize, shared, take, takeBack, ttl, wait } =
-      given
+    const { atLeast, nodes, noKey, noticeSignal, permits, progress, quiet, resize, shared, take, takeBack, ttl } = given
     const mode = shared ? "shared" : "exclusive"
     const options = { atLeast, permits, take, resize, takeBack: Option.getOrUndefined(takeBack), mode } as const
     const request = {
       nodes,
       names,
-      wait,
+      wait: waitOf(given),
       ttlMillis: ttl,
       progressMillis: Option.getOrUndefined(progress),
       options,
@@ -126,12 +126,13 @@ export const run = Command.make("run", flags, (given) =>
       ({ env, finish, ...lease }) => {
         const passed = { ...lease, env: noKey ? { ...env, ...withoutKey } : env }
         return runUnderLease(passed, [command, ...args], signals, supervisor, noticeSignal).pipe(
-          Effect.mapError((error) =>
-            given.locks.length > 0 && error.code === notFound ? withLockFlagHint(error) : error
-          ),
+          explainNotFound(command, given),
+          // A scheduler retries a job that it has stopped, and a minimum hold would skip that retry.
           Effect.tap((code) =>
-            Effect.flatMap(finish, (kept) =>
-              code === 0 || kept.length === 0 ? Effect.void : printRetryHint(kept, atLeast))
+            signals.causedFailure(code) ?
+              Effect.void :
+              Effect.flatMap(finish, (kept) =>
+                code === 0 || kept.length === 0 ? Effect.void : printRetryHint(kept, atLeast))
           )
         )
       }
@@ -154,11 +155,29 @@ export const run = Command.make("run", flags, (given) =>
         description: "Skip this run if another is in progress (exit code 75)"
       },
       {
-        command: "holdfast run nightly --at-least 1h --wait 0 -E 0 -- ./job.sh",
+        command: "holdfast run nightly --at-least 1h -E 0 -- ./job.sh",
         description: "Run once a night, on whichever host starts first; the other hosts exit with 0"
       }
     ])
   )
+
+/** A host that waited for a minimum hold would repeat the job. Waiters for a semaphore have their own jobs. */
+const waitOf = ({ atLeast, permits, wait }: Options): Option.Option<number> =>
+  atLeast > 0 && permits === 1 ? Option.orElseSome(wait, () => 0) : wait
+
+/** Explains exit code 127. It is the command's own code if the supervisor has started the command through a shell. */
+const explainNotFound = (command: string, { locks }: Options) => (running: Effect.Effect<number, ExitWith>) =>
+  Effect.flatMap(Effect.result(running), (result) => {
+    const ended = Effect.fromResult(result)
+    if (Result.getOrElse(result, ({ code }) => code) !== notFound) return ended
+    const fail = (message: string) => Effect.fail(new ExitWith({ code: notFound, message }))
+    const missing = missingInterpreterOf(command)
+    if (missing !== null) return fail(escapeForTerminal(missing))
+    // In `run NAME --lock OTHER -- COMMAND`, NAME is parsed as the command.
+    return Result.isFailure(result) && locks.length > 0
+      ? fail(`${result.failure.message}. The first argument was run as the command: use one --lock for each lock`)
+      : ended
+  })
 
 const withConflictCode = ({ conflictExitCode }: Options) => <E>(error: E): E | ExitWith =>
   error instanceof ExitWith && error.isConflict

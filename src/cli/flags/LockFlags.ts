@@ -8,7 +8,15 @@ import { quoteIfNeeded } from "../output/ShellQuoting.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { durationFlag } from "./DurationFlag.ts"
 
-export const nameArgument = Argument.String("name").pipe(Argument.withDescription("The lock name"))
+/** A name from a file with CRLF line endings would silently be another lock. */
+export const hasNoLineEnding = (name: string): boolean => !name.endsWith("\r")
+
+export const expectedName = () => "a name that does not end with a carriage return; save the script or file with LF"
+
+export const nameArgument = Argument.String("name").pipe(
+  Argument.withDescription("The lock name"),
+  Argument.filter(hasNoLineEnding, expectedName)
+)
 
 export const prefixArgument = Argument.String("prefix").pipe(
   Argument.withDescription("Show only locks whose names start with this prefix"),

@@ -5,6 +5,7 @@
 import { Console, Effect } from "effect"
 import { CliOutput } from "effect/cli"
 import { stripVTControlCharacters } from "node:util"
+import { escapeForTerminal } from "./TerminalEscape.ts"
 import { widthOf } from "./TextWidth.ts"
 
 /** Simplifies the flag parser's messages about numbers. */
@@ -22,7 +23,10 @@ export const presenter: CliOutput.Presenter = {
         return Console.log(wrapHelp(formatHelpDoc(event.helpDoc), process.stdout.columns ?? Infinity))
       case "InvalidInvocation":
         return Effect.forEach(
-          [...event.errors.map(({ message }) => simplify(message)), `see ${event.commandPath.join(" ")} --help`],
+          [
+            ...event.errors.map(({ message }) => simplify(message).split("\n").map(escapeForTerminal).join("\n")),
+            `see ${event.commandPath.join(" ")} --help`
+          ],
           (line) => Console.error(`holdfast: ${line}`),
           { discard: true }
         )

@@ -22,12 +22,53 @@ const holdersOf = (node: RealNode.RealNode["Service"], name: string) =>
   Effect.map(request("GET", `http://${node.http}/v1/locks/${name}`), ({ body }) => body["holders"])
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast run --at-least", (it) => {
-  it.effect("--quiet suppresses the warning about a missing --wait", () =>
+  it.effect(
+    "without --wait, a second host skips the job, but waits for the permit of a semaphore",
+    () =>
+      Effect.gen(function*() {
+        const { rpc } = yield* RealNode.RealNode
+        const host = (...args: ReadonlyArray<string>) =>
+          runToEnd(["run", `--nodes=${rpc}`, ...args, "--", "echo", "ran"])
+        assert.deepInclude(yield* host("once", "--at-least=1h"), { code: 0, stdout: "ran\n", stderr: "" })
+        assert.deepInclude(yield* host("once", "--at-least=1h"), { code: 75, stdout: "" })
+        for (const flags of [["waited", "--wait=1m"], ["permits", "--permits=2", "--take=2"]]) {
+          assert.deepInclude(yield* host(...flags, "--at-least=4s"), { code: 0, stdout: "ran\n" })
+          assert.deepInclude(yield* host(...flags, "--at-least=4s"), { code: 0, stdout: "ran\n" })
+        }
+      }),
+    slow
+  )
+
+  it.effect("a hold above the cluster's limit fails before the command starts", () =>
     Effect.gen(function*() {
-      const { rpc } = yield* RealNode.RealNode
-      const result = yield* runToEnd(["run", `--nodes=${rpc}`, "quiet", "--at-least=1h", "--quiet", "--", "true"])
-      assert.deepInclude(result, { code: 0, stderr: "" })
+      const { code, stderr, stdout } = yield* job(yield* RealNode.RealNode, "too-long", ["echo", "ran"], "25h")
+      assert.deepStrictEqual([code, stdout], [64, ""])
+      assert.match(stderr, /^holdfast: --at-least must be a duration .*1d/)
     }), slow)
+
+  it.effect.each(
+    [
+      ["SIGTERM", "", 143, 0],
+      ["SIGTERM", "trap 'exit 1' TERM;", 1, 0],
+      ["SIGUSR1", "", 138, 0],
+      ["SIGTERM", "trap 'exit 0' TERM;", 0, 1],
+      ["SIGUSR1", "trap 'exit 1' USR1;", 1, 1]
+    ] as const
+  )(
+    "the hold is dropped only if a forwarded signal makes the command fail: %s %s",
+    ([signal, trap, code, holders]) =>
+      Effect.gen(function*() {
+        const node = yield* RealNode.RealNode
+        const name = `${signal}-${code}`
+        const script = `${trap} echo begun; while :; do sleep 0.05; done`
+        const runs = yield* run(["run", `--nodes=${node.rpc}`, "--at-least=1h", name, "--", "sh", "-c", script])
+        yield* until("the job runs", Effect.sync(() => runs.stdout().includes("begun") ? true : null))
+        yield* runs.kill(signal)
+        assert.strictEqual((yield* runs.ended).code, code)
+        assert.lengthOf((yield* holdersOf(node, name)) as Array<unknown>, holders)
+      }),
+    slow
+  )
 
   it.effect(
     "--at-least blocks a second run after the first has finished, until the lock is freed",
@@ -90,7 +131,6 @@ describe("holdfast run --at-least during a cluster outage", () => {
         yield* Scope.close(scope, Exit.void)
         writeFileSync(end, "")
         assert.strictEqual((yield* runs.ended).code, 5)
-        assert.match(runs.stderr(), /^holdfast: warning: with --at-least but no --wait, .* Add --wait 0/)
         assert.match(runs.stderr(), /^holdfast: the work under "lock" has finished, but .* may be released early$/m)
       }),
     slow
