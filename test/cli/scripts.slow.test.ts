@@ -24,7 +24,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
   it.effect("acquire, check, renew and release work in sequence", () =>
     Effect.gen(function*() {
       const grant = yield* json("acquire", "kept", "--ttl=1m", "--label=me")
-      assert.deepInclude(grant, { name: "kept", mode: "exclusive", owner: "", ttlMs: 60_000 })
+      assert.deepInclude(grant, { name: "kept", mode: "exclusive", ttlMs: 60_000 })
       const { session, token } = grant
       assert.deepStrictEqual(yield* json("check", "kept", `${token}`), { valid: true })
       assert.deepInclude(yield* json("renew", `--session=${session}`), { ttlMs: 60_000 })
@@ -85,7 +85,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       }
     }))
 
-  it.effect("a missing session or token, or --ttl with an existing session, is a usage error", () =>
+  it.effect("a missing session or token is a usage error", () =>
     Effect.gen(function*() {
       for (
         const [what, ...command] of [
@@ -100,11 +100,28 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
         const expected = `no ${what} given: use --${what} or set ${variable}, as \`holdfast acquire --shell\` does`
         assert.deepStrictEqual([code, stderr], [64, expected])
       }
+    }))
+
+  it.effect("two acquires in one session exclude each other, unless they have the same --owner", () =>
+    Effect.gen(function*() {
+      const { session } = yield* json("acquire", "steps", "--ttl=1m")
+      const inSession = [`--session=${session}`, "--wait=0"]
+      assert.strictEqual(yield* codeOf("acquire", "steps", ...inSession), 75)
+      const owned = json("acquire", "owned", "--owner=me", ...inSession)
+      assert.strictEqual((yield* owned).token, (yield* owned).token)
+      // A failure does not release the grant that the owner already had.
+      assert.strictEqual(yield* codeOf("acquire", "owned", "--owner=me", "--ttl=2d", ...inSession), 64)
+      assert.strictEqual(yield* codeOf("acquire", "owned", ...inSession), 75)
+    }))
+
+  it.effect("--ttl extends the TTL of an existing session, and never shortens it", () =>
+    Effect.gen(function*() {
       const { session } = yield* json("acquire", "mine", "--ttl=1m")
-      const { code, stderr } = yield* call("acquire", "other", `--session=${session}`, "--ttl=10m", "--label=me")
-      assert.strictEqual(code, 64)
-      assert.match(stderr, /^--ttl and --label cannot be set here/)
-      assert.deepInclude(yield* json("acquire", "other", `--session=${session}`), { ttlMs: 60_000 })
+      const acquire = (name: string, ttl: string) => ["acquire", name, `--session=${session}`, `--ttl=${ttl}`]
+      assert.deepInclude(yield* json(...acquire("shorter", "5s")), { ttlMs: 60_000 })
+      assert.deepInclude(yield* json(...acquire("longer", "10m")), { ttlMs: 600_000 })
+      assert.strictEqual(yield* codeOf(...acquire("invalid", "2d")), 64)
+      assert.isEmpty((yield* json("explain", "invalid")).holders)
     }))
 
   it.effect("a session ID may start with a dash", () =>
@@ -120,7 +137,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
 
   it.effect("each kind of failure has its own exit code", () =>
     Effect.gen(function*() {
-      const { session, token } = yield* json("acquire", "taken", "--ttl=1m", "--label=the other")
+      const { session, token } = yield* json("acquire", "taken", "--ttl=1m", "--label=the other", "--owner=")
       const now = yield* call("acquire", "taken", "--wait=0")
       assert.deepStrictEqual([now.code, now.stderr], [75, `"taken" is held by the other (token ${token})`])
       const late = yield* call("acquire", "taken", "--wait=100ms")
@@ -128,7 +145,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.deepStrictEqual([late.code, late.stderr], [75, `${who}\n"taken" was not granted in time`])
       assert.strictEqual(yield* codeOf("acquire", "taken", "--wait=0", "--session=unknown"), 74)
       assert.strictEqual(yield* codeOf("acquire", "free", "--wait=0", "--session="), 74)
-      assert.strictEqual(yield* codeOf("acquire", "taken", "--shared", `--session=${session}`), 1)
+      assert.strictEqual(yield* codeOf("acquire", "taken", "--shared", "--owner=", `--session=${session}`), 1)
       assert.strictEqual(yield* codeOf("release", "taken", `--session=${session}`, `--token=${token + 1}`), 74)
       assert.strictEqual(yield* codeOf("renew", "--session=unknown"), 74)
       for (
@@ -176,7 +193,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
 
   it.effect("`locks` filters by prefix, honors --limit and prints a table", () =>
     Effect.gen(function*() {
-      for (const name of ["list/a", "list/b", "list/c"]) yield* json("acquire", name, "--ttl=1m", "--label=lister")
+      for (const name of ["list/a", "list/b", "list/c"]) {
+        yield* json("acquire", name, "--ttl=1m", "--label=lister", "--owner=")
+      }
       const namesOf = ({ locks }: { readonly locks: ReadonlyArray<{ readonly name: string }> }) =>
         locks.map(({ name }) => name)
       const all = yield* json("locks", "list/")
@@ -232,8 +251,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
   it.effect("`explain` shows holders, waiters and revocation notices", () =>
     Effect.gen(function*() {
       assert.strictEqual((yield* call("explain", "unused")).stdout, "unused: free")
-      yield* json("acquire", "wanted", "--ttl=1m", "--label=holder")
-      const waits = yield* Effect.forkChild(call("acquire", "wanted", "--ttl=1m", "--label=waiter"))
+      yield* json("acquire", "wanted", "--ttl=1m", "--label=holder", "--owner=")
+      const waits = yield* Effect.forkChild(call("acquire", "wanted", "--ttl=1m", "--label=waiter", "--owner="))
       let explained = yield* json("explain", "wanted")
       while (explained.queueLength === 0) explained = yield* json("explain", "wanted")
       assert.deepInclude(explained.queue[0], { position: 1, label: "waiter" })

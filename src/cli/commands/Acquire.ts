@@ -1,9 +1,13 @@
 /**
  * `holdfast acquire`: acquires a lock for a script, in a session that outlives the command. The script must keep the
  * session alive with `holdfast renew`, or the session and its locks expire with the TTL.
+ *
+ * Steps that inherit `HOLDFAST_SESSION` share a session, so each acquire has its own owner. A node would otherwise take
+ * the second step's acquire for a retry of the first, and give both the same grant.
  */
 import { Effect, Option, Redacted, Schedule } from "effect"
 import { Command, Flag } from "effect/cli"
+import { randomBytes } from "node:crypto"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Grant } from "../../api/LockEndpoints.ts"
 import { SessionExpired } from "../../api/Problems.ts"
@@ -11,7 +15,8 @@ import { userLabel } from "../../client/DefaultLabel.ts"
 import { waitMillisMax } from "../../client/engine/AcquireRequestParams.ts"
 import { heldMessage } from "../../client/LockErrorMessages.ts"
 import { acquireWithin, problemOf, type RequestError } from "../../client/transport/HttpOperations.ts"
-import { ExitWith, UsageError } from "../CommandErrors.ts"
+import { ExitWith } from "../CommandErrors.ts"
+import { failed, lost } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
 import { nameArgument, permitsFlag, sharedFlag, waitFlag } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
@@ -20,8 +25,9 @@ import { show, warn } from "../output/Print.ts"
 import { exportCommand } from "../output/ShellQuoting.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { monotonicMillis, type Send, type SendError } from "../requests/Failover.ts"
-import { nextSeq, ownerFlag, sessionFlag, sessionOf, withHttpClient } from "../requests/HttpRequests.ts"
+import { nextSeq, sessionFlag, sessionOf, withHttpClient } from "../requests/HttpRequests.ts"
 import { labelFlag } from "../requests/LockClientSetup.ts"
+import * as ScriptGrants from "../requests/ScriptGrants.ts"
 import { codeOf, make as makeSignals } from "../run/Signals.ts"
 
 const flags = {
@@ -33,7 +39,7 @@ const flags = {
   ),
   name: nameArgument,
   ttl: durationFlag("ttl").pipe(
-    Flag.withDescription("TTL of a new session: how long it lasts without a renewal (default 15s)"),
+    Flag.withDescription("How long the session lasts without a renewal (default 15s); never shortens a session's TTL"),
     Flag.optional
   ),
   wait: waitFlag,
@@ -42,15 +48,23 @@ const flags = {
   session: sessionFlag.pipe(
     Flag.withDescription("The session that holds the lock (default: HOLDFAST_SESSION, or a new session)")
   ),
-  owner: ownerFlag,
+  owner: Flag.String("owner").pipe(
+    Flag.withDescription("Acquires with the same session and owner share one grant (default: a new owner)"),
+    Flag.withMetavar("text"),
+    Flag.optional
+  ),
   label: labelFlag
 }
 
-type Options = Command.Command.Config.Infer<typeof flags>
+type Options = Omit<Command.Command.Config.Infer<typeof flags>, "owner"> & {
+  readonly owner: string
+  readonly isOwnerNew: boolean
+}
 
-export const acquire = Command.make("acquire", flags, (options) =>
+export const acquire = Command.make("acquire", flags, (given) =>
   Effect.gen(function*() {
-    yield* rejectUnusedFlags(options)
+    const owner = Option.getOrElse(given.owner, () => randomBytes(6).toString("hex"))
+    const options = { ...given, owner, isOwnerNew: Option.isNone(given.owner) }
     const signals = yield* makeSignals
     // On a signal, a newly opened session is ended first, so that other clients need not wait for its TTL.
     const request = Effect.flatMap(
@@ -58,60 +72,83 @@ export const acquire = Command.make("acquire", flags, (options) =>
       (signal) => new ExitWith({ code: codeOf(signal), message: "", signal })
     )
     const taken = withHttpClient(options.nodes, options.name, (send) => acquireWithSession(send, options))
-    const grant = yield* Effect.raceFirst(taken, request)
+    const { earlier, grant } = yield* Effect.raceFirst(taken, request)
     const session = Redacted.value(grant.session)
-    const text = options.shell ? exportCommand(grant, session) : textOf(grant, session)
+    const record = ScriptGrants.add(earlier, grant.name, grant.token)
+    const text = options.shell ? exportCommand(grant, session, record) : textOf(grant, session)
     yield* show(options.json, { ...grant, session }, text)
   }).pipe(Effect.scoped)).pipe(Command.withDescription("Acquire a lock for a script"))
 
-/** Rejects `--ttl` and `--label` for an existing session, where they would silently have no effect. */
-const rejectUnusedFlags = ({ label, session, ttl }: Options): Effect.Effect<void, UsageError> => {
-  const unused = [...(Option.isSome(ttl) ? ["--ttl"] : []), ...(label === "" ? [] : ["--label"])]
-  if (Option.isNone(session) || unused.length === 0) return Effect.void
-  const message = `${unused.join(" and ")} cannot be set here: the session in --session or HOLDFAST_SESSION has ` +
-    "its own TTL and label. Unset that variable to open a new session"
-  return Effect.fail(new UsageError({ message }))
-}
-
 const ttlMillisDefault = 15_000
-/** The timeout for ending the session after a failed acquire. This is best effort: the session expires anyway. */
-const endMillisMax = 2_000
+/** The timeout for cleaning up after a failed acquire. This is best effort: the session expires anyway. */
+const cleanupMillisMax = 2_000
 
+const bestEffort = <A, E>(request: Effect.Effect<A, E>) =>
+  Effect.timeoutOption(Effect.ignore(request), cleanupMillisMax)
+
+/** Returns the grant, and the earlier grants of its session that the script has not released. */
 const acquireWithSession = Effect.fnUntraced(function*(send: Send, options: Options) {
+  if (Option.isNone(options.session)) return yield* acquireInNewSession(send, options)
   // A node would interpret an empty ID as "not set".
-  if (Option.contains(options.session, "")) return yield* new SessionExpired({})
-  if (Option.isSome(options.session)) return yield* acquireIn(send, options, sessionOf(options.session.value))
+  if (options.session.value === "") return yield* new SessionExpired({})
+  const session = sessionOf(options.session.value)
+  const record = ScriptGrants.of(session)
+  const isLive = yield* send((client) => client.sessions.renewGiven({ payload: { session } })).pipe(
+    Effect.as(true),
+    Effect.catchIf((error) => record.isComplete && isProblem("SessionExpired")(error), () => Effect.succeed(false))
+  )
+  const earlier = yield* ScriptGrants.withoutReleased(send, record, isLive ? "live" : "ended")
+  if (isLive) return { grant: yield* acquireIn(send, options, session), earlier }
+  if (earlier.grants.length === 0) return yield* acquireInNewSession(send, options)
+  const names = earlier.grants.map(({ name }) => JSON.stringify(name)).join(", ")
+  const message = `the session has ended, and the cluster's history shows no release of ${names}`
+  return yield* new ExitWith({ code: lost, message: escapeForTerminal(message) })
+})
+
+const acquireInNewSession = Effect.fnUntraced(function*(send: Send, options: Options) {
   const { label } = options
   const payload = {
     ttlMs: Option.getOrElse(options.ttl, () => ttlMillisDefault),
     label: label === "" ? userLabel() : label
   }
   const { session } = yield* send((client) => client.sessions.open({ payload }))
-  return yield* Effect.onError(
+  const grant = yield* Effect.onError(
     acquireIn(send, options, session),
-    () =>
-      Effect.timeoutOption(
-        Effect.ignore(send((client) => client.sessions.endGiven({ payload: { session } }))),
-        endMillisMax
-      )
+    () => bestEffort(send((client) => client.sessions.endGiven({ payload: { session } })))
   )
+  return { grant, earlier: ScriptGrants.empty(session) }
 })
 
 /** Renews the session while the acquire waits, and once more after the grant so that the full TTL remains. */
-const acquireIn = (send: Send, options: Options, session: SessionId) => {
+const acquireIn = Effect.fnUntraced(function*(send: Send, options: Options, session: SessionId) {
   const renew = send((client) => client.sessions.renewGiven({ payload: { session } }))
   const keepAlive = Effect.gen(function*() {
     const { ttlMs } = yield* renew
     return yield* Effect.andThen(Effect.repeat(renew, Schedule.spaced(ttlMs / 3)), Effect.never)
   })
-  return Effect.gen(function*() {
-    const isNow = Option.contains(options.wait, 0)
-    const acquired = wait(send, options, session, yield* monotonicMillis)
-    const grant = yield* isNow ? acquired : Effect.raceFirst(acquired, keepAlive)
-    const { expiresInMs, ttlMs } = yield* renew
-    return { ...grant, expiresInMs, ttlMs } satisfies Grant
-  })
-}
+  const acquired = wait(send, options, session, yield* monotonicMillis)
+  const grant = yield* Option.contains(options.wait, 0) ? acquired : Effect.raceFirst(acquired, keepAlive)
+  const { name, token } = grant
+  const wanted = Option.getOrElse(options.ttl, () => 0)
+  const { expiresInMs, ttlMs } = yield* renew.pipe(
+    Effect.filterOrElse(({ ttlMs }) => ttlMs >= wanted, () => raiseTtl(send, session, wanted)),
+    // The script will not learn the token. With `--owner`, an earlier acquire may still use the grant.
+    Effect.onError(() =>
+      options.isOwnerNew
+        ? bestEffort(send((client) => client.locks.releaseNamed({ payload: { name, session, token } })))
+        : Effect.void
+    )
+  )
+  return { ...grant, expiresInMs, ttlMs } satisfies Grant
+})
+
+/** Must follow the grant: a session with several grants keeps the longer TTL, so concurrent steps cannot lower it. */
+const raiseTtl = (send: Send, session: SessionId, ttlMs: number) =>
+  Effect.filterOrFail(
+    send((client) => client.sessions.renewGiven({ payload: { session, ttlMs } })),
+    (renewed) => renewed.ttlMs >= ttlMs,
+    () => new ExitWith({ code: failed, message: "the session is being revoked, so --ttl cannot extend it" })
+  )
 
 /** Acquires the lock, resending until `--wait` elapses because a node caps each wait. The queue position is kept. */
 const wait = (

@@ -34,12 +34,6 @@ export const sessionFlag = Flag.String("session").pipe(
   Flag.optional
 )
 
-export const ownerFlag = Flag.String("owner").pipe(
-  Flag.withDescription("Distinguishes holders within one session (default: empty)"),
-  Flag.withMetavar("text"),
-  Flag.withDefault("")
-)
-
 const isToken = Schema.is(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })))
 
 export const parseToken = (text: string): Option.Option<number> => {
@@ -48,14 +42,6 @@ export const parseToken = (text: string): Option.Option<number> => {
 }
 
 export const expectedToken = () => "a fencing token, a whole number above 0"
-
-export const tokenFlag = Flag.String("token").pipe(
-  Flag.withDescription("The grant's fencing token (default: HOLDFAST_TOKEN)"),
-  Flag.withMetavar("number"),
-  Flag.withFallbackConfig(Config.String("HOLDFAST_TOKEN")),
-  Flag.filterMap(parseToken, expectedToken),
-  Flag.optional
-)
 
 export const sessionOf = (id: string): SessionId => Redacted.make(id)
 
