@@ -128,14 +128,32 @@ const lambdaHandler = Effect.gen(function*() {
 const migrations = Effect.gen(function*() {
   const { host, sql } = yield* PostgreSqlServer
   const { launch, task, tasksOf } = yield* deploy({ DATABASE_URL: `postgresql://postgres@/postgres?host=${host}` })
-  const migrate = launch("sh", "-c", `exec ${blockOf("develop/frameworks")}`)
-  const replicas = yield* Effect.replicateEffect(migrate, 6)
+  const migrateWith = (variable: string) => launch("sh", "-c", `exec env ${variable} ${blockOf("develop/frameworks")}`)
+  const migrate = migrateWith("")
+  const untilBackends = (condition: string, count: number) =>
+    untilResult(
+      sql(`SELECT count(*) FROM pg_stat_activity WHERE ${condition}`),
+      ({ stdout }) => stdout === `${count}\n`
+    )
 
+  // A statement outlives its client, and the tool's lock keeps the next replica out meanwhile.
+  const [stopped, isSleeping] = [yield* migrateWith("HAS_SLOW_STATEMENT=1"), "wait_event = 'PgSleep'"]
+  yield* untilBackends(isSleeping, 1)
+  yield* terminate(stopped)
+  const early = yield* migrate
+  yield* untilLogs(early, /Another migration is already running/)
+  assert.strictEqual((yield* early.ended).code, 1)
+  yield* sql(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${isSleeping}`)
+  yield* untilBackends(isSleeping, 0)
+
+  yield* migrate
   const first = yield* task("migration", 1)
-  yield* untilQueued("migrations", 5)
   yield* forceRelease("migrations")
-  const second = yield* task("migration", 2)
   assert.strictEqual((yield* first.replica.ended).code, 74)
+
+  const replicas = yield* Effect.replicateEffect(migrate, 5)
+  const second = yield* task("migration", 2)
+  yield* untilQueued("migrations", 4)
   assert.notStrictEqual((yield* terminate(second.replica)).code, 0)
 
   const third = yield* task("migration", 3)
