@@ -4,46 +4,30 @@
  * HAProxy and the toolchains of the selected packages.
  */
 import { Effect } from "effect"
-import { Command, Flag } from "effect/cli"
+import { Command } from "effect/cli"
 import { readFileSync } from "node:fs"
 import { languages } from "../../test/support/adapters/ReleasedPrograms.ts"
-import { hasStreamingApi, previous as previousRelease, released } from "../../test/support/Release.ts"
+import { previous as baseline } from "../../test/support/Release.ts"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import { accepted } from "./Accepted.ts"
 import { build, measure, situationNames } from "./Previous.ts"
 import { describe, describeUnusable, tableOf } from "./Report.ts"
-import { changesSince, confirmed, type Difference, differencesIn, isAccepted, unusableBaselines } from "./Verdict.ts"
-
-/** Releases before the streaming API have other adapters. */
-const releases = Object.values(released).filter(hasStreamingApi)
-
-const release = (name: string) =>
-  Flag.Literals(name, releases.map(({ version }) => version)).pipe(
-    Flag.map((chosen) => releases.find(({ version }) => version === chosen)!)
-  )
+import { confirmed, type Difference, differencesIn, isAccepted, latestChanges, unusableBaselines } from "./Verdict.ts"
 
 const flags = {
   selected: Flags.selection("situation", situationNames),
   clients: Flags.selection("client", languages),
-  baseline: release("baseline").pipe(
-    Flag.withDescription(`The old release (default ${previousRelease.version})`),
-    Flag.withDefault(previousRelease)
-  ),
-  candidate: release("release").pipe(
-    Flag.withDescription("The new release (default the current source)"),
-    Flag.withDefault("current" as const)
-  ),
   json: Flags.json
 }
 
 export const previous = Command.make(
   "previous",
   flags,
-  Effect.fnUntraced(function*({ baseline, candidate, clients, json, selected }) {
-    const changes = changesSince(readFileSync(new URL("../../CHANGELOG.md", import.meta.url), "utf8"), baseline.version)
+  Effect.fnUntraced(function*({ clients, json, selected }) {
+    const changes = latestChanges(readFileSync(new URL("../../CHANGELOG.md", import.meta.url), "utf8"))
     const isIntended = (difference: Difference) => isAccepted(difference, accepted, changes)
-    const builds = yield* build({ old: baseline, new: candidate }, clients)
+    const builds = yield* build({ old: baseline, new: "current" }, clients)
     const rows = yield* measure(builds, selected)
     const differences = differencesIn(rows)
     const suspected = differences.filter((difference) => !isIntended(difference))

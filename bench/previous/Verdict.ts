@@ -81,12 +81,8 @@ export interface Accepted {
   readonly changelog: string
 }
 
-/** The sections of the changelog that are newer than a release. */
-export const changesSince = (changelog: string, version: string): string => {
-  const end = changelog.indexOf(`\n## ${version}\n`)
-  if (end < 0) throw new Error(`the changelog has no section for ${version}`)
-  return changelog.slice(0, end)
-}
+/** The first section of the changelog, which describes the current source. */
+export const latestChanges = (changelog: string): string => changelog.split(/^## /m)[1] ?? ""
 
 /** An entry applies only while `changes` has its quotation, so it cannot excuse a later release. */
 export const isAccepted = ({ figure, row }: Difference, accepted: ReadonlyArray<Accepted>, changes: string): boolean =>

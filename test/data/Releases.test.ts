@@ -1,15 +1,13 @@
 /** The rules that each new row of the release table must follow. */
 import { assert, it } from "@effect/vitest"
-import { readFileSync } from "node:fs"
+import packageJson from "../../package.json" with { type: "json" }
 import { currentRelease, earlierReleases, type Release, releases } from "../../src/data/Releases.ts"
 
 const stepOf = (from: Release, to: Release, versionOf: (release: Release) => number) =>
   Math.sign(versionOf(to) - versionOf(from))
 
-it("the release table has the releases of the changelog, and only its last row lacks a commit", () => {
-  const changelog = readFileSync(new URL("../../CHANGELOG.md", import.meta.url), "utf8")
-  const sections = changelog.match(/(?<=^## )\d.+/gm)!.filter((name) => name !== currentRelease.name)
-  assert.deepStrictEqual(sections.toReversed(), earlierReleases.map(({ name }) => name))
+it("the release table ends with the version of the package, and only its last row lacks a commit", () => {
+  assert.strictEqual(currentRelease.name, packageJson.version)
   assert.deepStrictEqual(releases.slice(0, -1), earlierReleases)
 })
 

@@ -1,22 +1,19 @@
 /** The options of the cluster harness: a release per node, and a load balancer in front. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { readFileSync } from "node:fs"
 import packageJson from "../../package.json" with { type: "json" }
 import * as Cluster from "./Cluster.ts"
 import { request } from "./Http.ts"
 import { has } from "./Prerequisite.ts"
-import { previousRelease } from "./Release.ts"
+import { previous, previousRelease } from "./Release.ts"
 
 it.live.runIf(has(previousRelease))(
-  "A node of the previous release runs the last version in the changelog before this one, until it is upgraded",
+  "A node of the previous release reports its version until it is upgraded",
   () =>
     Effect.gen(function*() {
-      const changelog = readFileSync(new URL("../../CHANGELOG.md", import.meta.url), "utf8")
-      const previous = changelog.match(/(?<=^## )[\d.]+/gm)!.find((version) => version !== packageJson.version)
       const { nodes: [node] } = yield* Cluster.start({ releases: ["previous"] })
       const metrics = Effect.map(node!.request("GET", "/metrics"), ({ body }) => String(body["text"]))
-      assert.include(yield* metrics, `version="${previous}"`)
+      assert.include(yield* metrics, `version="${previous.version}"`)
       yield* node!.restartWith("current")
       assert.include(yield* metrics, `version="${packageJson.version}"`)
     }),

@@ -2,11 +2,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import {
   type Accepted,
-  changesSince,
   confirmed,
   differencesIn,
   type Figure,
   isAccepted,
+  latestChanges,
   type Row,
   unusableBaselines
 } from "../../../bench/previous/Verdict.ts"
@@ -87,10 +87,6 @@ describe("An accepted difference", () => {
     [{ changelog: "" }, false]
   ])("an entry with %j applies: %j", (change, expected) => {
     const [difference] = compare({}, { connections: 99 })
-    assert.strictEqual(isAccepted(difference!, [{ ...entry, ...change }], changesSince(changelog, "0.2.0")), expected)
-  })
-
-  it("a baseline without a changelog section is an error", () => {
-    assert.throws(() => changesSince(changelog, "0.1.0"), "no section for 0.1.0")
+    assert.strictEqual(isAccepted(difference!, [{ ...entry, ...change }], latestChanges(changelog)), expected)
   })
 })
