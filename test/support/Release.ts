@@ -3,7 +3,7 @@ import { Effect, Semaphore } from "effect"
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
-import { currentRelease, earlierReleases } from "../../src/data/Releases.ts"
+import { earlierReleases } from "../../src/data/Releases.ts"
 import { succeeds } from "./Prerequisite.ts"
 import { outputSync, runIn } from "./Process.ts"
 import { launcher } from "./Program.ts"
@@ -42,10 +42,7 @@ export type Release = "current" | "previous" | Released
 export const previous: Released = Object.values(released).at(-1)!
 
 /** The values of `--release`. The first is the default. */
-export const releasesByName: Readonly<Record<string, Release>> = { current: "current", previous, ...released }
-
-export const hasStreamingApi = (release: Release): boolean =>
-  (typeof release === "string" ? { current: currentRelease, previous }[release] : release).httpApi >= 5
+export const releasesByName: Readonly<Record<string, Release>> = { current: "current", previous }
 
 /** A shallow clone lacks the commits of the releases. */
 export const commitOf = ({ commit }: Released) => succeeds("git", "-C", root, "cat-file", "-e", commit)

@@ -27,7 +27,7 @@ import * as Namespaces from "../../support/Namespaces.ts"
 import { metric } from "../../support/NodeProbe.ts"
 import { nowMillis } from "../../support/Now.ts"
 import { canRunPart } from "../../support/Prerequisite.ts"
-import { hasStreamingApi, type Release } from "../../support/Release.ts"
+import type { Release } from "../../support/Release.ts"
 import * as SlowDisk from "../../support/SlowDisk.ts"
 import type { TestNode } from "../../support/TestNode.ts"
 import { until } from "../../support/Until.ts"
@@ -101,11 +101,11 @@ const variantsOf = ({ kind, protocol }: ExternalClient) =>
     }))
 
 /** Fails if the faults have left the libraries on HTTP. */
-const untilStreaming = (nodes: ReadonlyArray<TestNode>, { external = [], release = "current" }: Options) => {
+const untilStreaming = (nodes: ReadonlyArray<TestNode>, { external = [] }: Options) => {
   const expected = external.filter(({ protocol }) => protocol === "http").length
   const counts = Effect.forEach(nodes, (node) => metric(node, "stream_connections"))
   const areOpen = Effect.map(counts, (each) => Number.sumAll(each) >= expected || null)
-  return hasStreamingApi(release) ? until(`${expected} streams are open`, areOpen, 90_000) : Effect.void
+  return until(`${expected} streams are open`, areOpen, 90_000)
 }
 
 /** Starts one adapter per worker, and returns the work of all workers. */

@@ -93,13 +93,6 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
   [Faults.killedLeader]
 ]
 
-export interface Mode {
-  /** The transport that the clients are configured to use. */
-  readonly configured: Adapter.Transport
-  /** The transport that they must use, which is HTTP if the nodes have no streaming API. */
-  readonly expected: Adapter.Transport
-}
-
 export interface Running extends Subject {
   readonly context: Omit<Context, "name">
   /** A process that uses HTTP, for the scenarios that apply only to HTTP. */
@@ -108,28 +101,30 @@ export interface Running extends Subject {
 
 const concurrently = { concurrency: "unbounded" } as const
 
-export const start = Effect.fnUntraced(function*(cluster: Cluster, mode: Mode, subject: Subject, index: number) {
-  const name = `subject${index}`
-  const { id: keyId, key } = yield* cluster.createKey(name)
-  const keyFile = join(cluster.directory, `${name}.key`)
-  writeFileSync(keyFile, `${key}\n`)
-  const program = yield* subject.program
-  const spawn: Adapter.Spawn = (env, launcher = []) => {
-    const [command = "", ...args] = [...launcher, program.command, ...program.args]
-    return Adapter.start({ command, args, env: { ...Adapter.variablesOf(mode.configured), ...env } })
+export const start = Effect.fnUntraced(
+  function*(cluster: Cluster, transport: Adapter.Transport, subject: Subject, index: number) {
+    const name = `subject${index}`
+    const { id: keyId, key } = yield* cluster.createKey(name)
+    const keyFile = join(cluster.directory, `${name}.key`)
+    writeFileSync(keyFile, `${key}\n`)
+    const program = yield* subject.program
+    const spawn: Adapter.Spawn = (env, launcher = []) => {
+      const [command = "", ...args] = [...launcher, program.command, ...program.args]
+      return Adapter.start({ command, args, env: { ...Adapter.variablesOf(transport), ...env } })
+    }
+    const workload = yield* Workload.start(cluster, spawn, name)
+    const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile }
+    const adapter = yield* spawn(env)
+    const overHttp = transport === "http" ? adapter : yield* spawn({ ...env, ...Adapter.variablesOf("http") })
+    const client = yield* adapter.open(cluster.urls())
+    // The first lock loads code and opens connections. That delay must not affect the scenarios.
+    for (const each of [client, yield* overHttp.open(cluster.urls())]) yield* cycle(each, { name: `app/${name}` })
+    const account = { name, keyId, keyFile }
+    const context = { account, adapter, client, cluster, spawn, transport, workload }
+    const running: Running = { ...subject, context: { ...context, library: subject.library }, overHttp }
+    return running
   }
-  const workload = yield* Workload.start(cluster, spawn, name)
-  const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile }
-  const adapter = yield* spawn(env)
-  const overHttp = mode.expected === "http" ? adapter : yield* spawn({ ...env, ...Adapter.variablesOf("http") })
-  const client = yield* adapter.open(cluster.urls())
-  // The first lock loads code and opens connections. That delay must not affect the scenarios.
-  for (const each of [client, yield* overHttp.open(cluster.urls())]) yield* cycle(each, { name: `app/${name}` })
-  const account = { name, keyId, keyFile }
-  const context = { account, adapter, client, cluster, spawn, transport: mode.expected, workload }
-  const running: Running = { ...subject, context: { ...context, library: subject.library }, overHttp }
-  return running
-})
+)
 
 export const assertConforms = Effect.fnUntraced(
   function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {

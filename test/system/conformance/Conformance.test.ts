@@ -1,27 +1,25 @@
 /**
  * Runs every conformance scenario against every client library, on one real cluster. `--transport http` disables the
- * stream in the clients, and `--release` runs the nodes of an earlier release.
+ * stream in the clients, and `--release previous` runs the nodes of the previous release.
  *
  * A gateway applies each fault to HTTP requests and to the requests of a stream alike, and the nodes' metrics must show
- * the expected transport. Against a release without the streaming API, clients must use HTTP. `--short` omits the
- * copies of the clients with injected bugs. CI runs the default transport as part of `npm run check -- clients`, and
- * the nightly tier runs the other variants.
+ * the expected transport. `--short` omits the copies of the clients with injected bugs. CI runs the default transport
+ * as part of `npm run check -- clients`, and the nightly tier runs the other variants.
  */
 import { describe, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import * as Cluster from "../../scenarios/conformance/Cluster.ts"
 import { subjects } from "../../scenarios/conformance/Subjects.ts"
-import { assertConforms, type Mode, stagesWith, start } from "../../scenarios/conformance/Suite.ts"
+import { assertConforms, stagesWith, start } from "../../scenarios/conformance/Suite.ts"
 import { canRunPart, has } from "../../support/Prerequisite.ts"
-import { hasStreamingApi, releasesByName } from "../../support/Release.ts"
+import { releasesByName } from "../../support/Release.ts"
 import * as Options from "../Options.ts"
 
 const release = releasesByName[Options.oneOf("release", Object.keys(releasesByName))]!
-const configured = Options.oneOf("transport", ["stream", "http"])
-const mode: Mode = { configured, expected: hasStreamingApi(release) ? configured : "http" }
+const transport = Options.oneOf("transport", ["stream", "http"])
 
 const stages = stagesWith(Options.integer("waiters", 200))
-  .map((stage) => stage.filter(({ transport }) => transport !== "stream" || mode.expected === "stream"))
+  .map((stage) => stage.filter((scenario) => scenario.transport !== "stream" || transport === "stream"))
   .map((stage) => stage.filter(({ needsCurrentNodes }) => !needsCurrentNodes || release === "current"))
   .filter((stage) => stage.length > 0)
 
@@ -32,7 +30,7 @@ const selected = subjects
 
 const setUp = Effect.gen(function*() {
   const cluster = yield* Cluster.make(release)
-  const running = yield* Effect.forEach(selected, (subject, at) => start(cluster, mode, subject, at), {
+  const running = yield* Effect.forEach(selected, (subject, at) => start(cluster, transport, subject, at), {
     concurrency: 2
   })
   return { cluster, running }

@@ -1,7 +1,7 @@
 /**
- * The guarantees of `docs/operate/upgrade.md`. A cluster of earlier releases serves the programs and commands of all
- * releases while its nodes are upgraded one by one and downgraded again, and while authentication is enabled. Holders
- * keep their locks, waiters keep their positions, and no lock is granted twice or denied.
+ * The guarantees of `docs/operate/upgrade.md`. A cluster serves the programs and commands of the previous and the
+ * current release while its nodes are upgraded one by one and downgraded again, and while authentication is enabled.
+ * Holders keep their locks, waiters keep their positions, and no lock is granted twice or denied.
  */
 import { assert, it } from "@effect/vitest"
 import { Array, Effect } from "effect"
@@ -9,7 +9,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Cluster from "../../support/Cluster.ts"
 import { has } from "../../support/Prerequisite.ts"
-import { commitOf, installationOf, type Release } from "../../support/Release.ts"
+import { installationOf, previousRelease, type Release } from "../../support/Release.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import {
   assertCommandsWork,
@@ -33,24 +33,17 @@ import {
   queueUp,
   startProgram
 } from "./Programs.ts"
-import { earlierReleases } from "./Releases.ts"
 
-const releases: ReadonlyArray<Release> = [...earlierReleases, "current"]
-
-/** The earlier releases that share a cluster, oldest first. */
-const mixes = Array.chunksOf(earlierReleases, 3)
+const releases: ReadonlyArray<Release> = ["previous", "current"]
 
 /** Long timeouts prevent elections on a busy machine. */
 const timeouts = ["--election-millis-min=2000", "--election-millis-max=4000"]
 
-const releaseAt = (mix: ReadonlyArray<Release>, position: number): Release => mix[position % mix.length]!
-
 /** Replaces every node, the leader last, as the manual recommends. */
 const replaceAll = Effect.fnUntraced(
-  function*(nodes: Nodes, programs: Programs, mix: ReadonlyArray<Release>, flags?: ReadonlyArray<string>) {
+  function*(nodes: Nodes, programs: Programs, release: Release, flags?: ReadonlyArray<string>) {
     const { leaderId } = (yield* nodes[0]!.request("GET", "/cluster/status")).body
     for (const node of nodes.toSorted((a, b) => Number(a.nodeId === leaderId) - Number(b.nodeId === leaderId))) {
-      const release = releaseAt(mix, nodes.indexOf(node))
       console.log(`${node.nodeId} restarts with ${versionOf(release)}`)
       yield* assertStops(node)
       yield* node.restartWith(release, flags)
@@ -61,18 +54,14 @@ const replaceAll = Effect.fnUntraced(
 
 const upgradeAndDowngrade = Effect.fnUntraced(function*(nodes: Nodes, programs: Programs) {
   const held = longHeldLocks(programs).length
-  for (const mix of mixes.toReversed().map(Array.reverse)) {
-    const scripts = yield* Effect.forEach(releases, (release) => startScript(release, nodes))
-    yield* assertCommandsWork("current", nodes)
-    yield* replaceAll(nodes, programs, ["current"])
-    yield* Effect.forEach(scripts, (releaseWith, at) => releaseWith(releases.at(at - 1)!))
-    for (const release of mix) {
-      yield* assertCommandsWork(release, nodes)
-      yield* assertRestores(nodes[0]!, "current", release, held)
-    }
-    yield* replaceAll(nodes, programs, mix)
-    yield* Effect.forEach(mix, (release, at) => assertRestores(nodes[at]!, release, "current", held))
-  }
+  const scripts = yield* Effect.forEach(releases, (release) => startScript(release, nodes))
+  yield* assertCommandsWork("current", nodes)
+  yield* replaceAll(nodes, programs, "current")
+  yield* Effect.forEach(scripts, (releaseWith, at) => releaseWith(releases.at(at - 1)!))
+  yield* assertCommandsWork("previous", nodes)
+  yield* assertRestores(nodes[0]!, "current", "previous", held)
+  yield* replaceAll(nodes, programs, "previous")
+  yield* assertRestores(nodes[0]!, "previous", "current", held)
 })
 
 /** Follows `docs/operate/security.md`, and returns the programs with access keys. Ends all programs. */
@@ -80,7 +69,7 @@ const enableAuthentication = Effect.fnUntraced(function*(nodes: Nodes, programs:
   const directory = yield* tempDir
   const keyFile = join(directory, "cluster.pem")
   yield* holdfast("current", ["cluster-key", "new", keyFile])
-  yield* replaceAll(nodes, programs, ["current"], [`--cluster-key-file=${keyFile}`])
+  yield* replaceAll(nodes, programs, "current", [`--cluster-key-file=${keyFile}`])
   const asOperator = (...args: ReadonlyArray<string>) =>
     holdfast("current", [...args, flagFor(nodes)], { HOLDFAST_CLUSTER_KEY_FILE: keyFile })
   const startWithKey = Effect.fnUntraced(function*(scheme: "rpc" | "https") {
@@ -99,13 +88,13 @@ const enableAuthentication = Effect.fnUntraced(function*(nodes: Nodes, programs:
   return withKeys
 })
 
-it.live.runIf(has(...earlierReleases.map(commitOf)))(
+it.live.runIf(has(previousRelease))(
   "a cluster keeps its locks and queues through upgrades, downgrades, backups and enabling authentication",
   () =>
     Effect.gen(function*() {
       // A build would compete with the nodes for the disk.
       yield* Effect.forEach(releases, installationOf)
-      const sites = Array.makeBy(3, (at) => ({ ...Cluster.loopback, release: releaseAt(mixes[0]!, at) }))
+      const sites = Array.replicate<Cluster.Site>({ ...Cluster.loopback, release: "previous" }, 3)
       const nodes = yield* Cluster.make(sites, timeouts)
       yield* Effect.forEach(nodes, ({ ready }) => ready)
       const programs = yield* Effect.all(
