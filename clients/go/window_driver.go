@@ -45,7 +45,7 @@ func errHeldBack() error {
 }
 
 // enter blocks until the acquire may start. The caller must call leave in any case.
-func (w *windowDriver) enter(ctx context.Context, t *ticket, limit time.Duration, isNested bool) (err error) {
+func (w *windowDriver) enter(ctx context.Context, t *ticket, limit time.Duration, locksHeld int) (err error) {
 	d, shortened := w.driver, limit
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
@@ -58,7 +58,7 @@ func (w *windowDriver) enter(ctx context.Context, t *ticket, limit time.Duration
 			return
 		}
 		t.position.Acquire = t
-		if w.perform(w.machine.Enter(w.now(), &t.position, millis(shortened), isNested)); t.verdict == "" {
+		if w.perform(w.machine.Enter(w.now(), &t.position, millis(shortened), locksHeld)); t.verdict == "" {
 			t.decided = make(chan struct{})
 		}
 	})

@@ -171,17 +171,24 @@ func TestHeldBackAcquireFailsWithoutARequestWhenItsContextOrClientEnds(t *testin
 
 func TestBurstOfCallsWithTwoLocksFinishesCallsBeforeItStartsOthers(t *testing.T) {
 	nothing := func(context.Context, *Lock) error { return nil }
-	calls := map[string]func(s *simulation, first, second string) error{
-		"DoAll": func(s *simulation, first, second string) error {
-			return s.DoAll(s.ctx, []string{first, second}, func(context.Context, []*Lock) error { return nil })
-		},
-		"nested without holding": func(s *simulation, first, second string) error {
-			return s.Do(s.ctx, first, func(ctx context.Context, _ *Lock) error {
-				return s.Do(ctx, second, nothing, WithHolding())
-			})
-		},
+	doAll := func(s *simulation, ctx context.Context, first, second string) error {
+		return s.DoAll(ctx, []string{first, second}, func(context.Context, []*Lock) error { return nil })
 	}
-	simulateEach(t, calls, func(s *simulation, call func(*simulation, string, string) error) {
+	nestWithoutHolding := func(s *simulation, ctx context.Context, first, second string) error {
+		return s.Do(ctx, first, func(ctx context.Context, _ *Lock) error {
+			return s.Do(ctx, second, nothing, WithHolding())
+		})
+	}
+	type test struct {
+		call     func(s *simulation, ctx context.Context, first, second string) error
+		isLeader bool
+	}
+	simulateEach(t, map[string]test{
+		"DoAll":                  {doAll, false},
+		"nested without holding": {nestWithoutHolding, false},
+		"DoAll in Lead":          {doAll, true},
+		"nested in Lead":         {nestWithoutHolding, true},
+	}, func(s *simulation, test test) {
 		const count = 200
 		s.openStreams()
 		s.setNetwork(func(o *operation, apply func() fields) fields {
@@ -190,12 +197,20 @@ func TestBurstOfCallsWithTwoLocksFinishesCallsBeforeItStartsOthers(t *testing.T)
 			}
 			return apply()
 		})
-		results := make(chan error, count)
-		for i := range count {
-			go func(i int) { results <- call(s, fmt.Sprint("a", i), fmt.Sprint("b", i)) }(i)
+		burst := func(ctx context.Context, _ *Lock) error {
+			results := make(chan error, count)
+			for i := range count {
+				go func(i int) { results <- test.call(s, ctx, fmt.Sprint("a", i), fmt.Sprint("b", i)) }(i)
+			}
+			for range count {
+				wantError(s.T, <-results, nil)
+			}
+			return nil
 		}
-		for range count {
-			wantError(s.T, <-results, nil)
+		if test.isLeader {
+			wantError(s.T, s.Lead(s.ctx, "leader", burst), nil)
+		} else {
+			_ = burst(s.ctx, nil)
 		}
 		unfinished := 0
 		for _, o := range s.sent("acquire") {

@@ -209,13 +209,17 @@ func (set lockSet) setBlockState(state blockState) {
 	}
 }
 
-func (set lockSet) isAnyInUse() bool {
-	for _, lock := range set {
-		if lock.isInUse() {
-			return true
+// countInUse returns the number of grants in these sets that are still in use, up to maxHolding.
+func countInUse(sets ...lockSet) int {
+	grants := map[*session]struct{}{}
+	for _, set := range sets {
+		for _, lock := range set {
+			if len(grants) < maxHolding && lock.isInUse() {
+				grants[lock.session] = struct{}{}
+			}
 		}
 	}
-	return false
+	return len(grants)
 }
 
 func (set lockSet) hasGrantOf(other *Lock) bool {

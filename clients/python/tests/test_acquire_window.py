@@ -35,7 +35,7 @@ class Application:
         self.loop: asyncio.AbstractEventLoop | None = Mock(call_soon_threadsafe=self._callbacks.append)
 
     def submit(self, name: str, *held: Session, **options: Unpack[LockOptions]) -> Job[list[Lock]]:
-        caller = Caller(holding=held, loop=self.loop, is_nested=bool(held))
+        caller = Caller(holding=held, loop=self.loop, locks_held=len(held))
         call = AcquireCall(self._net.engine, Claim.parse([name], 30, options), caller, None, Lock)
         call.admit(job := Job(call.run))
         return job
@@ -146,15 +146,28 @@ async def test_burst_of_nested_acquires_stays_within_the_window_and_does_not_sta
     assert (len(started), started.index("16"), started.index("17")) == (128, 32, 65)
 
 
+@simulated
+async def test_caller_that_holds_more_locks_goes_first(net: Network, app: Application) -> None:
+    jobs = await app.burst(NAMES[:20])
+    leader, first = await granted(jobs[0]), await granted(jobs[1])
+    app.submit("one", leader)
+    app.submit("two", leader, first)
+    await asyncio.sleep(0.01)
+    await app.catch_up()
+    assert net.values("acquire", "name")[16:19] == ["two", "one", "16"]
+
+
 def test_acquire_inside_a_block_is_nested_even_without_holding(cluster: FakeCluster) -> None:
     client = cluster.client()
 
-    def is_nested() -> bool:
-        return client._acquisition(["b"], {"holding": []}, None, lambda: False, Lock).caller.is_nested
+    def locks_held() -> int:
+        return client._acquisition(["b"], {"holding": []}, None, lambda: False, Lock).caller.locks_held
 
     with client.lock("a"):
-        assert is_nested()
-    assert not is_nested()
+        with client.lock("c"):
+            assert locks_held() == 2
+        assert locks_held() == 1
+    assert locks_held() == 0
 
 
 @pytest.mark.parametrize("is_held_back", [True, False])

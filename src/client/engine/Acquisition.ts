@@ -48,7 +48,10 @@ export class Acquisition implements AttemptCaller, NewAcquire {
     this.deadline = this.startedAt + (request.waitMillis ?? requestTimeoutMillis)
     // An owner that already holds or awaits the lock must share that grant, and so is not held back.
     if (sessions.hasClaim(request)) this.proceed()
-    else sessions.window.enter(this.#ticket, this.startedAt, request.waitMillis ?? heldBackMillisMax, isNested(request))
+    else {
+      const limitMillis = request.waitMillis ?? heldBackMillisMax
+      sessions.window.enter(this.#ticket, this.startedAt, limitMillis, locksHeld(request))
+    }
   }
 
   get awaitsSession(): boolean {
@@ -176,5 +179,5 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   }
 }
 
-const isNested = ({ enclosingLocks, heldLocks }: AcquireRequest): boolean =>
-  Boolean(heldLocks?.().length || (enclosingLocks !== heldLocks && enclosingLocks?.().length))
+const locksHeld = ({ enclosingLocks, heldLocks }: AcquireRequest): number =>
+  Math.max(heldLocks?.().length ?? 0, enclosingLocks === heldLocks ? 0 : enclosingLocks?.().length ?? 0)

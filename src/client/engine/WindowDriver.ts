@@ -60,9 +60,9 @@ export class WindowDriver {
   }
 
   /** Lets an acquire proceed now or later, or refuses it. It must call `leave` when it ends. */
-  enter(ticket: Ticket<NewAcquire>, now: number, limitMillis: number, isNested: boolean): void {
+  enter(ticket: Ticket<NewAcquire>, now: number, limitMillis: number, locksHeld: number): void {
     if (this.#window.heldBack >= heldBackMax) this.refuseAsFull(ticket)
-    else this.#perform(this.#window.enter(now, ticket, limitMillis, isNested))
+    else this.#perform(this.#window.enter(now, ticket, limitMillis, locksHeld))
   }
 
   /** Called whenever the acquire has selected a session. */

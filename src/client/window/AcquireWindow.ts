@@ -19,7 +19,7 @@ export const constants = {
   sizeMax: 4_096,
   /** Acquires that have reached their limit may fill the window to this multiple of `sizeMax`. */
   overdueFactor: 4,
-  /** How many nested acquires start in a row while another acquire is held back. */
+  /** How many acquires of one level start in a row before those of the lower levels get a turn. */
   overtakesMax: 32,
   /** The shortest limit. A shorter wait would bypass the window, or fail before it could obtain a free lock. */
   limitMillisMin: 500,
@@ -46,11 +46,15 @@ export type Action<A> =
 /** Shared, so that an acquire without a backlog allocates as little as possible. */
 export const noActions: ReadonlyArray<never> = []
 
+/** The held-back acquires whose callers hold the same number of locks. */
+class Level<A> extends TicketQueue<A> {
+  overtakes = 0
+}
+
 export class AcquireWindow<A> {
   readonly #sizeMax: number
-  // The held-back acquires.
-  readonly #nested = new TicketQueue<A>()
-  readonly #plain = new TicketQueue<A>()
+  // The held-back acquires, by the number of locks that their callers hold, and by their limits.
+  readonly #levels: Array<Level<A>> = []
   readonly #limits = new DeadlineHeap<Ticket<A>>()
   // The acquires in the window: not yet sent, sent after the latest ping, and sent before it.
   readonly #unsent = new TicketQueue<A>()
@@ -59,7 +63,7 @@ export class AcquireWindow<A> {
   #isEnabled = true
   #size = constants.sizeInitial
   #lastOrder = 0
-  #overtakes = 0
+  #heldBack = 0
   #startsSincePing = 0
   /** How many acquires started between the previous ping and the unanswered one. Null if no ping is unanswered. */
   #startsBeforePing: number | null = null
@@ -79,7 +83,7 @@ export class AcquireWindow<A> {
   }
 
   get heldBack(): number {
-    return this.#nested.size + this.#plain.size
+    return this.#heldBack
   }
 
   get isCongested(): boolean {
@@ -97,12 +101,14 @@ export class AcquireWindow<A> {
     return Math.min(this.#limits.first?.deadline ?? Infinity, this.#pingAt)
   }
 
-  /** A new acquire, which may be held back for `limitMillis`. It is nested if its caller holds a lock. */
-  enter(now: number, ticket: Ticket<A>, limitMillis: number, isNested: boolean): ReadonlyArray<Action<A>> {
+  /** A new acquire, which may be held back for `limitMillis`. Its caller holds `locksHeld` other locks. */
+  enter(now: number, ticket: Ticket<A>, limitMillis: number, locksHeld: number): ReadonlyArray<Action<A>> {
     if (!this.#isEnabled || this.#started < this.#size) return [this.#start(ticket)]
     if (!this.#hasReport) this.#reportAt = now + constants.pingIntervalMillis
     ticket.order = ++this.#lastOrder
-    ticket.moveTo(isNested ? this.#nested : this.#plain)
+    while (this.#levels.length <= locksHeld) this.#levels.push(new Level())
+    ticket.moveTo(this.#levels[locksHeld]!)
+    this.#heldBack += 1
     this.#limits.schedule(ticket, now + Math.max(limitMillis, constants.limitMillisMin))
     return []
   }
@@ -219,10 +225,17 @@ export class AcquireWindow<A> {
     return actions
   }
 
+  /** The caller that holds more locks goes first, so that a burst finishes its calls before it starts others. */
   #next(): Ticket<A> {
-    const overtakes = this.#nested.size > 0 && (this.#plain.size === 0 || this.#overtakes < constants.overtakesMax)
-    this.#overtakes = overtakes ? this.#overtakes + 1 : 0
-    return (overtakes ? this.#nested : this.#plain).first!
+    let next: Ticket<A> | undefined
+    for (let index = this.#levels.length - 1; index >= 0; index--) {
+      const level = this.#levels[index]!
+      if (level.size === 0) continue
+      next = level.first
+      if (++level.overtakes <= constants.overtakesMax) break
+      level.overtakes = 0
+    }
+    return next!
   }
 
   #start(ticket: Ticket<A>): Action<A> {
@@ -235,6 +248,7 @@ export class AcquireWindow<A> {
   }
 
   #remove(ticket: Ticket<A>): A {
+    if (ticket.queue instanceof Level) this.#heldBack -= 1
     this.#limits.cancel(ticket)
     ticket.moveTo(null)
     return ticket.acquire

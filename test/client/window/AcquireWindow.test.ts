@@ -28,10 +28,10 @@ class Driver extends Recorder {
     if (this.window.dueAt <= this.now) this.#perform({ type: "tick", isAvailable: this.isAvailable })
   }
 
-  enter(count: number, limitMillis = Infinity, isNested = false): ReadonlyArray<number> {
+  enter(count: number, limitMillis = Infinity, locksHeld = 0): ReadonlyArray<number> {
     const ids = range(this.#nextId, count)
     this.#nextId += count
-    this.report(...ids.map((id) => ({ type: "enter" as const, id, limitMillis, isNested })))
+    this.report(...ids.map((id) => ({ type: "enter" as const, id, limitMillis, locksHeld })))
     return ids
   }
 
@@ -241,12 +241,23 @@ it("during an outage, a wait starts at its limit although the congestion has las
 it("nested acquires start first, within the window, and the others do not starve", async () => {
   const driver = new Driver()
   const plain = driver.enter(sizeInitial + 3).slice(sizeInitial)
-  const nested = driver.enter(overtakesMax + 2, Infinity, true)
+  const nested = driver.enter(overtakesMax + 2, Infinity, 1)
   expect(driver.started).toHaveLength(sizeInitial)
   driver.pong(0)
   expect(driver.started.slice(sizeInitial))
     .toEqual([...nested.slice(0, overtakesMax), plain[0], ...nested.slice(overtakesMax), ...plain.slice(1)])
   await expect(driver.transcript).toMatchFileSnapshot(transcriptPath("nested"))
+})
+
+it("the caller that holds more locks goes first, and each lower level still gets a turn", async () => {
+  const driver = new Driver()
+  const plain = driver.enter(sizeInitial + 1).slice(sizeInitial)
+  const one = driver.enter(2, Infinity, 1)
+  const three = driver.enter(overtakesMax + 1, Infinity, 3)
+  driver.pong(0)
+  expect(driver.started.slice(sizeInitial))
+    .toEqual([...three.slice(0, overtakesMax), one[0], three[overtakesMax], one[1], ...plain])
+  await expect(driver.transcript).toMatchFileSnapshot(transcriptPath("levels"))
 })
 
 it("a backlog and its failures are reported once a second, and nothing afterwards", async () => {
@@ -291,7 +302,7 @@ it("without a stream no acquire is held back, until a stream is active again", a
 
 it("an abort ends every held-back acquire, and none counts as overloaded", async () => {
   const driver = new Driver()
-  const ids = [...driver.enter(20, 1_000), ...driver.enter(2, 1_000, true)]
+  const ids = [...driver.enter(20, 1_000), ...driver.enter(2, 1_000, 1)]
   driver.report({ type: "abort" })
   expect(driver.acquires.abort.toSorted((a, b) => a - b)).toEqual(ids.slice(sizeInitial))
   driver.runUntil(5_000, 0)
@@ -303,7 +314,7 @@ const randomEvent = (below: (bound: number) => number, entered: number): Event =
   const id = Math.max(0, entered - 1 - below(60))
   const kind = entered === 0 ? 0 : below(200)
   if (kind < 80) {
-    return { type: "enter", id: entered, limitMillis: [1, 700, 3_000, Infinity][below(4)]!, isNested: below(3) === 0 }
+    return { type: "enter", id: entered, limitMillis: [1, 700, 3_000, Infinity][below(4)]!, locksHeld: below(3) }
   }
   if (kind < 125) return { type: "sent", id }
   if (kind < 160) return { type: "leave", id, isOverloaded: below(4) === 0 }

@@ -13,6 +13,8 @@ interface Load {
   readonly calls: number
   /** The locks that each call takes in turn. With 0, it waits forever for a held lock. */
   readonly locks: number
+  /** The locks that the program holds during the whole burst, as a leader does. */
+  readonly outerLocks: number
   readonly commitMillis: number
   readonly oneWayMillis: number
 }
@@ -25,7 +27,7 @@ interface Client {
 class Acquire {
   readonly ticket: Ticket<Acquire> = new Ticket(this)
   readonly client: Client
-  /** The locks that the caller holds. */
+  /** The locks that the call has taken so far. */
   readonly depth: number
 
   constructor(client: Client, depth: number) {
@@ -74,7 +76,8 @@ class Model {
   }
 
   #enter(client: Client, depth: number): void {
-    this.#perform(client, client.window.enter(this.now, new Acquire(client, depth).ticket, Infinity, depth > 0))
+    const { ticket } = new Acquire(client, depth)
+    this.#perform(client, client.window.enter(this.now, ticket, Infinity, this.#load.outerLocks + depth))
   }
 
   #perform(client: Client, actions: ReadonlyArray<Action<Acquire>>): void {
@@ -129,7 +132,7 @@ class Model {
   }
 }
 
-const burst: Load = { clients: 1, calls: 20_000, locks: 1, commitMillis: 5, oneWayMillis: 1 }
+const burst: Load = { clients: 1, calls: 20_000, locks: 1, outerLocks: 0, commitMillis: 5, oneWayMillis: 1 }
 
 it.each<Partial<Load>>([
   {},
@@ -146,8 +149,12 @@ it.each<Partial<Load>>([
   expect(pings * pingMillis / now).toBeLessThan(0.25)
 })
 
-it.each([2, 8])("in a burst of calls with %i locks, few hold a lock while they await the next", (locks) => {
-  const { nestedMax, shareOfCapacity } = new Model({ ...burst, calls: 10_000, locks })
+it.each<Partial<Load>>([
+  { locks: 2 },
+  { locks: 8 },
+  { locks: 2, outerLocks: 1 }
+])("in a burst with %o, few calls hold a lock while they await the next", (change) => {
+  const { nestedMax, shareOfCapacity } = new Model({ ...burst, calls: 10_000, ...change })
   expect(shareOfCapacity).toBeGreaterThan(0.7)
   expect(nestedMax).toBeLessThan(2_000)
 })

@@ -7,7 +7,7 @@ import { AcquireWindow, type Action, constants } from "../../../src/client/windo
 import { Ticket } from "../../../src/client/window/Ticket.ts"
 
 export type Event =
-  | { readonly type: "enter"; readonly id: number; readonly limitMillis: number; readonly isNested: boolean }
+  | { readonly type: "enter"; readonly id: number; readonly limitMillis: number; readonly locksHeld: number }
   | { readonly type: "sent"; readonly id: number }
   | { readonly type: "leave"; readonly id: number; readonly isOverloaded: boolean }
   | { readonly type: "pong"; readonly queued: number }
@@ -48,7 +48,7 @@ export class Recorder {
     switch (event.type) {
       case "enter":
         this.#tickets.set(event.id, new Ticket(event.id))
-        return window.enter(now, this.#tickets.get(event.id)!, event.limitMillis, event.isNested)
+        return window.enter(now, this.#tickets.get(event.id)!, event.limitMillis, event.locksHeld)
       case "sent":
         return window.sent(this.#tickets.get(event.id)!)
       case "leave":

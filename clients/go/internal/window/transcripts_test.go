@@ -10,10 +10,10 @@ import (
 )
 
 type event struct {
-	Type                                          string
-	ID, Queued                                    int
-	LimitMillis                                   int64
-	IsNested, IsOverloaded, IsStream, IsAvailable bool
+	Type                                string
+	ID, Queued, LocksHeld               int
+	LimitMillis                         int64
+	IsOverloaded, IsStream, IsAvailable bool
 }
 
 type outcome struct {
@@ -64,7 +64,7 @@ func replay(t *testing.T, file string) {
 func apply(w *Window[int], now int64, e event, t *Ticket[int]) []Action[int] {
 	switch e.Type {
 	case "enter":
-		return w.Enter(now, t, e.LimitMillis, e.IsNested)
+		return w.Enter(now, t, e.LimitMillis, e.LocksHeld)
 	case "sent":
 		return w.Sent(t)
 	case "leave":

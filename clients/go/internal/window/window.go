@@ -51,18 +51,23 @@ type Report struct {
 	Failed   int // The acquires that have failed as overloaded in the client since the previous report.
 }
 
+// A level is the held-back acquires whose callers hold the same number of locks.
+type level[A any] struct {
+	queue[A]
+	overtakes int
+}
+
 // A Window limits the acquires that the node has not yet admitted. It is not safe for concurrent use.
 type Window[A any] struct {
-	// The held-back acquires.
-	nested, plain queue[A]
-	limits        limitHeap[A]
+	// The held-back acquires, by the number of locks that their callers hold, and by their limits.
+	levels []*level[A]
+	limits limitHeap[A]
 	// The acquires in the window: not yet sent, sent after the latest ping, and sent before it.
 	unsent, sent, pinged queue[A]
 
 	isEnabled     bool
 	size, sizeMax int
 	lastOrder     int64
-	overtakes     int
 
 	isPinging        bool
 	startsSincePing  int
@@ -100,19 +105,18 @@ func (w *Window[A]) AllowanceMillis() int64 {
 // DueAt returns when Tick must be called. Every event can change this time, also to one in the past.
 func (w *Window[A]) DueAt() int64 { return min(w.firstLimit(), w.pingAt()) }
 
-// Enter adds a new acquire, which may be held back for limitMillis. It is nested if its caller holds a lock.
-func (w *Window[A]) Enter(now int64, t *Ticket[A], limitMillis int64, isNested bool) []Action[A] {
+// Enter adds a new acquire, which may be held back for limitMillis. Its caller holds locksHeld other locks.
+func (w *Window[A]) Enter(now int64, t *Ticket[A], limitMillis int64, locksHeld int) []Action[A] {
 	if !w.isEnabled || w.started() < w.size {
 		return []Action[A]{w.start(t)}
 	}
 	if !w.hasReport() {
 		w.reportAt = now + pingIntervalMillis
 	}
-	if isNested {
-		t.moveTo(&w.nested)
-	} else {
-		t.moveTo(&w.plain)
+	for len(w.levels) <= locksHeld {
+		w.levels = append(w.levels, &level[A]{})
 	}
+	t.moveTo(&w.levels[locksHeld].queue)
 	w.lastOrder++
 	t.deadline, t.order = min(now+max(limitMillis, limitMillisMin), Never), w.lastOrder
 	heap.Push(&w.limits, t)
@@ -212,7 +216,9 @@ func (w *Window[A]) Tick(now int64, isAvailable bool) (actions []Action[A]) {
 func (w *Window[A]) started() int    { return w.unsent.Len() + w.sent.Len() + w.pinged.Len() }
 func (w *Window[A]) hasReport() bool { return w.HeldBack() > 0 || w.failed > 0 }
 
-func (w *Window[A]) isHeldBack(t *Ticket[A]) bool { return t.queue == &w.nested || t.queue == &w.plain }
+func (w *Window[A]) isHeldBack(t *Ticket[A]) bool {
+	return t.slot < len(w.limits) && w.limits[t.slot] == t
+}
 
 func (w *Window[A]) firstLimit() int64 {
 	if len(w.limits) == 0 {
@@ -275,13 +281,18 @@ func (w *Window[A]) fill() (actions []Action[A]) {
 	return actions
 }
 
-func (w *Window[A]) next() *Ticket[A] {
-	if w.nested.Len() > 0 && (w.plain.Len() == 0 || w.overtakes < overtakesMax) {
-		w.overtakes++
-		return w.nested.first()
+// next prefers the caller that holds more locks, so that a burst finishes its calls before it starts others.
+func (w *Window[A]) next() (t *Ticket[A]) {
+	for i := len(w.levels) - 1; i >= 0; i-- {
+		if level := w.levels[i]; level.Len() > 0 {
+			t = level.first()
+			if level.overtakes++; level.overtakes <= overtakesMax {
+				break
+			}
+			level.overtakes = 0
+		}
 	}
-	w.overtakes = 0
-	return w.plain.first()
+	return t
 }
 
 func (w *Window[A]) start(t *Ticket[A]) Action[A] {

@@ -6,12 +6,12 @@ window limits neither waiters nor holders, and an outage does not stall it.
 
 A held-back acquire has no task yet, because scanning thousands of suspended tasks keeps the garbage collector busy.
 The acquires of one lock count as one and start together. Otherwise, one that finds an idle session could overtake an
-earlier one that is still opening its own. Nested acquires go first, because their callers keep other locks meanwhile.
+earlier one that is still opening its own. The caller that holds more locks goes first, so that calls finish.
 """
 
 import asyncio
 import math
-from collections import Counter, OrderedDict
+from collections import Counter, OrderedDict, defaultdict
 from functools import partial
 from typing import Any
 
@@ -25,7 +25,7 @@ from ._types import Json
 
 _INITIAL_SIZE, _SHARED_SIZE = 16, 128
 _NESTED_IN_A_ROW = 32
-"""After this many nested acquires, another one starts, so that other callers do not starve."""
+"""After this many acquires of one level, the lower levels get a turn, so that their callers do not starve."""
 _ROUND_TIMEOUT = 0.25
 """The caller's event loop may be blocked or stopped."""
 
@@ -38,9 +38,9 @@ class AcquireWindow:
         self._lifetime = lifetime
         self._reports = reports
         self._held_back: OrderedDict[str, dict[Job[Any], asyncio.TimerHandle | None]] = OrderedDict()
-        self._nested: OrderedDict[str, None] = OrderedDict()
-        """The held-back locks with a nested acquire."""
-        self._nested_streak = 0
+        self._nested: defaultdict[int, OrderedDict[str, None]] = defaultdict(OrderedDict)
+        """The held-back locks with a nested acquire, by its level: the number of locks that its caller holds."""
+        self._streaks: Counter[int] = Counter()
         self._running: Counter[str] = Counter()
         self._credit = _INITIAL_SIZE
         """How many more acquires can start before the first round. It is restored after the last."""
@@ -59,8 +59,8 @@ class AcquireWindow:
             loop = asyncio.get_running_loop()
             timer = None if limit == math.inf else loop.call_later(limit, self._start_held_back, name)
             self._held_back.setdefault(name, {})[job] = timer
-            if caller.is_nested:
-                self._nested[name] = None
+            if caller.locks_held > 0:
+                self._nested[caller.locks_held][name] = None
             self._reports.add_held_back(1)
         if self._credit == 0:
             self._caller_loop = caller.loop
@@ -91,16 +91,24 @@ class AcquireWindow:
     def _start_next(self, count: int) -> None:
         target = len(self._running) + count  # Cancelled acquires do not count.
         while self._held_back and len(self._running) < target:
-            is_nested_turn = bool(self._nested) and self._nested_streak < _NESTED_IN_A_ROW
-            self._nested_streak = self._nested_streak + 1 if is_nested_turn else 0
-            self._start_held_back(next(iter(self._nested if is_nested_turn else self._held_back)))
+            self._start_held_back(self._next())
+
+    def _next(self) -> str:
+        for level in sorted(self._nested, reverse=True):
+            if names := self._nested[level]:
+                self._streaks[level] += 1
+                if self._streaks[level] <= _NESTED_IN_A_ROW:
+                    return next(iter(names))
+                self._streaks[level] = 0
+        return next(iter(self._held_back))
 
     def _start_held_back(self, name: str) -> None:
         for job in self._take(name):
             self._launch(job, name)
 
     def _take(self, name: str) -> list[Job[Any]]:
-        self._nested.pop(name, None)
+        for names in self._nested.values():
+            names.pop(name, None)
         jobs = self._held_back.pop(name, {})
         for timer in filter(None, jobs.values()):
             timer.cancel()

@@ -152,7 +152,8 @@ class BaseClient:
             holding = [lock._session for lock in options["holding"] if lock.held]
         else:  # A name and a token mean nothing in another cluster.
             holding = [lock._session for lock in enclosing if lock._cluster == cluster]
-        caller = Caller(worker, holding, is_gone, loop, is_nested=bool(holding or enclosing))
+        locks_held = len({*holding, *(lock._session for lock in enclosing)})
+        caller = Caller(worker, holding, is_gone, loop, locks_held)
         return AcquireCall(engine, claim, caller, cluster, wrap)
 
     def _without_wait(self, options: LockOptions) -> LockOptions:

@@ -231,7 +231,7 @@ public final class LockOptions {
          * acquire, the default is the locks that the calling thread has acquired with blocking methods. A lock of
          * another client is ignored with a warning.
          *
-         * <p>During a burst, the acquires of callers that hold a lock start first.
+         * <p>During a burst, the caller that holds more locks goes first.
          */
         public Builder holding(List<HoldfastLock> holding) {
             this.holding = List.copyOf(holding);

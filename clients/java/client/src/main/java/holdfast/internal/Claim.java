@@ -8,9 +8,9 @@ import java.util.List;
  *
  * @param maxWait the wait limit, which replaces that of the options
  * @param holding the sessions of the locks that the caller holds while it waits, newest first
- * @param isNested whether the caller holds a lock, even one that deadlock detection does not see
+ * @param locksHeld how many locks the caller holds, including those that deadlock detection does not see
  */
-record Claim(String name, LockOptions options, long ttl, long maxWait, List<Session> holding, boolean isNested) {
+record Claim(String name, LockOptions options, long ttl, long maxWait, List<Session> holding, int locksHeld) {
     /** After waiting this long, an acquire reports the caller's locks for deadlock detection. Most end sooner. */
     static final long DEADLOCK_CHECK_AFTER = 1_000;
 
@@ -19,6 +19,15 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
     Claim {
         Request.requireUnicode("name", name);
         Request.requireUnicode("value", options.value());
+    }
+
+    /** Returns how many locks a caller holds with these sessions. Each implies the locks under which it was acquired. */
+    static int countLocks(List<Session> held) {
+        int count = held.size();
+        for (Session session : held) {
+            count = Math.max(count, session.claim.locksHeld + 1);
+        }
+        return Math.min(count, MAX_HOLDING);
     }
 
     long atLeast() {

@@ -425,8 +425,8 @@ public final class DefaultClient implements HoldfastClient {
                 engine.optionWarnings().onForeignLock(name);
             }
         }
-        boolean isNested = !holding.isEmpty() || threadLocks.holdsAny();
-        var claim = new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding, isNested);
+        int locksHeld = Math.max(Claim.countLocks(holding), threadLocks.count());
+        var claim = new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding, locksHeld);
         engine.optionWarnings().checkMinimumHold(claim, "atLeast", claim.atLeast());
         return claim;
     }

@@ -19,7 +19,7 @@ final class ThreadLocks {
     @SuppressWarnings("ThreadLocalUsage")
     private final ThreadLocal<@Nullable Session> delivered = new ThreadLocal<>();
 
-    /** Runs the application's code for an asynchronous grant. The lock counts only for {@link #holdsAny}. */
+    /** Runs the application's code for an asynchronous grant. The lock counts only for {@link #count}. */
     void deliver(Session session, Runnable action) {
         delivered.set(session);
         try {
@@ -29,10 +29,11 @@ final class ThreadLocks {
         }
     }
 
-    /** Returns whether the current thread works under a lock that was not released. */
-    boolean holdsAny() {
+    /** Returns under how many locks the current thread works. */
+    int count() {
         Session granted = delivered.get();
-        return (granted != null && !granted.isReleased()) || !newest(1).isEmpty();
+        List<Session> asynchronous = granted == null || granted.isReleased() ? List.of() : List.of(granted);
+        return Math.max(Claim.countLocks(asynchronous), Claim.countLocks(newest(1)));
     }
 
     void add(Session session) {

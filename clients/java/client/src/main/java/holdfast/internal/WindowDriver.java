@@ -83,7 +83,7 @@ final class WindowDriver {
 
     /** Starts the acquire, or holds it back. The caller must call {@link #leave} in either case. */
     void enter(Acquisition acquisition, long limit) {
-        if (!window.enter(scheduler.now(), acquisition, limit, acquisition.claim.isNested())
+        if (!window.enter(scheduler.now(), acquisition, limit, acquisition.claim.locksHeld())
                 .isEmpty()) {
             acquisition.proceed(cluster.idleSessions.take(acquisition.claim.ttl()));
         }

@@ -11,26 +11,26 @@ import holdfast.testing.FakeCluster;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Tests which acquires are nested. */
+/** Tests how many locks the caller of an acquire holds. */
 class ThreadLocksTest {
     private static final LockOptions UNDECLARED =
             LockOptions.builder().maxWait(ZERO).holding(List.of()).build();
 
     private final HoldfastClient client = new FakeCluster().client("test", ofHours(1));
 
-    private static boolean isNested(HoldfastLock lock) {
-        return ((DefaultLock) lock).session.claim.isNested();
+    private static int locksHeld(HoldfastLock lock) {
+        return ((DefaultLock) lock).session.claim.locksHeld();
     }
 
     @Test
     void acquireIsNestedWhileItsThreadHoldsALockWhateverItsOptions() throws InterruptedException {
         client.runWithLock("outer", outer -> {
-            assertThat(isNested(outer)).isFalse();
+            assertThat(locksHeld(outer)).isZero();
             client.runWithLock(
-                    "blocking", UNDECLARED, inner -> assertThat(isNested(inner)).isTrue());
-            assertThat(isNested(client.acquireAsync("asynchronous").join())).isTrue();
+                    "blocking", UNDECLARED, inner -> assertThat(locksHeld(inner)).isOne());
+            assertThat(locksHeld(client.acquireAsync("asynchronous").join())).isOne();
         });
-        assertThat(isNested(client.acquire("later"))).isFalse();
+        assertThat(locksHeld(client.acquire("later"))).isZero();
     }
 
     @Test
@@ -38,7 +38,19 @@ class ThreadLocksTest {
         client.withLocks(
                 List.of("a", "b"),
                 UNDECLARED,
-                locks -> assertThat(locks).map(ThreadLocksTest::isNested).containsExactly(false, true));
+                locks -> assertThat(locks).map(ThreadLocksTest::locksHeld).containsExactly(0, 1));
+    }
+
+    @Test
+    void acquiresUnderALeaderCountItsLockToo() throws InterruptedException {
+        client.lead("leader", LockOptions.defaults(), leader -> {
+            client.withLocks(
+                    List.of("a", "b"),
+                    UNDECLARED,
+                    locks -> assertThat(locks).map(ThreadLocksTest::locksHeld).containsExactly(1, 2));
+            var inner = client.withLockAsync("c", UNDECLARED, outer -> client.acquireAsync("d"));
+            assertThat(locksHeld(inner.join())).isEqualTo(2);
+        });
     }
 
     @Test
@@ -47,6 +59,6 @@ class ThreadLocksTest {
             lock.close();
             return client.acquireAsync("b");
         });
-        assertThat(isNested(next.join())).isFalse();
+        assertThat(locksHeld(next.join())).isZero();
     }
 }

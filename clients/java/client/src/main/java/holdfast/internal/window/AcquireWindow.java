@@ -31,15 +31,20 @@ public final class AcquireWindow<A> {
     private static final long BURST_ALLOWANCE_MILLIS = 400;
     private static final long CONGESTION_ALLOWANCE_MILLIS = 5_000;
 
-    private record Limit<A>(long at, long order, A acquire) {}
+    /** The held-back acquires whose callers hold the same number of locks. */
+    private static final class Level<A> {
+        final Set<A> acquires = new LinkedHashSet<>();
+        int overtakes;
+    }
+
+    private record Ticket<A>(A acquire, Level<A> level, long limitAt, long order) {}
 
     private final int sizeMax;
-    // The held-back acquires.
-    private final Set<A> nested = new LinkedHashSet<>();
-    private final Set<A> plain = new LinkedHashSet<>();
-    private final Map<A, Limit<A>> limitOf = new HashMap<>();
-    private final TreeSet<Limit<A>> limits =
-            new TreeSet<>(Comparator.<Limit<A>>comparingLong(Limit::at).thenComparingLong(Limit::order));
+    // The held-back acquires, by the number of locks that their callers hold, and by their limits.
+    private final List<Level<A>> levels = new ArrayList<>();
+    private final Map<A, Ticket<A>> tickets = new HashMap<>();
+    private final TreeSet<Ticket<A>> limits =
+            new TreeSet<>(Comparator.<Ticket<A>>comparingLong(Ticket::limitAt).thenComparingLong(Ticket::order));
     // The acquires in the window: not yet sent, sent after the latest ping, and sent before it.
     private final Set<A> unsent = new LinkedHashSet<>();
     private final Set<A> sent = new LinkedHashSet<>();
@@ -48,7 +53,6 @@ public final class AcquireWindow<A> {
     private boolean isEnabled = true;
     private int size = SIZE_INITIAL;
     private long lastOrder;
-    private int overtakes;
     private long startsSincePing;
     private boolean awaitsPong;
     /** How many acquires started between the previous ping and the unanswered one. */
@@ -84,24 +88,28 @@ public final class AcquireWindow<A> {
 
     /** Returns when {@link #tick} must be called. Every event can change this time, also to one in the past. */
     public long dueAt() {
-        return Math.min(limits.isEmpty() ? NEVER : limits.first().at, pingAt());
+        return Math.min(limits.isEmpty() ? NEVER : limits.first().limitAt, pingAt());
     }
 
     // Events
 
-    /** A new acquire, which may be held back for the given time. It is nested if its caller holds a lock. */
-    public List<Action<A>> enter(long now, A acquire, long limitMillis, boolean isNested) {
+    /** A new acquire, which may be held back for the given time. Its caller holds {@code locksHeld} other locks. */
+    public List<Action<A>> enter(long now, A acquire, long limitMillis, int locksHeld) {
         if (!isEnabled || started() < size) {
             return List.of(start(acquire));
         }
         if (!hasReport()) {
             reportAt = now + PING_INTERVAL_MILLIS;
         }
-        (isNested ? nested : plain).add(acquire);
-        var limit = new Limit<>(now + Math.max(limitMillis, LIMIT_MILLIS_MIN), ++lastOrder, acquire);
-        if (limit.at < NEVER) {
-            limitOf.put(acquire, limit);
-            limits.add(limit);
+        while (levels.size() <= locksHeld) {
+            levels.add(new Level<>());
+        }
+        long limitAt = now + Math.max(limitMillis, LIMIT_MILLIS_MIN);
+        var ticket = new Ticket<>(acquire, levels.get(locksHeld), limitAt, ++lastOrder);
+        ticket.level.acquires.add(acquire);
+        tickets.put(acquire, ticket);
+        if (limitAt < NEVER) {
+            limits.add(ticket);
         }
         return List.of();
     }
@@ -184,7 +192,7 @@ public final class AcquireWindow<A> {
     public List<Action<A>> tick(long now, boolean isAvailable) {
         var actions = new ArrayList<Action<A>>();
         boolean hasLasted = now - congestedSince >= OVERLOAD_MILLIS;
-        while (!limits.isEmpty() && limits.first().at <= now) {
+        while (!limits.isEmpty() && limits.first().limitAt <= now) {
             A due = limits.first().acquire;
             if (isAvailable && (hasLasted || started() >= OVERDUE_FACTOR * sizeMax)) {
                 failed++;
@@ -202,7 +210,7 @@ public final class AcquireWindow<A> {
     // Rules
 
     private int heldBack() {
-        return nested.size() + plain.size();
+        return tickets.size();
     }
 
     private int started() {
@@ -262,10 +270,20 @@ public final class AcquireWindow<A> {
         return actions;
     }
 
+    /** The caller that holds more locks goes first, so that a burst finishes its calls before it starts others. */
     private A next() {
-        boolean isNestedNext = !nested.isEmpty() && (plain.isEmpty() || overtakes < OVERTAKES_MAX);
-        overtakes = isNestedNext ? overtakes + 1 : 0;
-        return (isNestedNext ? nested : plain).iterator().next();
+        Set<A> next = Set.of();
+        for (int i = levels.size() - 1; i >= 0; i--) {
+            Level<A> level = levels.get(i);
+            if (!level.acquires.isEmpty()) {
+                next = level.acquires;
+                if (++level.overtakes <= OVERTAKES_MAX) {
+                    break;
+                }
+                level.overtakes = 0;
+            }
+        }
+        return next.iterator().next();
     }
 
     private Action<A> start(A acquire) {
@@ -278,11 +296,10 @@ public final class AcquireWindow<A> {
     }
 
     private A removeHeldBack(A acquire) {
-        nested.remove(acquire);
-        plain.remove(acquire);
-        Limit<A> limit = limitOf.remove(acquire);
-        if (limit != null) {
-            limits.remove(limit);
+        Ticket<A> ticket = tickets.remove(acquire);
+        if (ticket != null) {
+            ticket.level.acquires.remove(acquire);
+            limits.remove(ticket);
         }
         return acquire;
     }

@@ -44,14 +44,14 @@ class TranscriptsTest {
             int id,
             long limitMillis,
             long queued,
-            boolean isNested,
+            int locksHeld,
             boolean isOverloaded,
             boolean isStream,
             boolean isAvailable) {}
 
     private static List<?> apply(AcquireWindow<Integer> window, long now, Event event) {
         return switch (event.type) {
-            case "enter" -> encode(window.enter(now, event.id, event.limitMillis, event.isNested));
+            case "enter" -> encode(window.enter(now, event.id, event.limitMillis, event.locksHeld));
             case "leave" -> encode(window.leave(event.id, event.isOverloaded));
             case "pong" -> encode(window.pong(now, event.queued));
             case "connected" -> encode(window.connected(event.isStream));
