@@ -123,8 +123,16 @@ describe("A WebSocket to a node", () => {
       const key = dispatcherKey()
       const agent = Reflect.get(globalThis, key)
       yield* Effect.addFinalizer(() => Effect.sync(() => Reflect.set(globalThis, key, agent)))
-      const subclass = new class extends agent.constructor {}()
-      for (const dispatcher of [{ dispatch: () => true }, new agent.constructor({ connect: { ca: "" } }), subclass]) {
+      const Agent = agent.constructor
+      const dispatchers = [
+        { dispatch: () => true },
+        new class extends Agent {}(),
+        new Agent({ connect: { ca: "" } }),
+        new Agent({ tls: { ca: "" } }),
+        new Agent({ factory: () => agent }),
+        agent.compose((dispatch: Function) => (options: object, handler: object) => dispatch(options, handler))
+      ]
+      for (const dispatcher of dispatchers) {
         Reflect.set(globalThis, key, dispatcher)
         assert.strictEqual((yield* Effect.flip(dialing)).kind, "refused")
       }

@@ -1,10 +1,11 @@
 /**
- * Detects whether a program has changed how `fetch` connects. A WebSocket would bypass that proxy or those TLS
- * settings, so the client then uses plain HTTP. A wrapper around the global `fetch` does not count, because frameworks
- * and tracers install wrappers that leave the connection unchanged.
+ * Detects whether a program has changed how `fetch` connects. A direct connection would bypass that proxy or those
+ * TLS settings, so the client then uses only `fetch`. A wrapper around the global `fetch` does not count, because
+ * frameworks and tracers install wrappers that leave the connection unchanged.
  */
 import { Config, Effect, Predicate } from "effect"
 import { FetchHttpClient } from "effect/http"
+import { inspect, types } from "node:util"
 
 export const hasCustomFetch: Effect.Effect<boolean> = Effect.gen(function*() {
   const { mapUnsafe: services } = yield* Effect.context<never>()
@@ -29,16 +30,29 @@ const hasCustomDispatcher = (): boolean =>
 /** undici 8 publishes an adapter of its dispatcher under version 1. */
 const isAdapter = (dispatcher: object): boolean => Predicate.hasProperty(dispatcher.constructor, "wrapHandler")
 
-/** The default is an `Agent` without `connect` options. Unlike its subclasses, it directly extends `DispatcherBase`. */
+/**
+ * undici cannot report a dispatcher's options. A dispatcher therefore counts as the default only if it equals a new
+ * instance of its class without options, and if that comparison detects an option.
+ */
 const isDefaultAgent = (dispatcher: object): boolean => {
-  const options = privateField(dispatcher, "options")
-  if (!Predicate.isObject(options) || privateField(dispatcher, "factory") === undefined) return false
-  const base = Object.getPrototypeOf(Object.getPrototypeOf(dispatcher))
-  return options["connect"] === undefined && Object.hasOwn(base, "destroyed") &&
-    privateField(dispatcher, "clients") instanceof Map
+  try {
+    // Unlike its subclasses, `Agent` directly extends the class that defines `destroyed`.
+    if (!Object.hasOwn(Object.getPrototypeOf(Object.getPrototypeOf(dispatcher)), "destroyed")) return false
+    const Agent = dispatcher.constructor as new(options?: object) => object
+    const fresh = new Agent()
+    return isLike(fresh, dispatcher) && !isLike(fresh, new Agent({ connect: {} }))
+  } catch {
+    // A proxy agent requires options.
+    return false
+  }
 }
 
-const privateField = (object: object, name: string): unknown => {
-  const key = Object.getOwnPropertySymbols(object).find(({ description }) => description === name)
-  return key && Reflect.get(object, key)
-}
+/** Ignores the collections, which hold the open connections. An agent that contains dispatchers is like no other. */
+const isLike = (fresh: object, other: object): boolean =>
+  ["dispatch", ...Object.getOwnPropertySymbols(fresh)].every((key) => {
+    const value: unknown = Reflect.get(fresh, key)
+    if (types.isMap(value) || types.isSet(value)) return true
+    return !Predicate.hasProperty(value, "dispatch") && textOf(value) === textOf(Reflect.get(other, key))
+  })
+
+const textOf = (value: unknown): string => typeof value === "function" ? String(value) : inspect(value)
