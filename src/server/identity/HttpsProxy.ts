@@ -2,11 +2,11 @@
  * Reaches an issuer through the proxy in `HTTPS_PROXY`, unless `NO_PROXY` exempts its host. The proxy only opens a
  * tunnel, so the node still verifies the issuer's certificate. Node.js 22 has no built-in support for these variables.
  */
-import { Config, Data, Effect, Result } from "effect"
+import { Config, Data, Effect, Result, type Scope } from "effect"
+import { HttpsProxyAgent } from "https-proxy-agent"
 import { Buffer } from "node:buffer"
-import { request as httpRequest } from "node:http"
-import { request as httpsRequest } from "node:https"
-import { BlockList, isIP, type Socket } from "node:net"
+import type { Agent } from "node:https"
+import { BlockList, isIP } from "node:net"
 import { unescape } from "node:querystring"
 
 /** The lowercase name takes precedence, as in curl. */
@@ -52,30 +52,11 @@ export const proxyFor = Effect.fnUntraced(function*(target: URL): Effect.fn.Retu
   return yield* new ProxyError({ message: "HTTPS_PROXY must be an http:// or https:// URL" })
 })
 
-/** Opens a TCP tunnel to the target with CONNECT (RFC 9110 §9.3.6). */
-export const tunnel = (proxy: URL, target: URL): Effect.Effect<Socket, ProxyError> =>
-  Effect.callback((resume) => {
-    const fail = (cause: string) =>
-      resume(Effect.fail(new ProxyError({ message: `the proxy ${proxy.host} (HTTPS_PROXY): ${cause}` })))
-    const path = `${target.hostname}:${target.port || 443}`
-    const credentials = Buffer.from(unescape(`${proxy.username}:${proxy.password}`)).toString("base64")
-    const host = hostOf(proxy)
-    const request = (proxy.protocol === "https:" ? httpsRequest : httpRequest)({
-      method: "CONNECT",
-      host,
-      port: proxy.port,
-      path,
-      headers: { host: path, ...proxy.username !== "" && { "proxy-authorization": `Basic ${credentials}` } },
-      agent: false,
-      servername: isIP(host) === 0 ? host : "",
-      rejectUnauthorized: true
-    })
-    request.on("error", ({ message }) => fail(message)).on("connect", ({ statusCode }, socket: Socket) => {
-      // An error event without a listener would crash the process.
-      socket.on("error", () => {})
-      if (statusCode === 200) return resume(Effect.succeed(socket))
-      socket.destroy()
-      fail(`HTTP status ${statusCode}`)
-    }).end()
-    return Effect.sync(() => request.destroy())
+/** Returns an agent that opens its tunnels through this proxy. They close with the scope. */
+export const agentFor = ({ origin, password, username }: URL): Effect.Effect<Agent, never, Scope.Scope> =>
+  Effect.map(Effect.abortSignal, (signal) => {
+    // The credentials stay out of the URL, because the agent prints it if `DEBUG` is set.
+    const credentials = Buffer.from(unescape(`${username}:${password}`)).toString("base64")
+    const headers = username === "" ? {} : { "Proxy-Authorization": `Basic ${credentials}` }
+    return new HttpsProxyAgent(origin, { headers, signal, rejectUnauthorized: true })
   })

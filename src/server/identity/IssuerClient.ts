@@ -6,8 +6,8 @@ import { Data, Effect, Schema } from "effect"
 import { calculateJwkThumbprint } from "jose"
 import { Buffer } from "node:buffer"
 import { readFile } from "node:fs/promises"
-import { get } from "node:https"
-import { isIP, type Socket } from "node:net"
+import { get, type RequestOptions as HttpsOptions } from "node:https"
+import { isIP } from "node:net"
 import { join } from "node:path"
 import { getCACertificates } from "node:tls"
 import { pemOf } from "../../config/ConfigFile.ts"
@@ -15,7 +15,7 @@ import type { Issuer } from "../../config/IdentitySettings.ts"
 import { describeReadError } from "../../config/KeyFileErrors.ts"
 import { resolveHost } from "../../net/HostNames.ts"
 import * as Tls from "../../net/Tls.ts"
-import { hostOf, proxyFor, tunnel } from "./HttpsProxy.ts"
+import { agentFor, hostOf, proxyFor } from "./HttpsProxy.ts"
 
 /** A JSON Web Key (RFC 7517). */
 const Jwk = Schema.Record(Schema.String, Schema.Unknown)
@@ -112,8 +112,7 @@ const isUntrusted = (error: Error): boolean =>
   "code" in error && /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_SIGNATURE/.test(String(error.code))
 
 const getJson = <A>(url: string, schema: Schema.Codec<A>, options: RequestOptions): Effect.Effect<A, string> =>
-  dial(new URL(url), options).pipe(
-    Effect.flatMap((tls) => getText(url, tls, options)),
+  download(new URL(url), options).pipe(
     Effect.scoped,
     Effect.mapError((error) => `${url}: ${error.message}${isUntrusted(error) ? options.caHint ?? "" : ""}`),
     Effect.flatMap((text) =>
@@ -124,29 +123,33 @@ const getJson = <A>(url: string, schema: Schema.Codec<A>, options: RequestOption
     )
   )
 
-const closedWithScope = (open: Effect.Effect<Socket, Error>) =>
-  Effect.acquireRelease(open, (socket) => Effect.sync(() => socket.destroy()), { interruptible: true })
-
-const dial = Effect.fnUntraced(function*(url: URL, { ca, usesProxy = false }: RequestOptions) {
-  const host = hostOf(url)
+const download = Effect.fnUntraced(function*(url: URL, { bearer, ca, usesProxy = false }: RequestOptions) {
+  // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
+  const verification = { rejectUnauthorized: true, ...ca !== undefined && { ca, allowPartialTrustChain: true } }
   const proxy = usesProxy ? yield* proxyFor(url) : null
-  const to = { host, port: Number(url.port || 443) }
-  return yield* closedWithScope(Tls.dial({
-    ...proxy === null ? yield* resolveHost(to) : { ...to, socket: yield* closedWithScope(tunnel(proxy, url)) },
-    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
-    rejectUnauthorized: true,
-    ...isIP(host) === 0 && { servername: host },
-    ...ca !== undefined && { ca, allowPartialTrustChain: true }
-  }, () => null))
+  if (proxy !== null) {
+    return yield* Effect.mapError(
+      getText(url, { ...verification, agent: yield* agentFor(proxy) }, bearer),
+      (error) => Object.assign(error, { message: `through the proxy ${proxy.host} (HTTPS_PROXY): ${error.message}` })
+    )
+  }
+  const host = hostOf(url)
+  const to = yield* resolveHost({ host, port: Number(url.port || 443) })
+  const tls = yield* Effect.acquireRelease(
+    Tls.dial({ ...to, ...verification, ...isIP(host) === 0 && { servername: host } }, () => null),
+    (socket) => Effect.sync(() => socket.destroy()),
+    { interruptible: true }
+  )
+  return yield* getText(url, { defaultPort: 443, createConnection: () => tls }, bearer)
 })
 
-const getText = (url: string, tls: Socket, { bearer }: RequestOptions): Effect.Effect<string, Error> =>
+const getText = (url: URL, connection: HttpsOptions, bearer: string | undefined): Effect.Effect<string, Error> =>
   Effect.callback((resume) => {
     const fail = (error: Error) => resume(Effect.fail(error))
     // Without `Accept`: the Kubernetes API server responds with 406 unless the header names its exact media type.
     const headers = { "user-agent": "holdfast", ...bearer !== undefined && { authorization: `Bearer ${bearer}` } }
     try {
-      get(url, { headers, defaultPort: 443, createConnection: () => tls }, (response) => {
+      get(url, { ...connection, headers }, (response) => {
         const chunks: Array<Buffer> = []
         let bytes = 0
         response.on("error", fail).on("end", () => resume(Effect.succeed(Buffer.concat(chunks).toString())))

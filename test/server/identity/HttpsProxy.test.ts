@@ -1,6 +1,6 @@
 /** Key downloads through a proxy on loopback. */
 import { assert, it } from "@effect/vitest"
-import { ConfigProvider, Effect } from "effect"
+import { ConfigProvider, Effect, Latch } from "effect"
 import { createServer } from "node:http"
 import { connect } from "node:net"
 import { dirname } from "node:path"
@@ -57,6 +57,26 @@ it.effect("A rejection by the proxy names the proxy without its password, and ca
     assert.include(reason, `the proxy ${proxy} (HTTPS_PROXY): HTTP status 407`)
     assert.notInclude(reason, "wrong")
     assert.isEmpty(issuer.requests)
+  }))
+
+it.effect("An interrupted download closes its connection to a proxy that does not respond", () =>
+  Effect.gen(function*() {
+    const [connected, ended] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const { port } = yield* listen(
+      createServer().on("connect", (_, socket) => {
+        socket.on("error", () => {}).on("end", () => socket.destroy()).on("close", () => ended.openUnsafe()).resume()
+        connected.openUnsafe()
+      })
+    )
+    const issuer = {
+      _tag: "Oidc",
+      name: "https://127.0.0.1",
+      keysUrl: null,
+      caFile: null,
+      trustsDefaultCas: true
+    } as const
+    yield* Effect.raceFirst(withEnv({ HTTPS_PROXY: `127.0.0.1:${port}` })(fetchKeys(issuer)), connected.await)
+    yield* ended.await
   }))
 
 it.effect.each<readonly [string, string, boolean]>([
