@@ -25,7 +25,8 @@ import {
 import { Buffer } from "node:buffer"
 import { generateKeyPairSync, hash, type KeyObject, sign, X509Certificate } from "node:crypto"
 import { isIP } from "node:net"
-import { type ClusterKey, pinOf } from "../net/ClusterKeyFile.ts"
+import type { ClusterKey } from "../net/ClusterKeyFile.ts"
+import { pinOf } from "../net/Pin.ts"
 
 const ecdsaWithSha256 = "1.2.840.10045.4.3.2"
 const commonName = "2.5.4.3"

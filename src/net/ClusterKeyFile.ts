@@ -4,7 +4,8 @@
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
-import { createPrivateKey, hash, X509Certificate } from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
+import { pinOf } from "./Pin.ts"
 
 export interface ClusterKey {
   /** SHA-256 of the public key, in hex. */
@@ -24,13 +25,6 @@ export interface Authority {
   readonly peerNames: ReadonlyArray<string>
   readonly operatorNames: ReadonlyArray<string>
 }
-
-/**
- * SHA-256 of the public key in this certificate, in hex. `curl --pinnedpubkey` uses the same hash in another
- * notation. A matching pin authenticates a peer only after the peer has proved that it holds the private key.
- */
-export const pinOf = ({ publicKey }: X509Certificate): string =>
-  hash("sha256", publicKey.export({ type: "spki", format: "der" }), "hex")
 
 /** The maximum number of keys in the file. A key rotation needs two; the rest allows for interrupted rotations. */
 const keysMax = 8

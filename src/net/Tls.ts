@@ -13,20 +13,12 @@
  */
 import { Effect } from "effect"
 import { isIP, type Socket } from "node:net"
-import {
-  checkServerIdentity,
-  connect,
-  type ConnectionOptions,
-  createServer,
-  type PeerCertificate,
-  type Server,
-  TLSSocket
-} from "node:tls"
+import { connect, type ConnectionOptions, createServer, type Server, TLSSocket } from "node:tls"
 import type { ClusterKey } from "./ClusterKeyFile.ts"
 import { contextOf, optionsOf, type SecureContext } from "./SecureContexts.ts"
 import { ignoreError, race, type Target, via } from "./Tcp.ts"
 
-export type { ConnectionOptions, TLSSocket }
+export type { TLSSocket }
 
 /** Verifies the remote certificate. Returns null if the certificate is accepted. */
 export type Verify = (tls: TLSSocket) => Error | null
@@ -54,12 +46,6 @@ export const dialNode = (
     rejectUnauthorized: false,
     checkServerIdentity: () => undefined
   }, verify)
-
-/** A `checkServerIdentity` that accepts a certificate for any of these hosts. The error refers to the last host. */
-export const matchesAnyHost = (...hosts: ReadonlyArray<string>) => (_: string, certificate: PeerCertificate) => {
-  const errors = hosts.map((host) => checkServerIdentity(host, certificate))
-  return errors.includes(undefined) ? undefined : errors.at(-1)
-}
 
 export interface AcceptOptions {
   /** The default certificate. */

@@ -4,7 +4,8 @@
  */
 import type { X509Certificate } from "node:crypto"
 import type { Socket } from "node:net"
-import { type ClusterKey, pinOf } from "./ClusterKeyFile.ts"
+import type { ClusterKey } from "./ClusterKeyFile.ts"
+import { pinOf } from "./Pin.ts"
 import { isEncrypted, type TLSSocket } from "./Tls.ts"
 
 export interface TlsIdentity {

@@ -2,16 +2,14 @@
  * Opens a TLS connection and verifies the node's identity before anything is sent.
  */
 import { Effect } from "effect"
-import { isIP } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
-import { pinOf } from "../../net/ClusterKeyFile.ts"
-import { anonymousContext, type MinVersion } from "../../net/SecureContexts.ts"
+import type { MinVersion } from "../../net/SecureContexts.ts"
 import type { Target } from "../../net/Tcp.ts"
 import * as Tls from "../../net/Tls.ts"
-import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/TlsClientHelloHints.ts"
 import { codeOf, CredentialsError } from "../ClientErrors.ts"
 import { untrustedCertificate } from "./ConnectionErrorHints.ts"
 import type { Credentials } from "./Credentials.ts"
+import { handshakeOptions, pinMismatch } from "./TlsVerification.ts"
 
 type ResolvedNode = HostAndPort & Target
 
@@ -20,10 +18,7 @@ interface Dialed {
   readonly credentials: Credentials
 }
 
-/**
- * Opens a TLS connection, trying each set of credentials until one verifies the server. Nodes always use TLS 1.3.
- * `proxyMinVersion` is the oldest TLS version accepted from a server that is verified by a CA, such as a proxy.
- */
+/** Opens a TLS connection, trying each set of credentials until one verifies the server. */
 export const dialVerified = (
   to: ResolvedNode,
   [credentials, next, ...others]: readonly [Credentials, ...ReadonlyArray<Credentials>],
@@ -37,57 +32,20 @@ export const dialVerified = (
         : Effect.fail(error)
   })
 
-const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMinVersion: MinVersion) => {
-  const { addresses, host, name = host, port } = to
-  const minVersion = pin === null && own === null ? proxyMinVersion : "1.3"
-  const options: Tls.DialOptions = {
-    ...ca === undefined && own === null
-      ? { secureContext: anonymousContext(minVersion) }
-      : { minVersion: `TLSv${minVersion}` },
-    // A pin replaces the validation of names, dates and chains.
-    ...pin === null
-      ? identity(name, host, own !== null)
-      : { servername: serverNameOf(pin), rejectUnauthorized: false },
-    // As in curl, trusting an intermediate CA is enough.
-    ...ca !== undefined && { ca, allowPartialTrustChain: true },
-    ...pin === null && own !== null && { ALPNProtocols: operatorProtocols },
-    ...own,
-    host,
-    port,
-    addresses
+const dialWith = (to: ResolvedNode, credentials: Credentials, proxyMinVersion: MinVersion) => {
+  const { addresses, host, name = host } = to
+  const { hint } = credentials
+  const verify = (tls: Tls.TLSSocket) => {
+    const why = pinMismatch(tls, credentials)
+    return why === null ? null : new CredentialsError(why)
   }
-  const verify = (tls: Tls.TLSSocket) => pin === null ? null : mismatch(tls, pin)
-  return Tls.dial(options, verify).pipe(
+  return Tls.dial({ ...handshakeOptions(to, credentials, proxyMinVersion), addresses }, verify).pipe(
     Effect.map((tls) => tls.setNoDelay(true)),
     Effect.mapError((cause) => {
       const error = describeFailure(cause, name)
       const isHint = error instanceof CredentialsError && hint !== undefined
       return isHint ? new CredentialsError(`${error.message}; ${hint}`) : error
     })
-  )
-}
-
-/**
- * The TLS options for verifying the server's name. The certificate must name either the host that the user specified
- * or, for compatibility with release 0.1, the resolved address of the node.
- *
- * A node needs an SNI name to validate an operator's certificate. SNI cannot carry an IP address, so an operator who
- * connects to an IP address sends a placeholder name.
- */
-const identity = (name: string, address: string, isOperator: boolean): Tls.ConnectionOptions => {
-  const checkServerIdentity = Tls.matchesAnyHost(address, name)
-  if (isIP(name) === 0) return { servername: name, checkServerIdentity }
-  return isOperator ? { servername: defaultServerName, checkServerIdentity } : {}
-}
-
-const mismatch = (tls: Tls.TLSSocket, expected: string): CredentialsError | null => {
-  const certificate = tls.getPeerX509Certificate()
-  if (certificate === undefined) return new CredentialsError(noCertificate)
-  const actual = pinOf(certificate)
-  return actual.startsWith(expected) ? null : new CredentialsError(
-    `does not belong to this key's cluster: the key expects ${expected.slice(0, 4)}…, but it presented ${
-      actual.slice(0, 4)
-    }…`
   )
 }
 
@@ -120,8 +78,5 @@ const namesLengthMax = 200
 
 const tooOld = "does not support TLS 1.3, so it is not a node: if a proxy terminates TLS there, " +
   "specify the CA in `ca` or HOLDFAST_CA_FILE"
-
-const noCertificate = "its certificate is not visible, so the key was not sent: if a library such as nock " +
-  "intercepts this process's sockets, disable it with `nock.restore()` or its equivalent"
 
 const notEncrypted = "does not use TLS, so the key was not sent: start it with --cluster-key-file"

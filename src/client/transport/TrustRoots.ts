@@ -9,7 +9,7 @@ import { readFile } from "node:fs/promises"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { pemOf } from "../../config/ConfigFile.ts"
-import { pinOf } from "../../net/ClusterKeyFile.ts"
+import { pinOf } from "../../net/Pin.ts"
 import { CredentialsError } from "../ClientErrors.ts"
 import type { Credentials } from "./Credentials.ts"
 

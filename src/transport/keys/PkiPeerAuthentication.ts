@@ -4,7 +4,8 @@
  * verified as usual.
  */
 import { Effect, Result } from "effect"
-import { type Authority, type ClusterKey, pinOf } from "../../net/ClusterKeyFile.ts"
+import type { Authority, ClusterKey } from "../../net/ClusterKeyFile.ts"
+import { pinOf } from "../../net/Pin.ts"
 import { TransportError } from "../Transport.ts"
 import { firstExpiry } from "./CertificateExpiry.ts"
 import { type CertificateFiles, certificatesIn, parse } from "./OperatorCertificate.ts"
