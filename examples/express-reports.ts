@@ -15,7 +15,10 @@ const reports = new Map<string, string>()
 const { promise: started, resolve: onStarted } = Promise.withResolvers<void>()
 
 // Use the route parameter, not the URL: /reports/17 and /reports/17?draft=1 are the same report.
-const needsToken = requireLockToken<Request, Response>({ lock: ({ params }) => `report/${params["id"]}` })
+const needsToken = requireLockToken<Request, Response>({
+  lock: ({ params }) => `report/${params["id"]}`,
+  inMemory: true // Reports that outlast this process would need `check` instead.
+})
 
 const app = express()
 app.put(

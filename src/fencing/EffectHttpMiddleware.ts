@@ -25,7 +25,8 @@ type PathParams = Readonly<Record<string, string | undefined>>
  * import { HttpRouter, HttpServerResponse } from "effect/http"
  * import { requireLockTokenEffect } from "holdfast/fencing"
  *
- * const NeedsToken = HttpRouter.middleware(requireLockTokenEffect({ lock: (_, { id }) => `report/${id}` })).layer
+ * const needsToken = requireLockTokenEffect({ lock: (_, { id }) => `report/${id}`, inMemory: true })
+ * const NeedsToken = HttpRouter.middleware(needsToken).layer
  * const saveReport = HttpServerResponse.json({ saved: true })
  * export const Routes = HttpRouter.add("PUT", "/reports/:id", saveReport).pipe(Layer.provide(NeedsToken))
  * ```

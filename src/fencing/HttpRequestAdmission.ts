@@ -27,6 +27,7 @@ import {
  *
  * const options: LockTokenOptions<IncomingMessage, CheckPromise> = {
  *   lock: () => "report",
+ *   inMemory: true,
  *   methods: ["PUT"],
  *   waitMillisMax: 5_000
  * }
@@ -46,22 +47,30 @@ export type LockTokenOptions<Request, Check, Route extends Array<unknown> = []> 
     /** How many milliseconds a request waits for a previous holder's requests to complete. Default: 30,000. */
     readonly waitMillisMax?: number
   }
-  & ({
-    /**
-     * Exclusive mode allows one holder at a time, and the highest token wins. The fence keeps tokens only in memory. To
-     * reject previous holders after a restart too, also set `check`.
-     */
-    readonly mode?: "exclusive"
-    readonly check?: Check
-    /** A fence to share with other middlewares in this process. Default: a separate fence. */
-    readonly fence?: Fence
-  } | {
+  & (ExclusiveOptions<Check> | {
     /**
      * Shared mode allows several holders at a time, for a shared lock or a semaphore. Their tokens cannot be compared,
      * so each token is validated with `check`.
      */
     readonly mode: "shared"
     readonly check: Check
+  })
+
+type ExclusiveOptions<Check> =
+  & {
+    /** Exclusive mode allows one holder at a time, and the highest token wins. */
+    readonly mode?: "exclusive"
+    /** A fence to share with other middlewares in this process. Default: a separate fence. */
+    readonly fence?: Fence
+  }
+  & ({
+    /** Rejects previous holders also after a restart, at which the fence forgets its tokens. */
+    readonly check: Check
+    readonly inMemory?: boolean
+  } | {
+    readonly check?: Check
+    /** Declares that the protected data is in this process's memory too, so that no `check` is needed. */
+    readonly inMemory: true
   })
 
 /**
@@ -102,6 +111,7 @@ export const makeAdmission = <Request, Route extends Array<unknown>>(
 ): (request: Request, ...route: Route) => Effect.Effect<void, Rejection, Scope.Scope> => {
   const { methods = mutatingMethods, waitMillisMax = 30_000 } = options
   if (options.mode === "shared" && check === undefined) throw new TypeError("mode \"shared\" requires the check option")
+  if (options.mode !== "shared" && check === undefined && options.inMemory !== true) throw new TypeError(needsCheck)
   const fence = options.mode === "shared" ? null : options.fence ?? makeFence()
   return Effect.fnUntraced(function*(request: Request, ...route: Route) {
     const { header, method } = inspect(request)
@@ -119,6 +129,10 @@ export const makeAdmission = <Request, Route extends Array<unknown>>(
     if (check !== undefined && Duration.toMillis(waited) >= recheckMillis) yield* validate(check, lock, token)
   })
 }
+
+const needsCheck =
+  "the fence forgets its tokens at a restart: set `check: (lock, token) => client.check(lock, token)`, " +
+  "or `inMemory: true` if the protected data is in this process's memory too"
 
 /** If a request has waited this long for a previous holder, its token may be stale and is checked again. */
 const recheckMillis = 100

@@ -36,12 +36,13 @@ export type CheckPromise = (lock: string, token: number) => PromiseLike<boolean>
  * @example
  * ```ts
  * import { type NeedsLockToken, requireLockToken } from "holdfast/fencing"
- * import { writeFile } from "node:fs/promises"
  * import type { IncomingMessage } from "node:http"
+ * import { text } from "node:stream/consumers"
  *
- * const needsToken: NeedsLockToken<IncomingMessage> = requireLockToken({ lock: () => "report" })
+ * const reports: Array<string> = []
+ * const needsToken: NeedsLockToken<IncomingMessage> = requireLockToken({ lock: () => "report", inMemory: true })
  * export const saveReport = needsToken(async (request, response) => {
- *   await writeFile("report.txt", request)
+ *   reports.push(await text(request))
  *   response.end("saved")
  * })
  * ```
@@ -58,15 +59,17 @@ type Next = (error?: unknown) => void
  * Creates a middleware that admits requests with a valid token and rejects all others: 428 if the token is missing, 400
  * if it is malformed, 412 if it is stale, and 503 if it could not be checked. Requests from one holder run
  * concurrently. A new holder's requests start when the previous holder's handlers are done, even if their clients have
- * disconnected.
+ * disconnected. Throws a `TypeError` unless `check` or `inMemory` is set.
  *
  * @example
  * ```ts
  * import { requireLockToken } from "holdfast/fencing"
+ * import { createClient } from "holdfast/promise"
  * import { writeFile } from "node:fs/promises"
  * import { createServer } from "node:http"
  *
- * const needsToken = requireLockToken({ lock: () => "report" })
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * const needsToken = requireLockToken({ lock: () => "report", check: (lock, token) => client.check(lock, token) })
  * const saveReport = needsToken(async (request, response) => {
  *   await writeFile("report.txt", request)
  *   response.end("written by the current holder of the lock")

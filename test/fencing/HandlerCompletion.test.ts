@@ -30,15 +30,15 @@ const handlerFor = (work: Work) => async (request: IncomingMessage, response: Se
 }
 
 const inFrontOf = (express: typeof express5): Serve => (work) =>
-  listen(express().put("/:name", requireLockToken<express5.Request>({ lock }), handlerFor(work)))
+  listen(express().put("/:name", requireLockToken<express5.Request>({ inMemory: true, lock }), handlerFor(work)))
 
 const around = (express: typeof express5): Serve => (work) =>
-  listen(express().put("/:name", requireLockToken<express5.Request>({ lock })(handlerFor(work))))
+  listen(express().put("/:name", requireLockToken<express5.Request>({ inMemory: true, lock })(handlerFor(work))))
 
 const effectHttp: Serve = (work) =>
   Effect.gen(function*() {
     const aborted = new Map<string, Promise<unknown>>()
-    const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock })).layer
+    const needsToken = HttpRouter.middleware(requireLockTokenEffect({ inMemory: true, lock })).layer
     const reply = HttpServerResponse.text("done")
     const routes = HttpRouter.add(
       "PUT",
@@ -58,13 +58,13 @@ const effectHttp: Serve = (work) =>
   })
 
 const all: ReadonlyArray<readonly [string, Serve]> = [
-  ["node:http, around a handler", (work) => listen(requireLockToken({ lock })(handlerFor(work)))],
+  ["node:http, around a handler", (work) => listen(requireLockToken({ inMemory: true, lock })(handlerFor(work)))],
   ["node:http, before a handler that returns its promise", (work) => {
-    const needsToken = requireLockToken({ lock })
+    const needsToken = requireLockToken({ inMemory: true, lock })
     return listen((request, response) => needsToken(request, response, () => handlerFor(work)(request, response)))
   }],
   ["node:http, before a handler that returns nothing", (work) => {
-    const needsToken = requireLockToken({ lock })
+    const needsToken = requireLockToken({ inMemory: true, lock })
     return listen((request, response) => needsToken(request, response, () => void handlerFor(work)(request, response)))
   }],
   ["Express 4, in front of a handler", inFrontOf(express4)],
@@ -111,7 +111,10 @@ describe("A handler wrapped in the fence", () => {
     Effect.gen(function*() {
       const app = express()
       const send = yield* listen(
-        app.put("/:name", requireLockToken<express5.Request, express5.Response>({ lock, waitMillisMax: 300 })(handler))
+        app.put(
+          "/:name",
+          requireLockToken<express5.Request, express5.Response>({ inMemory: true, lock, waitMillisMax: 300 })(handler)
+        )
       )
       const first = yield* send("PUT", "/first", "1")
       return [first.status, (yield* send("PUT", "/second", "2")).status]
@@ -170,7 +173,7 @@ describe("A handler wrapped in the fence", () => {
     Effect.gen(function*() {
       const begun = Promise.withResolvers<void>()
       const send = yield* listen(
-        requireLockToken({ lock })(async ({ url }, response) => {
+        requireLockToken({ inMemory: true, lock })(async ({ url }, response) => {
           if (url === "/next") return void response.end()
           begun.resolve()
           await once(response, "close")
@@ -185,7 +188,9 @@ describe("A handler wrapped in the fence", () => {
 
 describe("The fence as a middleware before the handler", () => {
   const serve = (express: typeof express5, handler: express5.RequestHandler) =>
-    listen(express().put("/:name", requireLockToken<express5.Request>({ lock, waitMillisMax: 300 }), handler))
+    listen(
+      express().put("/:name", requireLockToken<express5.Request>({ inMemory: true, lock, waitMillisMax: 300 }), handler)
+    )
 
   it.live.each([["Express 4", express4], ["Express 5", express5]] as const)(
     "%s closes the connection and admits the next holder if the handler fails mid-response",
@@ -229,7 +234,8 @@ describe("The fence as a middleware before the handler", () => {
 describe("An Effect handler", () => {
   const serve = (handler: Effect.Effect<HttpServerResponse.HttpServerResponse>) =>
     Effect.gen(function*() {
-      const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock, waitMillisMax: 300 })).layer
+      const needsToken =
+        HttpRouter.middleware(requireLockTokenEffect({ inMemory: true, lock, waitMillisMax: 300 })).layer
       const routes = Layer.provide(HttpRouter.add("PUT", "/", handler), needsToken)
       const { dispose, handler: reply } = HttpRouter.toWebHandler(routes, { disableLogger: true })
       yield* Effect.addFinalizer(() => Effect.promise(dispose))

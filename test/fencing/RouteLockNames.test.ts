@@ -19,7 +19,7 @@ describe("A lock named by route parameters", () => {
       const routerOf = (kind: string) =>
         express.Router().put(
           "/:id",
-          requireLockToken<Request>({ lock: ({ params }) => `${kind}/${params["id"]}` }),
+          requireLockToken<Request>({ inMemory: true, lock: ({ params }) => `${kind}/${params["id"]}` }),
           (_, response) => void response.end()
         )
       const send = yield* listen(express().use("/reports", routerOf("report")).use("/invoices", routerOf("invoice")))
@@ -30,7 +30,10 @@ describe("A lock named by route parameters", () => {
 
   it.live("in Effect's router, all spellings of a URL share one fence", () =>
     Effect.gen(function*() {
-      const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock: (_, { id }) => `report/${id}` })).layer
+      const needsToken = HttpRouter.middleware(requireLockTokenEffect({
+        inMemory: true,
+        lock: (_, { id }) => `report/${id}`
+      })).layer
       const routes = Layer.provide(HttpRouter.add("PUT", "/reports/:id", HttpServerResponse.empty()), needsToken)
       const { dispose, handler } = HttpRouter.toWebHandler(routes, { disableLogger: true })
       yield* Effect.addFinalizer(() => Effect.promise(dispose))
@@ -49,7 +52,7 @@ describe("A lock named by route parameters", () => {
   it.live("the middleware returns a server error if the route lacks the parameter that names the lock", () =>
     Effect.gen(function*() {
       // @ts-expect-error an untyped program cannot see that the parameter may be missing
-      const needsToken = requireLockToken<Request>({ lock: ({ params }) => params["id"] })
+      const needsToken = requireLockToken<Request>({ inMemory: true, lock: ({ params }) => params["id"] })
       const send = yield* listen(express().use(needsToken))
       const { body, status } = yield* send("PUT", "/reports/a", "1")
       assert.deepInclude(body, { status, title: "The lock has no name" })

@@ -28,7 +28,7 @@ const nodeHttp: Serve = ({ check, lock = theSame, mode, work = () => Effect.void
     const common = { lock: ({ url = "" }) => lock(url) }
     const checkToken = check && ((name: string, token: number) => Effect.runPromise(check(name, token)))
     const options = checkToken === undefined
-      ? common
+      ? { ...common, inMemory: true as const }
       : mode === undefined
       ? { ...common, check: checkToken }
       : { ...common, check: checkToken, mode }
@@ -44,7 +44,7 @@ const effectHttp: Serve = ({ check, lock = theSame, mode, work = () => Effect.vo
   Effect.gen(function*() {
     const common = { lock: ({ url }: { readonly url: string }) => lock(url) }
     const options = check === undefined
-      ? common
+      ? { ...common, inMemory: true as const }
       : mode === undefined
       ? { ...common, check }
       : { ...common, check, mode }
@@ -180,7 +180,7 @@ describe("The middleware for node:http", () => {
     Effect.gen(function*() {
       const requested = yield* Deferred.make<void>()
       const gone = yield* Deferred.make<void>()
-      const middleware = requireLockToken({ lock: () => "one", waitMillisMax: 500 })
+      const middleware = requireLockToken({ inMemory: true, lock: () => "one", waitMillisMax: 500 })
       const send = yield* listen((request, response) => {
         const enter = () => middleware(request, response, () => response.end("done"))
         if (request.url !== "/slow") return enter()
@@ -201,11 +201,22 @@ describe("The middleware for node:http", () => {
     // @ts-expect-error an untyped program can omit it
     assert.throws(() => requireLockToken({ lock: () => "a", mode: "shared" }), TypeError)
   })
+
+  it("a middleware requires `check`, unless the protected data is declared to be in memory", () => {
+    // @ts-expect-error an untyped program can omit it
+    assert.throws(() => requireLockToken({ lock: () => "a" }), TypeError, /forgets its tokens/)
+    // @ts-expect-error a separate fence forgets its tokens too
+    assert.throws(() => requireLockTokenEffect({ lock: () => "a", fence: makeFence() }), TypeError)
+  })
 })
 
 it.live("the middleware does not call a lock lost if its token was rejected because of eviction", () =>
   Effect.gen(function*() {
-    const middleware = requireLockToken({ lock: ({ url = "" }) => url, fence: makeFence({ resourcesMax: 1 }) })
+    const middleware = requireLockToken({
+      inMemory: true,
+      lock: ({ url = "" }) => url,
+      fence: makeFence({ resourcesMax: 1 })
+    })
     const send = yield* listen((request, response) => middleware(request, response, () => response.end()))
     for (const token of ["1", "2", "3"]) yield* send("PUT", `/${token}`, token)
     const { body } = yield* send("PUT", "/1", "1")

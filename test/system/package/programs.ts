@@ -112,7 +112,7 @@ const fencing: Use = {
     const later: number = await enter(412)
     const refused: unknown = await enter(411).catch((error: unknown) => error)
     const token: number | null = refused instanceof StaleToken && refused.highest === later ? later : null
-    const needsToken = requireLockToken({ lock: () => "report" })
+    const needsToken = requireLockToken({ inMemory: true, lock: () => "report" })
     const code: string = postgresqlStaleToken
     console.log(postgresqlFence.includes("holdfast_fence") && typeof needsToken === "function", code, token)
   `
