@@ -29,10 +29,6 @@ const work = async ({ signal, token }: Held): Promise<void> => {
 /** Standbys wait under `elections/`, which the stuck-lock alert ignores. Stopping also cancels their campaign. */
 const election = client.elect("elections/reports", { signal: stop.signal })
 
-// The leader also holds `reports`, which excludes the workers of release 0.2.0. A new program needs only
-// `election.lead(work)`.
-const leading = election.lead(({ signal }) => client.elect("reports", { signal }).lead(work))
-
-await leading.catch((error: unknown) => {
+await election.lead(work).catch((error: unknown) => {
   if (!stop.signal.aborted) throw error
 }).finally(() => client.close())

@@ -158,9 +158,6 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
           return lock.queueLength === 3 ? true : null
         })
         yield* until("the others stand by", isWaitedFor)
-        // Workers of release 0.2.0 campaign for `reports`. No standby waits for it, so it raises no alert.
-        const released = yield* Effect.promise(async () => (await fetch(`http://${http}/v1/locks/reports`)).json())
-        assert.nestedInclude(released, { "holders.length": 1, queueLength: 0 })
         yield* standby.kill("SIGTERM")
         yield* until("a standby exits on SIGTERM", Effect.map(standby.ended, ({ code }) => code))
         assert.deepStrictEqual([(yield* standby.ended).code, standby.stdout()], [0, ""])
