@@ -11,7 +11,7 @@ import { processLabel } from "./DefaultLabel.ts"
 import { Client } from "./engine/Client.ts"
 import { LeaseClock } from "./LeaseClock.ts"
 import type { DurationInput } from "./LockOptionsValidation.ts"
-import { withEnvironmentKey } from "./transport/AccessKeyFromEnv.ts"
+import { environmentKey, isPlainHttp, withEnvironmentKey } from "./transport/AccessKeyFromEnv.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
 import { credentialsOf, type KeySource, withCredentials } from "./transport/Credentials.ts"
 import * as HttpTransport from "./transport/HttpTransport.ts"
@@ -66,8 +66,7 @@ export interface ClientOptions {
   /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
-   * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.
-   * An identity token (a JWT) can take the place of the key; `ca` then verifies the node.
+   * `HOLDFAST_KEY_FILE`. An identity token (a JWT) can take the place of the key; `ca` then verifies the node.
    */
   readonly key?: KeySource | undefined
   /**
@@ -112,7 +111,7 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, strea
   const withAuth = (transport: Layer.Layer<ClientTransport>) =>
     credentials === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, credentials)
   if (urls.length > 0) {
-    if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* keyWithoutTls
+    if (urls.some(isPlainHttp) && (key !== undefined || (yield* environmentKey()) !== null)) return yield* keyWithoutTls
     const parsed = yield* parseAll(urls, (url) => parseNode(url, headers, identity))
     // The `node:http` of workerd cannot upgrade a connection.
     return withAuth(HttpTransport.layer(parsed, { streaming: !isWorkerd && mayStream }))
@@ -124,7 +123,8 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, strea
 const keyWithoutTls = Effect.fail(
   new InvalidRequest({
     field: "key",
-    detail: "An access key requires TLS: use https:// URLs in `nodes`."
+    detail: "An access key requires TLS: use https:// URLs in `nodes`. For a cluster without a key, omit `key` and " +
+      "unset HOLDFAST_KEY and HOLDFAST_KEY_FILE."
   })
 )
 

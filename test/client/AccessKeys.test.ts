@@ -113,7 +113,8 @@ describe("A client with a key", () => {
     [
       keyFor(present),
       ["http://127.0.0.1:1"],
-      "An access key requires TLS: use https:// URLs in `nodes`."
+      "An access key requires TLS: use https:// URLs in `nodes`. For a cluster without a key, omit `key` and unset " +
+      "HOLDFAST_KEY and HOLDFAST_KEY_FILE."
     ]
   ]
 

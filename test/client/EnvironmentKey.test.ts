@@ -1,5 +1,5 @@
 /**
- * A client without a `key` option uses the key from its environment, but only once a node requires authentication.
+ * A client without a `key` option uses the key from its environment, and never connects without it.
  */
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
@@ -86,39 +86,31 @@ const watch: Effect.Effect<void, AskError | NoNodeAnswers, LockClient> = Effect.
 )
 
 const withKey = ConfigProvider.layer(ConfigProvider.fromEnv({ env: { HOLDFAST_KEY: key } }))
-const withNone = ConfigProvider.layer(ConfigProvider.fromEnv({ env: {} }))
+const withNone = ConfigProvider.layer(ConfigProvider.fromEnv({ env: { HOLDFAST_KEY: "" } }))
 
 describe("A client without a `key` option", () => {
-  it.effect("a client uses HOLDFAST_KEY for all requests once the cluster requires authentication", () =>
+  it.effect.each([["127.0.0.1:7081", true], ["127.0.0.1:7081", false], [untrusted.address, false]] as const)(
+    "a client uses HOLDFAST_KEY from the start, whether or not the cluster is open: %j",
+    ([address, isOpen]) =>
+      Effect.gen(function*() {
+        const { presented, client } = cluster(address, isOpen)
+        yield* Effect.andThen(read, watch).pipe(Effect.provide(Layer.provideMerge(client, withKey)))
+        assert.deepStrictEqual(new Set(presented), new Set([key]))
+      })
+  )
+
+  it.effect("a client with HOLDFAST_KEY rejects an http:// URL, and one with an empty variable accepts it", () =>
     Effect.gen(function*() {
-      for (
-        const [address, program] of [["127.0.0.1:7081", read], [untrusted.address, read], [
-          untrusted.address,
-          watch
-        ]] as const
-      ) {
-        const { presented, client } = cluster(address, false)
-        yield* Effect.andThen(program, watch).pipe(Effect.provide(Layer.provideMerge(client, withKey)))
-        assert.deepStrictEqual([presented[0], new Set(presented.slice(1))], [null, new Set([key])])
-      }
+      const build = Effect.scoped(Layer.build(LockClient.layerHttp({ nodes: ["http://127.0.0.1:1"] })))
+      assert.propertyVal(yield* Effect.flip(Effect.provide(build, withKey)), "field", "key")
+      yield* Effect.provide(build, withNone)
     }))
 
-  it.effect("a client never sends HOLDFAST_KEY to a cluster that has authentication disabled", () =>
+  it.effect("requests fail with Unauthenticated if there is no key", () =>
     Effect.gen(function*() {
-      const { presented, client } = cluster("127.0.0.1:7081", true)
-      yield* Effect.andThen(read, watch).pipe(Effect.provide(Layer.provideMerge(client, withKey)))
-      assert.deepStrictEqual(new Set(presented), new Set([null]))
-    }))
-
-  it.effect("requests fail with Unauthenticated if HOLDFAST_KEY is unset or the connection lacks TLS", () =>
-    Effect.gen(function*() {
-      for (const [address, variables] of [["127.0.0.1:7081", withNone], ["http://127.0.0.1:8081", withKey]] as const) {
-        for (const program of [read, watch]) {
-          const { presented, client } = cluster(address, false)
-          const error = yield* Effect.flip(program.pipe(Effect.provide(Layer.provideMerge(client, variables))))
-          assert.strictEqual(error, rejection)
-          assert.deepStrictEqual(new Set(presented), new Set([null]))
-        }
+      for (const program of [read, watch]) {
+        const { client } = cluster("127.0.0.1:7081", false)
+        assert.strictEqual(yield* Effect.flip(Effect.provide(program, Layer.provideMerge(client, withNone))), rejection)
       }
     }))
 })

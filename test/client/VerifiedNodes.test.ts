@@ -51,14 +51,14 @@ const start = Effect.fnUntraced(function*(address: string, hasToken: boolean) {
 
 describe("A client with an identity token and a CA", () => {
   it.effect.each(["127.0.0.1:7081", "https://127.0.0.1:8081"])(
-    "the client verifies %s before the node requires a key, also while the token file is missing",
+    "the client verifies %s, and does not connect while the token file is missing",
     (address) =>
       Effect.gen(function*() {
         const { connect, tokenFile, used, warnings, watch } = yield* start(address, true)
         yield* Effect.andThen(connect, watch)
         rmSync(tokenFile)
-        yield* connect
-        assert.deepStrictEqual(used, Array.from({ length: 3 }, () => ({ pin, key: null, own: null })))
+        yield* Effect.flip(connect)
+        assert.deepStrictEqual(used.map((one) => [one?.pin, one?.key]), [[pin, token], [pin, token]])
         assert.isEmpty(warnings)
       })
   )
@@ -72,44 +72,16 @@ describe("A client with an identity token and a CA", () => {
     }))
 })
 
-describe("A client with a CA and a key file that has never been readable", () => {
-  it.effect.each(["127.0.0.1:7081", "http://127.0.0.1:8081"])(
-    "the client does not connect to %s without TLS",
-    (address) =>
-      Effect.gen(function*() {
-        const { connect, tokenFile, used, watch } = yield* start(address, true)
-        rmSync(tokenFile)
-        const why = `cannot be verified, because ${tokenFile} cannot be read`
-        assert.include((yield* Effect.flip(connect)).why, why)
-        assert.include((yield* Effect.flip(watch)).message, why)
-        assert.isEmpty(used)
-      })
-  )
-
-  it.effect("the client verifies an https:// URL with the CA", () =>
+describe("A client whose key file has never been readable", () => {
+  it.effect("the client connects only once the file exists", () =>
     Effect.gen(function*() {
-      const { connect, tokenFile, used } = yield* start("https://127.0.0.1:8081", true)
+      const { connect, tokenFile, used } = yield* start("127.0.0.1:7081", true)
       rmSync(tokenFile)
+      assert.include((yield* Effect.flip(connect)).why, `${tokenFile} cannot be read`)
+      writeFileSync(tokenFile, token)
       yield* connect
-      assert.deepStrictEqual(used, [{ pin: null, key: null, own: null, ca: certificate }])
+      assert.deepStrictEqual(used.map((one) => one?.key), [token])
     }))
-
-  it.effect.each(
-    [["an identity token", token, { pin, key: null, own: null }], ["an access key", "hfk_1", undefined]] as const
-  )(
-    "the client connects once the file contains %s, and also after the file has disappeared again",
-    ([, key, credentials]) =>
-      Effect.gen(function*() {
-        const { connect, tokenFile, used } = yield* start("127.0.0.1:7081", true)
-        rmSync(tokenFile)
-        yield* Effect.flip(connect)
-        writeFileSync(tokenFile, key)
-        yield* connect
-        rmSync(tokenFile)
-        yield* connect
-        assert.deepStrictEqual(used, [credentials, credentials])
-      })
-  )
 })
 
 describe("A client with only a CA", () => {

@@ -44,8 +44,7 @@ export interface ClientOptions {
   /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
-   * `HOLDFAST_KEY_FILE`, used as soon as a node requires authentication.
-   * An identity token (a JWT) can take the place of the key; `ca` then verifies the node.
+   * `HOLDFAST_KEY_FILE`. An identity token (a JWT) can take the place of the key; `ca` then verifies the node.
    */
   readonly key?: KeySource | undefined
   /**

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Client } from "../../support/adapters/Adapter.ts"
+import { type Client, variablesOf } from "../../support/adapters/Adapter.ts"
 import { withHosts } from "../../support/Namespaces.ts"
 import { succeeds } from "../../support/Prerequisite.ts"
 import { relayTo } from "../../support/Relay.ts"
@@ -165,7 +165,9 @@ export const deadPlaintextConnections: Scenario = {
   title: "dead connections: if all idle plaintext connections go silent, the holder keeps its lock",
   transport: "http",
   run: Effect.fnUntraced(function*(context) {
-    const { account, adapter, cluster } = context
+    const { account, cluster, spawn } = context
+    // A client with a key rejects plaintext, so the gateway adds the key.
+    const adapter = yield* spawn(variablesOf("http"))
     const plain = yield* Gateway.make(cluster, { key: (yield* cluster.createKey(account.name)).key })
     const proxy = yield* Proxy.faulty(plain.port)
     const url = `http://127.0.0.1:${proxy.port}`

@@ -13,8 +13,7 @@ import {
   handOver,
   hold,
   rejectsImpostor,
-  type Scenario,
-  warmUp
+  type Scenario
 } from "./Scenario.ts"
 
 export const authentication: Scenario = {
@@ -76,13 +75,11 @@ export const unverifiedNode: Scenario = {
 }
 
 export const openCluster: Scenario = {
-  title: "unverified node: a client with an access key can use an open cluster, and one with only a CA file warns",
+  title: "unverified node: a client with an access key rejects an open cluster, and one with only a CA file warns",
   run: Effect.fnUntraced(function*(context) {
     const { account, adapter, cluster, name, spawn } = context
     const plain = yield* Gateway.make(cluster, { key: (yield* cluster.createKey(account.name)).key })
-    // Programs get their keys before authentication is enabled on a running cluster.
-    yield* warmUp(context, yield* adapter.open([plain.url]), plain)
-    assert.doesNotMatch(plain.received(), /hfk_/, "the client sent the key in plaintext")
+    assert.equal(yield* adapter.tryOpen([plain.url]), null, "the client accepted an http:// URL")
     const keyless = yield* spawn({ HOLDFAST_CA_FILE: cluster.certificateFile })
     yield* finish(yield* hold(yield* keyless.open([plain.url]), { name }))
     yield* Effect.repeat(keyless.events.next("warning"), { until: ({ message }) => /verif/i.test(message) })
