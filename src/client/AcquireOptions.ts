@@ -7,7 +7,10 @@ import type { LockRef } from "./engine/AcquireRequestParams.ts"
 export interface AcquireOptions<Duration> {
   /** How long the lock stays held after its holder crashes, from 1 second to 1 day. Default: the client's `ttl`. */
   readonly ttl?: Duration | undefined
-  /** How long to wait for the lock. Default: forever. `tryAcquire` never waits. */
+  /**
+   * How long to wait for the lock. `tryAcquire` never waits. Default: forever, but 0 with `atLeast` unless the lock is
+   * a semaphore, because a host that waited would repeat the job.
+   */
   readonly wait?: Duration | undefined
   /**
    * An ID that distinguishes holders within one client. Acquires with the same `owner` and `ttl` share one grant or one

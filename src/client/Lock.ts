@@ -6,10 +6,11 @@ import { type AcquireError, LockLost } from "./ClientErrors.ts"
 import { addWork } from "./EnclosingLocks.ts"
 import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import { Block } from "./engine/Block.ts"
-import { type Client, EnclosingWork } from "./engine/Client.ts"
+import type { Client } from "./engine/Client.ts"
 import type { HeldLock, LockState } from "./engine/HeldLock.ts"
+import { EnclosingWork } from "./engine/Shutdown.ts"
 import { gettersFor } from "./LockHandleGetters.ts"
-import { inWorkFiber } from "./WorkFiber.ts"
+import { inWorkFiber, untilEnclosingLoss } from "./WorkFiber.ts"
 import { inWorkScope } from "./WorkScope.ts"
 
 /**
@@ -121,7 +122,10 @@ export const acquireHeld = (
   request: AcquireRequest
 ): Effect.Effect<HeldLock, AcquireError, Scope.Scope> =>
   Effect.uninterruptibleMask((restore) =>
-    Effect.tap(client.acquire(request, restore), (held) => Effect.addFinalizer(() => client.release(held)))
+    Effect.tap(
+      client.acquire(request, restore),
+      (held) => Effect.addFinalizer(() => untilEnclosingLoss(client.release(held)))
+    )
   )
 
 /** Acquires or reenters a lock for a block, which ends when the scope closes. */
@@ -134,7 +138,7 @@ export const acquireBlock = (
       const inner = request.isReentrant ? client.reenter(outer, request) : null
       if (inner === null) return Effect.map(client.acquire(request, restore), (held) => new Block(held))
       return inner instanceof LockLost ? Effect.fail(inner) : Effect.succeed(inner)
-    }).pipe(Effect.tap((block) => Effect.addFinalizer(() => client.finish(block))))
+    }).pipe(Effect.tap((block) => Effect.addFinalizer(() => untilEnclosingLoss(client.finish(block)))))
   )
 
 /** Acquires locks one at a time. If an acquired lock is lost, stops waiting for the others and fails. */
@@ -167,7 +171,7 @@ export const runWork = <A, E, R>(
   const run = Effect.flatMap(EnclosingWork, (outer) => {
     // A closing client now waits for the work before it releases the locks.
     for (const { held } of blocks) held.beginWork()
-    const scoped = inWorkScope(client, inWorkFiber(blocks, outer, work))
+    const scoped = inWorkFiber(blocks, outer, inWorkScope(client, work))
     return Effect.provideService(scoped, EnclosingWork, addWork(outer, blocks))
   })
   return Effect.andThen(

@@ -26,6 +26,7 @@ import {
   type WorkOptions
 } from "./LockOptionsValidation.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
+import { untilEnclosingLoss } from "./WorkFiber.ts"
 import { recordInScope } from "./WorkScope.ts"
 
 type Acquired = Effect.Effect<Lock, AcquireError, Scope.Scope>
@@ -196,7 +197,8 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
         const byName = new Map(blocks.map((block) => [block.held.name, lockOf(client, block.held, block)]))
         const work = Effect.provideService(effect, CurrentLocks, names.map((name) => byName.get(name)!))
         // The scope would end the blocks one at a time.
-        return Effect.ensuring(run(blocks, work), Effect.forEach(blocks, client.finish, { concurrency: "unbounded" }))
+        const finishAll = Effect.forEach(blocks, client.finish, { concurrency: "unbounded" })
+        return Effect.ensuring(run(blocks, work), untilEnclosingLoss(finishAll))
       })),
     semaphore: (name, permits, options = {}) => acquired(name, { ...options, permits }),
     readLock: (name, options = {}) => acquired(name, { ...options, mode: "shared" }),

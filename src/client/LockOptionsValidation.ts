@@ -122,10 +122,12 @@ export const readRequest = (
   if (hasMinimumHold && defaults.isForWork !== true) return atLeastWithoutWork
   if (hasMinimumHold && maxHoldMs !== null && maxHoldMs < atLeastMillis) return atLeastAboveMaxHold
   const { holding, mode = "exclusive", owner = null, permits = 1, resize = false, take = 1, value } = options
+  // A host that waited for the end of a minimum hold would repeat the job. A semaphore with one limits a rate.
+  const waitMillisDefault = hasMinimumHold && permits === 1 ? 0 : Infinity
   const request: AcquireRequest = {
     name,
     ttlMillis: ttlMillis ?? defaults.ttlMillis,
-    waitMillis: defaults.waits && waitMillis !== 0 ? waitMillis ?? Infinity : null,
+    waitMillis: (defaults.waits && (waitMillis ?? waitMillisDefault)) || null,
     owner,
     progressMillis: progressMillis ?? undefined,
     atLeastMillis: hasMinimumHold ? atLeastMillis : undefined,

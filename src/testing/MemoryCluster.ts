@@ -2,7 +2,7 @@
  * The shared implementation of the Effect and promise test clusters. It combines an in-memory node with the real
  * authorization and RPC stream code, and connects each client through a connection that the test controls.
  */
-import { Clock, Context, Effect, Layer, References } from "effect"
+import { Clock, Context, Effect, Layer, References, Scope } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { Explanation } from "../api/ExplainAndHistorySchemas.ts"
 import { layerDefaultLimits } from "../api/Limits.ts"
@@ -136,6 +136,7 @@ const make = Effect.gen(function*() {
     }
   }
   const explain = (name: string) => Effect.orDie(locks.explain(name, "linearizable"))
+  const scope = yield* Effect.scope
   let clients = 0
   return MemoryCluster.of({
     get: (name) => Effect.orDie(locks.get(name, "linearizable")),
@@ -147,16 +148,20 @@ const make = Effect.gen(function*() {
       const key = new TestKey(`client${clients += 1}`, node)
       const held = new HeldLocks(endSessionOf(key))
       const transport = makeTransport(connection, key.caller, streams, events)
+      const skipSleeps = (skips: boolean) => Effect.sync(() => void (processPause.skipsSleeps = skips))
+      // Work that outlasts its client is renewed on the test clock.
+      const ownClock = Effect.acquireRelease(Effect.succeed(processPause.clock), () => skipSleeps(false))
       const watched = Effect.gen(function*() {
         const client = yield* Client
+        yield* Scope.addFinalizer(scope, client.halt)
         // Runs before the client's own finalizer, whose remaining waits must not need the test clock.
-        yield* Effect.addFinalizer(() => Effect.andThen(client.drain, Effect.sync(() => processPause.end())))
+        yield* Effect.addFinalizer(() => Effect.andThen(client.drain, skipSleeps(true)))
         return held.track(client)
       })
       const engine = Layer.effect(Client, watched).pipe(
         Layer.provide(Client.layer(options)),
         Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),
-        Layer.provide([Layer.succeed(MachineUptime, () => 0), Layer.succeed(Clock.Clock, processPause.clock)])
+        Layer.provide([Layer.succeed(MachineUptime, () => 0), Layer.effect(Clock.Clock, ownClock)])
       )
       return { engine, connection, processPause, held, key }
     }

@@ -7,9 +7,10 @@ import type { TestConnection } from "./TestConnection.ts"
 export class ProcessPause {
   /** The clock for the client's background fibers. */
   readonly clock: Clock.Clock
+  /** Whether sleeps return without waiting for the clock, which may no longer advance while a client closes. */
+  skipsSleeps = false
   readonly #running = Latch.makeUnsafe(true)
   readonly #connection: TestConnection
-  #isOver = false
 
   constructor(clock: Clock.Clock, connection: TestConnection) {
     this.#connection = connection
@@ -21,13 +22,8 @@ export class ProcessPause {
       monotonicTimeNanos: clock.monotonicTimeNanos,
       monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
       sleep: (duration) =>
-        Effect.suspend(() => this.#isOver ? soon : Effect.andThen(clock.sleep(duration), this.#running.await))
+        Effect.suspend(() => this.skipsSleeps ? soon : Effect.andThen(clock.sleep(duration), this.#running.await))
     }
-  }
-
-  /** Makes all later sleeps return without waiting for the clock, which no longer advances after the test has ended. */
-  end(): void {
-    this.#isOver = true
   }
 
   /** Pauses the client's process while the effect `time` runs. The caller resumes before the client's other fibers. */

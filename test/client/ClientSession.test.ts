@@ -234,22 +234,16 @@ describe("The end of a session", () => {
     expect([client.pending, client.lastOperation["token"]]).toEqual([["Release"], token])
   })
 
-  it.each([[8_999, 1], [9_000, 3]])(
-    "work that outlasts the client by %d ms releases its grant with the last handle, and %d callers do not wait",
-    (millis, completed) => {
-      const [{ client, lock, session }, done] = [holding(), vi.fn()]
-      const locks = [lock, client.grant({ token: lock.token }), client.grant()]
-      for (const one of locks) one.beginWork()
-      session.close(client.cleanup)
-      client.dispatcher.isClosed = true
-      client.run(millis)
-      for (const one of locks) one.release(done)
-      expect(client.sentAfterClose.map(({ tag }) => tag)).toEqual(["Release", "EndSession"])
-      expect(done).toHaveBeenCalledTimes(completed)
-      for (const sent of client.sentAfterClose) sent.done()
-      expect(done).toHaveBeenCalledTimes(3)
-    }
-  )
+  it("a closed session is renewed while work runs under it, and ends with that work", () => {
+    const { client, lock, session } = holding()
+    lock.beginWork()
+    session.close(client.cleanup)
+    client.run(3_000)
+    expect([lock.loss?.reason, client.pending]).toEqual(["closed", ["RenewSession"]])
+    client.respond("SessionRenewed")
+    lock.release(ignore)
+    expect(client.pending).toEqual(["Release", "EndSession"])
+  })
 })
 
 describe("A minimum hold", () => {

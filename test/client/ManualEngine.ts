@@ -150,7 +150,7 @@ const makeClient = (now: () => number, random: () => number) => {
     onSurplusSession: (session) => sessions.endSurplus(session),
     onRepeatedRejection: (problem) => warnings.push(problem)
   })
-  const sessions = new SessionPool({ dispatcher, label: "", fork, sendAfterClose: (_, done) => done() })
+  const sessions = new SessionPool({ dispatcher, label: "", fork, keepProcessAlive: () => () => {} })
   sessions.window.connected(false)
   dispatcher.connected(new Channel(false))
   return { dispatcher, sessions, wake, warnings }

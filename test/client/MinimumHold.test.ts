@@ -84,9 +84,21 @@ describe("A lock with a minimum hold of one hour", () => {
     assert.strictEqual(await late.withLock("report", nightly, () => "instead"), "instead")
   })
 
-  it("the minimum hold does not apply if the client is closed during the work", async () => {
+  it("the minimum hold also applies if the work closes the client", async () => {
     await errorOf(host.withLock("report", nightly, () => host.close()))
-    assert.strictEqual(await late.withLock("report", nightly, () => "instead"), "instead")
+    assert.instanceOf(await errorOf(late.withLock("report", nightly, () => "again")), LockHeld)
+  })
+
+  it("without `wait`, a late host skips the job, but it waits for a permit of a semaphore", async () => {
+    const options = { atLeast: "1 hour" } as const
+    await host.withLock("report", options, () => {})
+    assert.instanceOf(await errorOf(late.withLock("report", options, () => "again")), LockHeld)
+    assert.instanceOf(await errorOf(late.withLocks(["report"], options, () => "again")), LockHeld)
+    const permit = () => late.withLock("rate", { ...options, permits: 2 }, () => "permit")
+    await Promise.all([permit(), permit()])
+    const waiting = [permit(), late.withLock("report", { ...options, wait: Infinity }, () => "explicit")]
+    await vi.advanceTimersByTimeAsync(hour + 1_000)
+    assert.deepStrictEqual(await Promise.all(waiting), ["permit", "explicit"])
   })
 
   it("the work succeeds and the lock expires after the TTL if the cluster becomes unreachable", async () => {

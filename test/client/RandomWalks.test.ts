@@ -1,6 +1,7 @@
 /**
  * Seeded random walks of one client through acquires, cancellations, releases, lost links, late responses and elapsed
- * time. Every lock that the client reports as held is held in the cluster, and canceled acquires leave nothing behind.
+ * time. Every lock that the client reports as held is held in the cluster, and canceled acquires leave nothing behind,
+ * not even a permit. Every third walk closes the client, which must keep the locks of its running work.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
@@ -9,7 +10,7 @@ import type { AcquireRequest } from "../../src/client/engine/AcquireRequestParam
 import { Rng } from "../../src/sim/Rng.ts"
 import { type AcquireState, makeManualEngine, type Sent } from "./ManualEngine.ts"
 
-const names = ["a", "b"]
+const names = ["a", "b", "pool"]
 
 interface Wanted {
   readonly name: string
@@ -56,16 +57,27 @@ class Walk {
     ).map(({ attempt, name }) => `${name} ${attempt.lock!.grant.token}`)
   }
 
+  /** Closes the client under work. Returns the locks of that work which the cluster has lost three TTLs later. */
+  close(): ReadonlyArray<string> {
+    this.#recover(1_000)
+    // `maxHold` still ends a lock.
+    const working = this.#held.filter(({ attempt: { lock } }) =>
+      lock!.state === "held" && lock!.grant.holdLostAt === Infinity && lock!.grant.claim === null
+    )
+    for (const { attempt } of working) attempt.lock!.beginWork()
+    this.#client.close()
+    for (let round = 0; round < (working.length > 0 ? 15 : 0); round++) this.#recover(3_000)
+    return working.filter(({ attempt, name }) => !this.#client.holders(name).includes(attempt.lock!.grant.token))
+      .map(({ name }) => name)
+  }
+
   /** Cancels all callers and restores the connection. */
   end(): void {
     this.#unlink()
     this.#link()
     for (const one of this.#undecided) this.#giveUp(one)
     for (const one of this.#held) this.#letGo(one)
-    for (let millis = 0; millis < 12_000; millis += 100) {
-      this.#client.live(100)
-      this.#client.wake()
-    }
+    this.#live(12_000)
   }
 
   /** The locks that have holders or waiters in the cluster. */
@@ -81,6 +93,19 @@ class Walk {
     return this.#wanted.filter(({ attempt, isOver }) => attempt.lock !== null && !isOver)
   }
 
+  #recover(millis: number): void {
+    this.#unlink()
+    this.#link()
+    this.#live(millis)
+  }
+
+  #live(millis: number): void {
+    for (let left = millis; left > 0; left -= 100) {
+      this.#client.live(100)
+      this.#client.wake()
+    }
+  }
+
   #acquire(): void {
     const name = this.#rng.pick(names)
     const params: Partial<AcquireRequest> = {
@@ -88,7 +113,7 @@ class Walk {
       owner: this.#rng.pick([null, "me", "me", "you"]),
       waitMillis: this.#rng.pick([null, 500, 3000, 20_000, Infinity]),
       params: {
-        ...(this.#rng.chance(0.15) ? { mode: "shared" } : undefined),
+        ...(name === "pool" ? { permits: 3 } : this.#rng.chance(0.15) ? { mode: "shared" } : undefined),
         ...(this.#rng.chance(0.15) ? { maxHoldMs: this.#rng.pick([1000, 4000]) } : undefined)
       }
     }
@@ -161,6 +186,7 @@ const walk = (seed: number): void => {
     one.step()
     assert.deepStrictEqual(one.lies, [], `seed ${seed}, after step ${step}`)
   }
+  if (seed % 3 === 0) assert.deepStrictEqual(one.close(), [], `seed ${seed}, after the close`)
   one.end()
   assert.deepStrictEqual(one.left, [], `seed ${seed}`)
 }

@@ -5,6 +5,7 @@
 import { afterEach, assert, beforeEach, describe, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
+import { HeldLock } from "../../src/client/engine/HeldLock.ts"
 import { CurrentLock, LockClient } from "../../src/index.ts"
 import type { Held, WorkOptions } from "../../src/promise.ts"
 import { createTestCluster, type TestClient, type TestCluster } from "../../src/promise/testing.ts"
@@ -81,6 +82,27 @@ describe("A reentrant call of the promise client", () => {
       })
       assert.isEmpty(await holders())
     })
+  })
+
+  it("a release through a handle of withLocks takes effect when the inner block has ended", async () => {
+    await client.withLocks(["a"], {}, async ({ locks }) => {
+      const inner = startInner()
+      await locks[0]!.release()
+      assert.lengthOf(await holders(), 1)
+      await inner.end()
+      assert.isEmpty(await holders())
+    })
+  })
+
+  it("a listener for the revocation notice enters the lock", async () => {
+    const inner = Promise.withResolvers<number>()
+    const work = client.withLock("a", async ({ lock, token }) => {
+      lock.notice.addEventListener("abort", () => inner.resolve(client.withLock("a", reentrant, tokenOf)))
+      assert.strictEqual(await inner.promise, token)
+    })
+    await cluster.until("a", (lock) => lock.holders.length === 1)
+    await client.free("a", { within: "1 minute" })
+    await work
   })
 
   it("a call fails in a block that has released the lock, even inside a block of another lock", async () => {
@@ -162,6 +184,19 @@ describe("A reentrant call of the Effect client", () => {
     assert.strictEqual((yield* other.locks.withLock("a")(inner))._tag, "LockHeld")
     yield* locks.acquire("a")
     assert.strictEqual((yield* inner)._tag, "LockHeld")
+  })
+
+  inCluster("an inner block leaves no loss listener on the outer lock", function*() {
+    const locks = yield* LockClient
+    let listeners = 0
+    const spy = vi.spyOn(HeldLock.prototype, "onLost").mockImplementation(() => {
+      listeners += 1
+      return () => void (listeners -= 1)
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
+    const count = Effect.map(Effect.yieldNow, () => listeners)
+    const inner = Effect.replicateEffect(locks.withLock("a", reentrant)(count), 3)
+    assert.deepStrictEqual(yield* locks.withLock("a")(Effect.all([count, inner, count])), [1, [2, 2, 2], 1])
   })
 
   inCluster("the scope of the inner work closes when the inner block ends", function*() {

@@ -41,9 +41,9 @@ class ScriptedDispatcher {
 
   resendCallsOf(): void {}
 
-  failCallsOf(session: ClientSession, problem: Problem, cleanup: string): void {
+  failCallsOf(session: ClientSession, problem: Problem, cleanup: string, kind?: Call["kind"]): void {
     for (const call of Array.from(this.pending)) {
-      if (call.session !== session) continue
+      if (call.session !== session || (kind && call.kind !== kind)) continue
       if (!call.isCleanup || cleanup === "fail") this.settle(call, { _tag: "Failed", problem })
       else if (cleanup === "background") call.onRejected?.(problem)
     }
@@ -59,7 +59,6 @@ export class ScriptedSession {
   readonly session: ClientSession
   readonly logs = makeLogs()
   readonly cleanup = new WaitGroup()
-  readonly sentAfterClose: Array<{ readonly tag: string; readonly done: () => void }> = []
   /** For each call of `onOver`, whether the session was lingering. */
   readonly overReports: Array<boolean> = []
   readonly timers = new Set<{ leftMillis: number; readonly fire: () => void }>()
@@ -69,7 +68,6 @@ export class ScriptedSession {
     this.session = new ClientSession({
       dispatcher: stub(this.dispatcher),
       fork: (effect) => this.#fork(effect),
-      sendAfterClose: ({ operation }, done) => this.sentAfterClose.push({ tag: operation(0, 0)._tag, done }),
       ttlMillis: 9_000,
       label: "worker",
       endRequests: new WaitGroup(),

@@ -11,7 +11,7 @@ const useTtls = Effect.fnUntraced(function*(count: number) {
   const { client, cluster } = yield* makeClientCluster()
   const one = yield* client()
   const held = yield* during(one.acquire("held"))
-  for (let at = 0; at < count; at++) yield* during(Effect.scoped(one.acquire("a", { ttl: 60_000 + at })))
+  for (let at = 0; at < count; at++) yield* during(Effect.scoped(one.acquire("a", { ttl: 50_000 + at })))
   yield* pass(2_000)
   yield* held.assertHeld
   const { locks } = cluster.at((yield* cluster.leader)!)

@@ -15,7 +15,7 @@ type Work = (held: { readonly signal: AbortSignal }) => Promise<void>
 
 const promiseCalls: Readonly<Record<string, (client: Client, work: Work) => Promise<void>>> = {
   withLock: (client, work) => client.withLock("a", work),
-  "withLock with atLeast": (client, work) => client.withLock("a", { atLeast: "1 hour" }, work),
+  "withLock with progress": (client, work) => client.withLock("a", { progress: "1 hour" }, work),
   withLocks: (client, work) => client.withLocks(["a", "b"], {}, work),
   lead: (client, work) => client.elect("a").lead(work)
 }
@@ -23,14 +23,8 @@ const promiseCalls: Readonly<Record<string, (client: Client, work: Work) => Prom
 describe("close() of a promise client, under fake timers", () => {
   let cluster: PromiseCluster
   let client: Client
-  /** The locks whose lease has ended under running work, according to the warnings. */
-  let warned: Array<string>
-  const onWarning = ({ message }: Error) =>
-    warned.push(.../"(.*)" has ended under running/.exec(message)?.slice(1) ?? [])
 
   beforeEach(async () => {
-    warned = []
-    process.on("warning", onWarning)
     vi.useFakeTimers()
     cluster = createTestCluster()
     client = await cluster.createClient({ label: "old", ttl: "10 seconds" })
@@ -38,7 +32,6 @@ describe("close() of a promise client, under fake timers", () => {
   afterEach(async () => {
     await cluster.close()
     vi.useRealTimers()
-    process.off("warning", onWarning)
   })
 
   const holdersOf = async (name: string) => (await cluster.look(name)).holders.map(({ label }) => label)
@@ -52,7 +45,8 @@ describe("close() of a promise client, under fake timers", () => {
       started.resolve(signal)
       return ended.promise
     }).catch((error: Error) => error.name)
-    return { signal: await started.promise, end: ended.resolve, result }
+    const end = (returns = true) => returns ? ended.resolve() : ended.reject(new Error("stopped"))
+    return { signal: await started.promise, end, result }
   }
 
   it.each(Object.entries(promiseCalls))("close() keeps the lock of %s until its work ends", async (_, call) => {
@@ -94,36 +88,50 @@ describe("close() of a promise client, under fake timers", () => {
     assert.deepStrictEqual(await holdersOf("a"), ["old"])
   })
 
-  it("close() stops renewing, so the lock expires if the work never ends", async () => {
-    await start((work) => client.withLock("a", work))
-    const closing = client.close()
+  it.each(Object.entries(promiseCalls))("close() returns after one TTL, and %s keeps its lock", async (_, call) => {
+    const { end, result } = await start((work) => call(client, work))
+    let isClosed = false
+    const closing = client.close().then(() => (isClosed = true))
     await vi.advanceTimersByTimeAsync(9_900)
-    assert.deepStrictEqual(await holdersOf("a"), ["old"])
-    await vi.advanceTimersByTimeAsync(200)
+    assert.isFalse(isClosed)
+    await vi.advanceTimersByTimeAsync(100)
     await closing
+    await vi.advanceTimersByTimeAsync(60_000)
+    assert.deepStrictEqual(await holdersOf("a"), ["old"])
+    end(false)
+    await result
     assert.deepStrictEqual(await holdersOf("a"), [])
   })
 
-  it("close() warns once for each lease that ends under running work, at the end of that lease", async () => {
-    await start((work) => client.withLock("stuck", work))
-    await start((work) => client.withLock("long", { ttl: "20 seconds" }, work))
-    const prompt = await start((work) => client.withLock("prompt", { ttl: "12 seconds" }, work))
-    const closing = client.close()
-    await vi.advanceTimersByTimeAsync(9_900)
-    assert.isEmpty(warned)
-    await vi.advanceTimersByTimeAsync(200)
-    assert.deepStrictEqual(warned, ["stuck"])
-    prompt.end()
-    await vi.advanceTimersByTimeAsync(10_000)
-    await closing
-    assert.deepStrictEqual(warned, ["stuck", "long"])
+  it.each([true, false])("after close(), work keeps its minimum hold only if it returns: %s", async (returns) => {
+    const { end, result } = await start((work) => client.withLock("a", { atLeast: "1 hour" }, work))
+    void client.close()
+    await vi.advanceTimersByTimeAsync(30_000)
+    end(returns)
+    await result
+    await vi.advanceTimersByTimeAsync(30_000)
+    assert.deepStrictEqual(await holdersOf("a"), returns ? ["old"] : [])
   })
 
-  it("the test cluster closes without a warning while work is running", async () => {
+  it.each([{ maxHold: "20 seconds" }, { progress: "15 seconds" }] as const)(
+    "after close(), %j still ends the lock of hung work",
+    async (options) => {
+      await start((work) => client.withLock("a", options, work))
+      void client.close()
+      await vi.advanceTimersByTimeAsync(15_000)
+      assert.deepStrictEqual(await holdersOf("a"), ["old"])
+      await vi.advanceTimersByTimeAsync(11_000)
+      assert.deepStrictEqual(await holdersOf("a"), [])
+    }
+  )
+
+  it("closing the test cluster stops the renewals for running work", async () => {
     await start((work) => client.withLock("a", work))
+    void client.close()
+    await vi.advanceTimersByTimeAsync(30_000)
+    assert.isAbove(vi.getTimerCount(), 0)
     await cluster.close()
-    await vi.advanceTimersByTimeAsync(0)
-    assert.isEmpty(warned)
+    assert.strictEqual(vi.getTimerCount(), 0)
   })
 
   it("close() does not end an expiring session while its work is still running", async () => {
@@ -232,6 +240,18 @@ describe.each(Object.entries(effectCalls))("The end of the client layer during %
     assert.deepStrictEqual(yield* holders, [])
   })
 
+  inCluster("closing the layer takes one TTL, and a slower finalizer keeps the lock", function*() {
+    const { close, holders, locks } = yield* makeClient
+    yield* start(locks, Effect.sleep("1 minute"))
+    const closing = yield* Effect.forkChild(close)
+    yield* TestClock.adjust("10 seconds")
+    yield* Fiber.join(closing)
+    yield* TestClock.adjust("49 seconds")
+    assert.deepStrictEqual(yield* holders, ["old"])
+    yield* TestClock.adjust("2 seconds")
+    assert.deepStrictEqual(yield* holders, [])
+  })
+
   inCluster("closing the layer releases the lock under a frozen clock if the work stops promptly", function*() {
     const { close, holders, locks } = yield* makeClient
     yield* start(locks, Effect.yieldNow)
@@ -246,4 +266,21 @@ describe.each(Object.entries(effectCalls))("The end of the client layer during %
     yield* Effect.exit(call(locks, Effect.uninterruptible(work)))
     assert.deepStrictEqual([held, yield* holders], [["old"], []])
   })
+})
+
+describe("The end of the client layer during work with a minimum hold", () => {
+  const step = Effect.sleep("2 seconds")
+  for (
+    const [description, work, kept] of [["interrupted", step, []], ["uninterruptible", Effect.uninterruptible(step), [
+      "old"
+    ]]] as const
+  ) {
+    inCluster(`${description} work leaves the holders ${JSON.stringify(kept)}`, function*() {
+      const { close, holders, locks } = yield* makeClient
+      yield* Effect.forkChild(Effect.ignore(locks.withLock("a", { atLeast: "1 hour" })(work)))
+      yield* TestClock.adjust("1 second")
+      yield* Effect.all([close, TestClock.adjust("1 minute")], { concurrency: 2 })
+      assert.deepStrictEqual<ReadonlyArray<string>>(yield* holders, kept)
+    })
+  }
 })

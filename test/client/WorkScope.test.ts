@@ -64,6 +64,26 @@ describe.each(Object.entries(guards))("The scope of %s", (_, guardOf) => {
       locks.withLock("c", { ttl: "1 hour" })(Effect.andThen(fork, locks.withLock("d", { ttl: "1 hour" })(slowWork))),
     "a child and a nested lock under a timeout": (locks, fork) =>
       Effect.timeout(Effect.andThen(fork, locks.withLock("c", { ttl: "1 hour" })(slowWork)), "1 day"),
+    "a child under a timeout": (_locks, fork) => Effect.timeout(Effect.scoped(Effect.andThen(fork, slowWork)), "1 day"),
+    "a child in a race": (_locks, fork) =>
+      Effect.raceFirst(Effect.scoped(Effect.andThen(fork, slowWork)), Effect.never),
+    "a child in a concurrent `all`": (_locks, fork) =>
+      Effect.all([Effect.scoped(Effect.andThen(fork, slowWork)), Effect.never], { concurrency: 2 }),
+    "a child and a nested acquire in a concurrent `forEach`": (locks, fork) =>
+      Effect.forEach(
+        ["c", "d"],
+        (name) =>
+          Effect.scoped(
+            Effect.all([locks.acquire(name, { ttl: "1 hour" }), name === "c" ? fork : Effect.void, Effect.never])
+          ),
+        { concurrency: 2 }
+      ),
+    "a scoped fiber before a nested acquire": (locks, fork) =>
+      Effect.all([
+        Effect.forkScoped(Effect.andThen(fork, Effect.never)),
+        locks.acquire("c", { ttl: "1 hour" }),
+        Effect.never
+      ]),
     "a grandchild": (_locks, fork) =>
       Effect.andThen(Effect.forkChild(Effect.scoped(Effect.andThen(fork, slowWork))), Effect.never)
   }
@@ -86,7 +106,7 @@ describe.each(Object.entries(guards))("The scope of %s", (_, guardOf) => {
     })
   }
 
-  inCluster("the child fibers end before the finalizers run, and both end before the release", function*() {
+  inCluster("the finalizers run before the child fibers end, and both end before the release", function*() {
     const { look } = yield* TestCluster
     const steps: Array<string> = []
     const record = (step: string) =>
@@ -95,7 +115,26 @@ describe.each(Object.entries(guards))("The scope of %s", (_, guardOf) => {
       Effect.forkChild(Effect.ensuring(Effect.never, record("child")), { startImmediately: true }),
       Effect.addFinalizer(() => record("finalizer"))
     ))
-    assert.deepStrictEqual(steps, ["child: 1 holder", "finalizer: 1 holder"])
+    assert.deepStrictEqual(steps, ["finalizer: 1 holder", "child: 1 holder"])
+  })
+
+  inCluster("a finalizer can wait until a child fiber has finished its writes", function*() {
+    const written: Array<number> = []
+    const writer = Effect.forEach([1, 2, 3], (row) => Effect.map(Effect.yieldNow, () => written.push(row)))
+    const work = Effect.flatMap(Effect.forkChild(writer), (fiber) => Effect.addFinalizer(() => Fiber.await(fiber)))
+    yield* guardOf(yield* LockClient)(work)
+    assert.deepStrictEqual(written, [1, 2, 3])
+  })
+
+  inCluster("a loss does not interrupt the children of a detached fiber", function*() {
+    const [started, stopped] = [yield* Latch.make(), yield* Latch.make()]
+    const child = started.open.pipe(Effect.andThen(Effect.never), Effect.ensuring(stopped.open))
+    const detached = Effect.forkIn(Effect.andThen(Effect.forkChild(child), Effect.never), yield* Effect.scope)
+    const working = yield* Effect.forkChild(guardOf(yield* LockClient)(Effect.andThen(detached, Effect.never)))
+    yield* started.await
+    yield* (yield* TestClient).lose("a")
+    yield* Effect.andThen(TestClock.adjust(1), Fiber.interrupt(working))
+    assert.isFalse(stopped.isOpen())
   })
 
   inCluster("after an interruption without a loss, the work can let a child fiber finish", function*() {

@@ -4,7 +4,7 @@
  */
 import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { AcquireError, Unavailable } from "../ClientErrors.ts"
+import { type AcquireError, Unavailable } from "../ClientErrors.ts"
 import { Ticket } from "../window/Ticket.ts"
 import { AcquireAttempt, type AttemptCaller } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
@@ -127,6 +127,7 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   #start(): void {
     const { name, owner, waitMillis } = this.request
     if (this.#sessions.isClosed) return this.#reject(closedError())
+    if (this.#sessions.refusal !== null) return this.#reject(new Unavailable({ message: this.#sessions.refusal }))
     const session = this.#sessions.sessionFor(this.request)
     const claim = owner === null ? null : session.claims.getOrCreate(name, owner)
     if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) this.#readInstead(claim)

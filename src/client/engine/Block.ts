@@ -19,11 +19,13 @@ interface Group {
 export class Block {
   readonly held: HeldLock
   readonly #group: Group
+  readonly #isOutermost: boolean
   #hasReleased = false
 
   constructor(held: HeldLock, group: Group = { running: new Set(), isReleased: false }) {
     this.held = held
     this.#group = group
+    this.#isOutermost = group.running.size === 0
     group.running.add(this)
   }
 
@@ -62,6 +64,11 @@ export class Block {
     this.#hasReleased = true
     this.#group.isReleased = true
     return this.#releaseIfUnused(done)
+  }
+
+  /** Records that the work has failed. If a closing client has stopped it, another host may do the job instead. */
+  fail(): void {
+    if (this.#isOutermost && this.loss?.reason === "closed") this.#group.isReleased = true
   }
 
   /** Ends the block. The last block releases the lock, or keeps it for its minimum hold if the work has started. */

@@ -83,16 +83,12 @@ export const fallbackMessage = (address: string, why = "no response to the WebSo
 
 export const twoClustersMessage = (clusterIds: ReadonlyArray<readonly [address: string, clusterId: string]>): string =>
   "the addresses reach different clusters, which grant the same lock independently: " +
-  clusterIds.map(([address, clusterId]) => `${address} is in cluster ${clusterId}`).join(", and ")
+  [...new Set(clusterIds.map(([address, clusterId]) => `${address} is in cluster ${clusterId}`))].join(", and ")
 
 /** The warning for an unconfirmed minimum hold. The lock may be released early, so another client may redo the work. */
 export const notKeptMessage = (lock: string): string =>
   `the work under ${JSON.stringify(lock)} has finished, but the cluster did not confirm the minimum hold, so the ` +
   "lock may be released early"
-
-export const outlivedLeaseMessage = (lock: string): string =>
-  `the lease of ${JSON.stringify(lock)} has ended under running work, because the client was closed, so another ` +
-  "client may now hold the lock; stop the work first, and close the client last"
 
 export const rejectedMessage = ({ message }: Problem): string =>
   `a renewal, release or withdrawal keeps being rejected, and the client keeps retrying: ${message}`

@@ -35,6 +35,8 @@ export class Channel {
   readonly waitResendMillis: number
   /** Whether an operation has failed repeatedly since the driver's last tick. */
   isFailing = false
+  /** Whether the node reports that the client's account has a session limit. */
+  hasSessionLimit = false
   readonly #renewals: Window
   readonly #opens: Window
   readonly #requests: Window

@@ -8,7 +8,7 @@ import type { Dispatcher } from "./Dispatcher.ts"
 import type { CallOptions, CallResult, CallSession } from "./PendingCall.ts"
 
 /** A request, without its deadline and callback. */
-export type CleanupRequest = Omit<CallOptions, "deadline" | "settle">
+type CleanupRequest = Omit<CallOptions, "deadline" | "settle">
 
 /** How long a caller waits for the response to a release or `EndSession`. The request continues in the background. */
 export const releaseMillisMax = 5_000
@@ -20,7 +20,7 @@ export const outageMillisMax = 3_600_000
 export const isUnprocessed = ({ _tag }: Problem): boolean =>
   _tag === "Unauthenticated" || _tag === "Forbidden" || _tag === "InvalidRequest"
 
-export const endSessionRequest = (session: CallSession): CleanupRequest => ({
+const endSessionRequest = (session: CallSession): CleanupRequest => ({
   session,
   operation: (id) => ({ _tag: "EndSession", id }),
   isBlocking: false,

@@ -1,15 +1,13 @@
 /**
  * The engine behind the Effect and promise clients. It assembles the dispatcher, the driver and the session pool,
- * which all stop when the scope closes.
- *
- * On close, the client waits for code that is running under its locks, and then ends its sessions so that other clients
- * need not wait for the TTL. Both steps have a timeout.
+ * which stop after the scope has closed (see `Shutdown`).
  */
-import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, type Scope, type Stream, Tracer } from "effect"
+import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, Scope, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { LockView } from "../../api/LockEndpoints.ts"
 import type { InvalidRequest, NotAllowed } from "../../api/Problems.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+import { backgroundClockOf } from "../BackgroundClock.ts"
 import { type ConnectionOptions, connectionOptions } from "../BooleanOption.ts"
 import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "../ClientErrors.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
@@ -29,7 +27,6 @@ import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { type AcquireListener, Acquisition } from "./Acquisition.ts"
 import type { Block } from "./Block.ts"
 import { closedError, overloadedError, rejectedMessage, unavailableError } from "./CallErrors.ts"
-import { type CleanupRequest, releaseMillisMax } from "./Cleanup.ts"
 import type { Fork } from "./ClientSession.ts"
 import { Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
 import { Driver } from "./Driver.ts"
@@ -37,6 +34,7 @@ import type { HeldLock } from "./HeldLock.ts"
 import { Outbox } from "./Outbox.ts"
 import type { CallResult } from "./PendingCall.ts"
 import { SessionPool } from "./SessionPool.ts"
+import { Shutdown } from "./Shutdown.ts"
 
 /** Restores the caller's interruptibility, as in `Effect.uninterruptibleMask`. */
 type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
@@ -90,28 +88,25 @@ export class Client extends Context.Service<Client, {
   readonly check: (name: string, token: number) => Effect.Effect<boolean, AskError>
   readonly free: (name: string, request: FreeRequest) => Effect.Effect<Freed, FreeError>
   readonly watch: (prefix: string) => Stream.Stream<WatchEvent, NoNodeAnswers | NotAllowed>
-  /** The first step of closing: reports all locks as lost, stops renewing them, and rejects further acquires. */
+  /** The first step of closing: reports all locks as lost, and rejects further acquires. */
   readonly stop: () => void
   /** Whether the client has begun to close. */
   readonly isClosed: () => boolean
   /** Whether any of these blocks belongs to this client, and is running under a lock that has not been released. */
   readonly isWorking: (blocks: ReadonlyArray<Block>) => boolean
   /**
-   * Calls `stop`, then waits until all `withLock` work has ended or the leases have expired. If called from inside that
-   * work, it returns immediately, because waiting would deadlock.
+   * Calls `stop`, then waits until all `withLock` work has ended, for at most one TTL. If called from inside that work,
+   * it returns immediately, because waiting would deadlock.
    */
   readonly drain: Effect.Effect<void>
+  /** Stops a closed client that is still renewing the locks of running work. */
+  readonly halt: Effect.Effect<void>
 }>()("client/engine/Client") {
   /** Creates the engine from the `ClientTransport` and `LeaseClock` services in the Effect context. */
   static readonly layer = (
     options: Options
   ): Layer.Layer<Client, InvalidRequest, ClientTransport | LeaseClock> => Layer.effect(Client, make(options))
 }
-
-/** The blocks of the `withLock`, `withLocks` and `lead` calls around the current effect. */
-export const EnclosingWork = Context.Reference<ReadonlyArray<Block>>("client/EnclosingWork", {
-  defaultValue: () => []
-})
 
 /** How long a canceled acquire waits for its withdrawal, and how long if the node has sent nothing since it began. */
 const cancelMillisMax = 500
@@ -121,28 +116,23 @@ const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Option
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
   if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
   const transport = yield* ClientTransport
-  const { dispatcher, driver, fork, sessions } = yield* start(transport, label, yield* connectionOptions(options))
-  const shutdown = makeShutdown(dispatcher, sessions, yield* Clock.Clock)
-  yield* Effect.addFinalizer(() => {
-    driver.reportLosses()
-    return Effect.andThen(shutdown.drain, close(dispatcher, sessions))
-  })
+  const { dispatcher, fork, sessions, shutdown } = yield* Effect.acquireRelease(
+    start(transport, label, yield* connectionOptions(options)),
+    ({ driver, shutdown }) => Effect.andThen(Effect.sync(() => driver.reportLosses()), shutdown.close)
+  )
   const warn = warnOnce(fork)
-  const cancel: Client["Service"]["cancel"] = (acquisition, done) => {
-    const withdrawn = Latch.makeUnsafe()
-    acquisition.cancel(() => withdrawn.openUnsafe())
-    if (transport.isRemote !== true || !dispatcher.isResponsive || dispatcher.isClosed || withdrawn.isOpen()) {
-      return done()
-    }
-    const timeout = Effect.flatMap(
-      Effect.sleep(silentCancelMillisMax),
-      () => acquisition.isNodeSilent ? Effect.void : Effect.sleep(cancelMillisMax - silentCancelMillisMax)
+  const cancel = makeCancel(dispatcher, transport, fork)
+  const call = <Tag extends Outcome["_tag"]>(name: string, operation: (id: number) => Operation, tag: Tag) =>
+    Effect.suspend(() =>
+      shutdown.isComplete ? Effect.fail(closedError()) : callWithoutSession(dispatcher, name, operation, tag)
     )
-    return void fork(Effect.ensuring(Effect.raceFirst(withdrawn.await, timeout), Effect.sync(done)))
-  }
   return Client.of({
     ttlMillis,
-    ...shutdown,
+    stop: () => sessions.close(),
+    isClosed: () => sessions.isClosed,
+    isWorking: (blocks) => shutdown.isWorking(blocks),
+    drain: shutdown.drain,
+    halt: shutdown.halt,
     acquire: (request, restore) =>
       traced(warn(request), (request) => acquire(dispatcher, sessions, cancel, request, restore)),
     cancel,
@@ -152,31 +142,38 @@ const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Option
     reenter: (enclosing, request) =>
       enclosing.findLast((block) => isOwn(dispatcher, block) && block.covers(request))?.reenter() ?? null,
     problem: () => dispatcher.problem,
-    get: (lock) =>
-      Effect.map(
-        callWithoutSession(dispatcher, lock, (id) => ({ _tag: "Look", id, lock }), "Seen"),
-        ({ lock }) => lock
-      ),
+    get: (lock) => Effect.map(call(lock, (id) => ({ _tag: "Look", id, lock }), "Seen"), ({ lock }) => lock),
     check: (lock, token) =>
       isToken(token)
-        ? Effect.map(
-          callWithoutSession(dispatcher, lock, (id) => ({ _tag: "Check", id, lock, token }), "Checked"),
-          ({ valid }) => valid
-        )
+        ? Effect.map(call(lock, (id) => ({ _tag: "Check", id, lock, token }), "Checked"), ({ valid }) => valid)
         : Effect.fail(invalidField("token")),
     free: (lock, request) =>
       Effect.map(
-        callWithoutSession(dispatcher, lock, (id) => ({ _tag: "Free", id, lock, label, ...request }), "Freed"),
+        call(lock, (id) => ({ _tag: "Free", id, lock, label, ...request }), "Freed"),
         ({ alsoEnds, endsInMs }) => ({ endsInMs, alsoEnds })
       ),
     watch: transport.watch
   })
 })
 
+const makeCancel =
+  (dispatcher: Dispatcher, { isRemote }: ClientTransport["Service"], fork: Fork): Client["Service"]["cancel"] =>
+  (acquisition, done) => {
+    const withdrawn = Latch.makeUnsafe()
+    acquisition.cancel(() => withdrawn.openUnsafe())
+    if (isRemote !== true || !dispatcher.isResponsive || dispatcher.isClosed || withdrawn.isOpen()) return done()
+    const timeout = Effect.flatMap(
+      Effect.sleep(silentCancelMillisMax),
+      () => acquisition.isNodeSilent ? Effect.void : Effect.sleep(cancelMillisMax - silentCancelMillisMax)
+    )
+    return void fork(Effect.ensuring(Effect.raceFirst(withdrawn.await, timeout), Effect.sync(done)))
+  }
+
 interface Engine {
   readonly dispatcher: Dispatcher
   readonly driver: Driver
   readonly sessions: SessionPool
+  readonly shutdown: Shutdown
   readonly fork: Fork
 }
 
@@ -189,8 +186,7 @@ const start = Effect.fnUntraced(
     transport: ClientTransport["Service"],
     label: string,
     options: ConnectionOptions
-  ): Effect.fn.Return<Engine, never, LeaseClock | Scope.Scope> {
-    const context = yield* Effect.context<LeaseClock>()
+  ): Effect.fn.Return<Engine, never, LeaseClock> {
     let warnAt = -Infinity
     const random = yield* Random.Random
     const dispatcher: Dispatcher = new Dispatcher({
@@ -208,30 +204,23 @@ const start = Effect.fnUntraced(
         fork(Effect.logWarning(rejectedMessage(problem)))
       }
     })
-    const runFork = yield* FiberSet.makeRuntime()
+    const scope = yield* Scope.make()
+    const background = backgroundClockOf(yield* Clock.Clock)
+    const runFork = yield* FiberSet.makeRuntime().pipe(
+      Effect.provideService(Clock.Clock, background.clock),
+      Scope.provide(scope)
+    )
     const fork: Fork = (effect) => {
       const fiber = runFork(effect)
       return () => fiber.interruptUnsafe()
     }
-    // The client's scope has closed by then, so a timeout ends this fiber.
-    const sendAfterClose = (request: CleanupRequest, done: () => void) =>
-      void Effect.runForkWith(context)(sendAlone(transport, request)).addObserver(done)
-    const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, sendAfterClose })
+    const keepProcessAlive = () => fork(background.keepAlive)
+    const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, keepProcessAlive })
     const driver: Driver = new Driver(dispatcher, sessions, transport, fork, options)
     driver.wake()
-    return { dispatcher, driver, sessions, fork }
+    return { dispatcher, driver, sessions, fork, shutdown: new Shutdown(dispatcher, sessions, background, scope) }
   }
 )
-
-/** Starts an engine for a single request, and stops it after the response or after `releaseMillisMax`. */
-const sendAlone = (transport: ClientTransport["Service"], request: CleanupRequest) =>
-  Effect.flatMap(
-    start(transport, "", { spare: false, nodesOrdered: false }),
-    ({ dispatcher }) =>
-      Effect.callback<void>((resume) => {
-        dispatcher.submit({ ...request, deadline: Infinity, settle: () => resume(Effect.void) })
-      })
-  ).pipe(Effect.timeoutOption(releaseMillisMax), Effect.scoped)
 
 const acquire = (
   dispatcher: Dispatcher,
@@ -317,26 +306,3 @@ const warnOnce = (fork: Fork): (request: AcquireRequest) => AcquireRequest => {
 }
 
 const isOwn = (dispatcher: Dispatcher, { grant }: Block): boolean => grant.session.dispatcher === dispatcher
-
-type Shutdown = Pick<Client["Service"], "stop" | "isClosed" | "isWorking" | "drain">
-
-const makeShutdown = (dispatcher: Dispatcher, sessions: SessionPool, clock: Clock.Clock): Shutdown => {
-  const isWorking = (blocks: ReadonlyArray<Block>) =>
-    blocks.some((block) => isOwn(dispatcher, block) && block.isWorking)
-  const drain = Effect.flatMap(EnclosingWork, (blocks) => {
-    sessions.close()
-    return isWorking(blocks) ? Effect.void : Effect.provideService(sessions.drained, Clock.Clock, clock)
-  })
-  return { stop: () => sessions.close(), isClosed: () => sessions.isClosed, isWorking, drain }
-}
-
-/** How long a closing client waits for the responses to its last releases and `EndSession` requests. */
-const cleanupMillisMax = 1_000
-
-const close = (dispatcher: Dispatcher, { cleanup }: SessionPool): Effect.Effect<void> => {
-  const cleanedUp = Effect.callback<void>((resume) => {
-    // Yielding lets the connection write a last report of losses.
-    if (!cleanup.wait(() => resume(Effect.void))) resume(Effect.yieldNow)
-  })
-  return Effect.andThen(Effect.timeoutOption(cleanedUp, cleanupMillisMax), Effect.sync(() => dispatcher.close()))
-}

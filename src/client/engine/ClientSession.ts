@@ -5,25 +5,19 @@
  * The lease is measured from the time a renewal was sent, so the client sees it expire before the cluster does. Expiry
  * is final, and later responses are ignored. The client then abandons the session: it notifies the lock holders,
  * releases each lock when its holder has stopped, and ends the session in the cluster with the last one.
+ *
+ * A closed session is renewed for as long as work runs under one of its locks.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
-import { SessionExpired } from "../../api/Problems.ts"
+import { OutcomeUnknown, SessionExpired } from "../../api/Problems.ts"
 import type { Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { unsupportedNode } from "../../api/SupportedReleases.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { isProxyRejection, type LossReason } from "../ClientErrors.ts"
 import type { SessionFacts } from "../LossDiagnosis.ts"
-import { outlivedLeaseMessage } from "./CallErrors.ts"
-import {
-  type CleanupRequest,
-  endSession,
-  endSessionRequest,
-  endSurplusSession,
-  isUnprocessed,
-  outageMillisMax
-} from "./Cleanup.ts"
+import { endSession, endSurplusSession, isUnprocessed, outageMillisMax } from "./Cleanup.ts"
 import type { Dispatcher } from "./Dispatcher.ts"
 import type { GrantId, Handle } from "./Handle.ts"
 import type { Call, CallResult, CallSession } from "./PendingCall.ts"
@@ -37,8 +31,6 @@ export type Fork = (effect: Effect.Effect<void>) => () => void
 export interface SessionOptions {
   readonly dispatcher: Dispatcher
   readonly fork: Fork
-  /** Sends a request of a closed client over a temporary connection. Calls `done` when that connection has closed. */
-  readonly sendAfterClose: (request: CleanupRequest, done: () => void) => void
   readonly ttlMillis: number
   readonly label: string
   /** Set if the session is dedicated to one lock with this progress timeout. */
@@ -47,7 +39,7 @@ export interface SessionOptions {
   readonly atLeastMillis?: number | undefined
   /** Tracks the pending `EndSession` requests for abandoned sessions. */
   readonly endRequests: WaitGroup
-  /** Whether the client has so many sessions that an idle one should be closed. */
+  /** Whether the session should be closed if it is idle. */
   readonly hasSurplus: () => boolean
   /** Called when the session begins to send its acquires. */
   readonly onReady: () => void
@@ -63,8 +55,10 @@ const renewFraction = 1 / 3
 /** The maximum interval between lease checks. Checks are frequent because timers stop during a system suspend. */
 const checkMillisMax = 250
 
+const ownerPrefixes = 36 ** 5
+
 /** The shortest TTL that nodes accept by default. */
-const ttlMillisMin = 1_000
+export const ttlMillisMin = 1_000
 
 /**
  * The sequence number of the request that tests whether the cluster accepts a minimum hold. The constructor
@@ -75,6 +69,8 @@ const probeSeq = 1
 
 /** The errors on which a renewal is retried. `Unauthenticated` is final: without a valid key, no renewal can work. */
 const renewalRetryOn = ({ _tag }: Problem): boolean => _tag === "Forbidden" || _tag === "InvalidRequest"
+
+type Cleanup = Pick<WaitGroup, "add">
 
 type TtlChange = Pick<Extract<Operation, { readonly _tag: "RenewSession" }>, "leaves" | "seq"> & {
   readonly ttlMs: number
@@ -113,16 +109,15 @@ export class ClientSession implements CallSession {
   /** The time of the last progress heartbeat. The grant counts as a heartbeat; none is needed while waiting. */
   #beatAt = Infinity
   /** Tracks the cleanup requests that a closing client waits for. Null until `close` is called. */
-  #cleanup: WaitGroup | null = null
-  /** The handles that lost their lock to `close` while their work was running. */
-  #closedUnderWork: ReadonlyArray<Handle> = []
+  #cleanup: Cleanup | null = null
+  #closedAt = Infinity
   /** Called when the session has ended in the cluster. Set only if `close` was called while the session was opening. */
   #onEnded: (() => void) | null = null
   /** Called when the pending request for a minimum hold has ended. Null if there is no such request. */
   #onKept: Array<() => void> | null = null
   /** The releases that holders request while the session notifies them of its end. Null at other times. */
   #deferredReleases: Array<() => void> | null = null
-  readonly #ownerPrefix: string
+  readonly #ownerSeed: number
   #ownerCount = 0
   /** The value of `seqDone` at the last lease check. */
   #checkedSeq = -1
@@ -132,7 +127,7 @@ export class ClientSession implements CallSession {
     this.dispatcher = options.dispatcher
     this.ttlMillis = options.ttlMillis
     if (options.atLeastMillis !== undefined) this.seqs.done(this.seqs.next())
-    this.#ownerPrefix = Math.floor(this.dispatcher.options.random() * 36 ** 5).toString(36)
+    this.#ownerSeed = this.dispatcher.options.random() * ownerPrefixes
     this.#open()
   }
 
@@ -169,6 +164,11 @@ export class ClientSession implements CallSession {
     return !this.#isOver && this.#unreleased + this.seqs.pending > 0
   }
 
+  /** Whether a shared session is open, and has no lock or request in the cluster. */
+  get isIdle(): boolean {
+    return this.#id !== null && !this.#isOver && !this.isDedicated && (!this.#isReady || !this.isInUse)
+  }
+
   get isDedicated(): boolean {
     return this.options.progressMillis !== undefined || this.options.atLeastMillis !== undefined
   }
@@ -196,14 +196,15 @@ export class ClientSession implements CallSession {
     return this.#cleanup !== null
   }
 
-  /** Whether the session is abandoned but still exists in the cluster, because a holder has not released its lock. */
+  /** Whether the session is abandoned or closed, but still exists because a holder has not released its lock. */
   get isLingering(): boolean {
-    return this.#isAbandoned && this.#unreleased > 0
+    return (this.#isAbandoned || this.#isClosing) && this.#unreleased > 0
   }
 
-  /** How long a closing client may still wait for running work: until the session's lease expires. */
+  /** How long a closing client may still wait for running work: one TTL, or until an abandoned lease expires. */
   get drainMillis(): number {
-    return this.#isAbandoned ? Math.max(0, this.#renewedAt + this.ttlMillis - this.dispatcher.now) : 0
+    const from = this.#isAbandoned ? this.#renewedAt : this.#isClosing ? this.#closedAt : -Infinity
+    return Math.max(0, Math.min(from, this.#closedAt) + this.ttlMillis - this.dispatcher.now)
   }
 
   /** The deadline for a background cleanup call. */
@@ -222,10 +223,23 @@ export class ClientSession implements CallSession {
     return { ...observed, ttlMillis, progressMillis, isRenewing: this.#renewal !== null, problem: this.#endProblem }
   }
 
-  /** Returns a new owner ID. The random prefix keeps it distinct from owners that callers specify. */
+  /**
+   * Returns a new owner ID. The random prefix keeps it distinct from owners that callers specify. It depends on the
+   * nanosecond clock, because two copies of a process would draw the same random numbers.
+   */
   nextOwner(): string {
     this.#ownerCount += 1
-    return `${this.#ownerPrefix}-${this.#ownerCount.toString(36)}`
+    const prefix = Math.floor(this.#ownerSeed + this.dispatcher.now * 1e6) % ownerPrefixes
+    return `${prefix.toString(36)}-${this.#ownerCount.toString(36)}`
+  }
+
+  /** Holds acquires back until the stream has responded to a ping. Until then, the session counts as idle. */
+  confirmConnection(): void {
+    if (!this.#isReady || this.dispatcher.active?.isStream !== true) return
+    this.#isReady = false
+    const operation = (id: number): Operation => ({ _tag: "Ping", id })
+    const settle = () => this.#isOver ? undefined : this.#becomeReady()
+    this.dispatcher.submit({ session: null, operation, deadline: this.lostAt, isBlocking: false, kind: "ping", settle })
   }
 
   addHandle(handle: Handle): void {
@@ -247,6 +261,7 @@ export class ClientSession implements CallSession {
   handleReleased(handle: Handle): void {
     this.#working.delete(handle)
     this.#unreleased -= 1
+    if (this.#isClosing && this.#held.size === 0) this.#end("closed", new SessionExpired({}))
     this.#endIfUnused()
   }
 
@@ -287,25 +302,27 @@ export class ClientSession implements CallSession {
 
   /** Sends a release request. The request also completes if the session ends first. */
   submitRelease(
-    grant: GrantId,
+    { name: lock, owner, token }: GrantId,
     seq: number,
     deadline: number,
     settle: (result: CallResult) => void,
     onRejected: () => void = ignore
   ): void {
-    // Every lock takes this path, and V8 builds a literal much faster than a spread.
-    const { isBlocking, isCleanup, operation, retryOn, session } = this.#releaseRequest(grant, seq)
-    this.dispatcher.submit({ session, operation, deadline, isBlocking, retryOn, isCleanup, onRejected, settle })
+    this.dispatcher.submit({
+      session: this,
+      operation: (id) => ({ _tag: "Release", id, seq, lock, owner, token }),
+      deadline,
+      isBlocking: false,
+      retryOn: isUnprocessed,
+      isCleanup: true,
+      onRejected,
+      settle
+    })
   }
 
-  /** Releases a lock whose work has outlasted the client. The caller waits only if the lease has not expired yet. */
-  releaseAfterClose(handle: Handle, done: () => void): void {
-    const { grant } = handle
-    if (!this.#working.delete(handle) || !this.#isAbandoned || this.hasWorkUnder(grant)) return done()
-    const request = this.#working.size === 0 ? endSessionRequest(this) : this.#releaseRequest(grant, this.seqs.next())
-    if (this.drainMillis > 0) return this.options.sendAfterClose(request, done)
-    this.options.sendAfterClose(request, ignore)
-    return done()
+  /** Counts a release that the work of a closed session awaits. Call the returned function when it has ended. */
+  addCleanup(): () => void {
+    return this.#cleanup?.add() ?? ignore
   }
 
   /** Releases a grant of a lingering session, unless a holder may rely on it. After `close`, only running work may. */
@@ -353,31 +370,31 @@ export class ClientSession implements CallSession {
   }
 
   /**
-   * Stops renewing and reports all locks as lost. The session ends in the cluster once no work is running under its
-   * locks. Until then, each lock is released separately: immediately if it is idle, otherwise when its work ends.
+   * Reports all locks as lost, and cancels the waits. The session ends in the cluster once no work is running under
+   * its locks. Until then, each lock is released separately: immediately if it is idle, otherwise when its work ends.
    */
-  close(cleanup: WaitGroup): void {
+  close(cleanup: Cleanup): void {
     if (this.#cleanup !== null || (this.isOver && !this.#isAbandoned)) return
     // The work has finished, so its minimum hold must still reach the cluster.
     if (this.#onKept !== null) return void this.#onKept.push(() => this.close(cleanup), cleanup.add())
     const inUse = new Set([...this.#working].map(({ grant }) => grant.token))
-    const idle = [...this.#held.keys()].filter(({ grant }) => !inUse.has(grant.token))
-    this.#closedUnderWork = [...this.#working].filter((handle) => this.#held.has(handle))
+    const handles = [...this.#held.keys()]
+    const idle = handles.filter(({ grant }) => !inUse.has(grant.token))
     this.#cleanup = cleanup
+    this.#closedAt = this.dispatcher.now
     // A request in flight may still open the session, which then has to be ended.
     if (this.#id === null && this.#openCall !== null && this.#openCall.sentAt >= 0) this.#onEnded = cleanup.add()
-    this.#end("closed", new SessionExpired({}))
+    if (handles.some((handle) => this.#working.has(handle))) {
+      for (const handle of handles) handle.lose("closed")
+      this.dispatcher.failCallsOf(this, new OutcomeUnknown({}), "continue", "acquire")
+    } else this.#end("closed", new SessionExpired({}))
     this.#endIfUnused()
-    if (!this.#isAbandoned) return
-    for (const handle of idle) handle.release(cleanup.add())
+    if (this.isLingering) { for (const handle of idle) handle.release(ignore) }
   }
 
-  /** Warns once if work is still running under a lease that has ended because `close` stopped its renewals. */
-  warnOfRunningWork(): void {
-    const handle = this.#closedUnderWork.find((each) => this.#working.has(each))
-    if (handle === undefined || this.dispatcher.now < this.lostAt) return
-    this.#closedUnderWork = []
-    this.options.fork(Effect.logWarning(outlivedLeaseMessage(handle.grant.name)))
+  /** Whether the session is closed, and is renewed only for running work. */
+  get #isClosing(): boolean {
+    return this.#cleanup !== null && !this.#isOver
   }
 
   /** Whether the progress timeout has passed. A stalled session is not renewed, so it expires as after a crash. */
@@ -395,11 +412,6 @@ export class ClientSession implements CallSession {
   /** Whether the session serves only withdrawals that a proxy or node rejects. Ending it has the same effect. */
   get #isBlocked(): boolean {
     return this.rejectedWithdrawals.size > 0 && this.rejectedWithdrawals.size === this.seqs.pending
-  }
-
-  #releaseRequest({ name: lock, owner, token }: GrantId, seq: number): CleanupRequest {
-    const operation = (id: number): Operation => ({ _tag: "Release", id, seq, lock, owner, token })
-    return { session: this, operation, isBlocking: false, retryOn: isUnprocessed, isCleanup: true }
   }
 
   #open(): void {
@@ -459,15 +471,16 @@ export class ClientSession implements CallSession {
 
   /** Renews the session every third of its TTL, and detects its expiry. */
   readonly #keepAlive: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.#isClosing && this.#held.size === 0) this.#end("closed", new SessionExpired({}))
     if (this.isOver) return Effect.void
+    const { now } = this.dispatcher
+    const renewAt = this.#renewedAt + this.ttlMillis * renewFraction
     const isSurplus = this.seqDone === this.#checkedSeq && this.options.hasSurplus()
     this.#checkedSeq = this.seqDone
     if (this.#unreleased === 0 && (((this.isDedicated || isSurplus) && this.seqs.size === 0) || this.#isBlocked)) {
       return Effect.sync(() => this.close(this.options.endRequests))
     }
-    const { now } = this.dispatcher
     if (now >= this.#checkAt + checkMillisMax) { for (const handle of this.#expiring.keys()) handle.checkExpiry() }
-    const renewAt = this.#renewedAt + this.ttlMillis * renewFraction
     if (now >= renewAt && this.#renewal === null && !this.#isStalled) this.#renew()
     const next = now >= renewAt ? this.lostAt : Math.min(renewAt, this.lostAt)
     const millis = Math.ceil(Math.max(1, Math.min(next - now, checkMillisMax)))

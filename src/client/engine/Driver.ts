@@ -13,6 +13,7 @@ import type { Action, Event, Failure } from "../manager/Events.ts"
 import { failureOf, type NetworkTransport, NoStream } from "../transport/NetworkTransport.ts"
 import { fallbackMessage, twoClustersMessage, unreachableMessage } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
+import { ClusterConflict, type Sighting } from "./ClusterConflict.ts"
 import { type Dispatcher, drainMillis } from "./Dispatcher.ts"
 import { type Dial, NodeConnection } from "./NodeConnection.ts"
 import type { SessionPool } from "./SessionPool.ts"
@@ -35,6 +36,7 @@ export class Driver {
   readonly #fork: Fork
   readonly #isOrdered: boolean
   readonly #manager: ConnectionManager
+  readonly #conflict: ClusterConflict
   readonly #connections = new Map<number, NodeConnection>()
   /** The event in progress, and those that its actions have caused. */
   readonly #events: Array<Event> = []
@@ -42,6 +44,8 @@ export class Driver {
   #nodes: ReadonlyArray<string> = []
   /** The leader's address, if the transport can dial it. */
   #leader = ""
+  /** The cluster that has named the leader. Behind a tunnel, the leader's address can lead to another one. */
+  #leaderClusterId: string | undefined
   #isResolving = false
   /** The first connection counts as a request, so that the first acquire need not wait for a handshake. */
   #isStarting = true
@@ -76,6 +80,13 @@ export class Driver {
     const capabilities = transport.capabilities ?? customCapabilities
     const keepsSpare = spare && capabilities.keepsSpare
     this.#manager = new ConnectionManager({ ...capabilities, keepsSpare, isOrdered: nodesOrdered, seed })
+    this.#conflict = new ClusterConflict({
+      transport,
+      fork,
+      addresses: () => this.#nodes,
+      current: () => this.#sightings,
+      onUpdate: (conflict) => this.#setConflict(conflict)
+    })
     sessions.window.connected(transport.capabilities?.canStream === true)
     dispatcher.reports.onAdded = () => this.reportLosses()
   }
@@ -107,6 +118,12 @@ export class Driver {
 
   get #others(): ReadonlyArray<NodeConnection> {
     return [...this.#connections.values()].filter((connection) => connection !== this.#active)
+  }
+
+  get #sightings(): ReadonlyArray<Sighting> {
+    return [...this.#connections.values()].flatMap(({ dial, drainsUntil, servingClusterId }) =>
+      servingClusterId === null || drainsUntil < Infinity ? [] : [[dial.address, servingClusterId] as const]
+    )
   }
 
   // Events
@@ -205,14 +222,12 @@ export class Driver {
     }
   }
 
-  /** Only connections that are in use together are compared, because a restore changes the cluster ID. */
-  #warnIfClustersDiffer(): void {
-    const clusterIds = [...this.#connections.values()].flatMap(({ clusterId, dial, drainsUntil }) =>
-      clusterId === undefined || drainsUntil < Infinity ? [] : [[dial.address, clusterId] as const]
-    )
-    if (this.#hasWarnedOfClusters || new Set(clusterIds.map(([, id]) => id)).size < 2) return
+  /** A client that only holds locks sees no error, so the first conflict is also logged. */
+  #setConflict(conflict: ReadonlyArray<Sighting> | null): void {
+    const message = this.#sessions.refusal = conflict && twoClustersMessage(conflict)
+    if (message === null || this.#hasWarnedOfClusters) return
     this.#hasWarnedOfClusters = true
-    this.#fork(Effect.logWarning(twoClustersMessage(clusterIds)))
+    this.#fork(Effect.logWarning(message))
   }
 
   /** Looks up the addresses in the background. */
@@ -236,6 +251,7 @@ export class Driver {
     const removed = this.#nodes.filter((node) => !found.includes(node))
     if (added.length + removed.length === 0) return
     this.#nodes = found
+    this.#conflict.update()
     this.#reportAddresses()
     // After a failed lookup, the host name stands for its addresses, which may still be valid.
     if (added.some((node) => this.#transport.nodes.includes(node))) return
@@ -250,13 +266,16 @@ export class Driver {
   }
 
   #onEvent(connection: NodeConnection, event: Event): void {
-    const { dial: { kind }, state: { leader } } = connection
+    const { dial: { address, kind }, servingClusterId, state: { leader } } = connection
+    const hasState = event.type === "opened" || event.type === "node"
     if (kind === "probe") this.#close(connection)
-    if (event.type !== "pong") this.#warnIfClustersDiffer()
+    if (hasState && kind === "stream") this.#conflict.record(address, servingClusterId)
     this.#report(event)
     // Connecting may have revealed that a host name has several addresses.
     if (event.type === "opened") this.#resolve()
-    if (!this.#transport.followsLeader || event.type === "pong" || leader === "" || leader === this.#leader) return
+    if (!this.#transport.followsLeader || !hasState || servingClusterId === null) return
+    this.#leaderClusterId = servingClusterId
+    if (leader === this.#leader) return
     this.#leader = leader
     this.#reportAddresses()
   }
@@ -337,6 +356,7 @@ export class Driver {
       dispatcher: this.#dispatcher,
       transport: this.#transport,
       fork: this.#fork,
+      requiredClusterId: this.#nodes.includes(dial.address) ? undefined : this.#leaderClusterId,
       onEvent: (event) => this.#onEvent(connection, event),
       onFailure: (error) => this.#onFailure(connection, error)
     })
@@ -352,6 +372,7 @@ export class Driver {
 
   #activate(connection: NodeConnection, type: "switch" | "move"): void {
     const dispatcher = this.#dispatcher
+    if (type === "switch") this.#sessions.dropIdle()
     this.#active = connection
     this.#isStarting = false
     // The streaming API sends a session's notices only on the connections that have used the session.
@@ -382,11 +403,13 @@ export class Driver {
     this.#connections.delete(connection.dial.id)
     if (connection.link !== null) this.#dispatcher.channelLost(connection.channel)
     connection.close()
+    this.#conflict.update()
   }
 
   #deactivate(connection: NodeConnection): void {
     if (connection !== this.#active) return
     this.#active = null
     this.#dispatcher.disconnected()
+    this.#sessions.dropIdle()
   }
 }

@@ -5,6 +5,7 @@
  * Every access checks the clock instead of relying on a timer, so a process that was paused sees the loss at once.
  */
 import { Effect, Predicate } from "effect"
+import { AsyncLocalStorage } from "node:async_hooks"
 import type { AcquireFields, Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
 import { diagnose, type Diagnosis, type LossFacts, lostMessage } from "../LossDiagnosis.ts"
@@ -48,7 +49,10 @@ const sessionLosses: ReadonlySet<LossReason> = new Set(["expired", "no-progress"
 export class HeldLock implements Handle {
   readonly grant: Grant
   readonly #session: ClientSession
+  /** The loss that the holder sees. */
   #lossReason: LossReason | null = null
+  /** Why the lock has ended. Work is told of a closed client as a loss, but keeps its lock. */
+  #endReason: LossReason | null = null
   #loss: LockLost | null = null
   #diagnosis: Diagnosis | null = null
   readonly #lossListeners = new Set<(lost: LockLost) => void>()
@@ -66,7 +70,7 @@ export class HeldLock implements Handle {
   #isKept = false
   #notice: Notice | null = null
   #latestNotice: Notice | null = null
-  #noticeController: AbortController | null = null
+  #noticeController: Pick<AbortController, "abort" | "signal"> | null = null
 
   constructor(grant: Grant) {
     const { claim, holdLostAt, session } = grant
@@ -100,7 +104,7 @@ export class HeldLock implements Handle {
   /** The error that explains why the lock was lost, or null while the lock is held. */
   get loss(): LockLost | null {
     const session = this.#session
-    if (this.#lossReason === null && !session.isOver && this.#hasExpired) this.lose(this.#expiryReason)
+    if (this.#endReason === null && !session.isOver && this.#hasExpired) this.lose(this.#expiryReason)
     if (this.#lossReason === null) return null
     this.#loss ??= this.#errorFor(this.#lossReason)
     return this.#loss
@@ -139,9 +143,12 @@ export class HeldLock implements Handle {
     return this.#signal
   }
 
-  /** Aborts with a `Notice` when a force-release is announced. The lock is still held at that point. */
+  /**
+   * Aborts with a `Notice` when a force-release is announced. The lock is still held at that point. Listeners run in
+   * the async context of the first read, so that they can reenter the lock.
+   */
   get notice(): AbortSignal {
-    this.#noticeController ??= new AbortController()
+    this.#noticeController ??= controllerInThisContext()
     if (this.#notice !== null) this.#noticeController.abort(this.#notice)
     return this.#noticeController.signal
   }
@@ -157,7 +164,7 @@ export class HeldLock implements Handle {
 
   /**
    * Marks the start of `withLock`, `withLocks` or `lead` work, which lasts until `release` or `finish` is called. If
-   * the client closes during the work, the lock is not released early.
+   * the client closes during the work, the lock is still renewed.
    */
   beginWork(): void {
     if (this.loss === null) this.#session.beginWork(this)
@@ -219,16 +226,13 @@ export class HeldLock implements Handle {
   }
 
   lose(reason: LossReason): void {
-    if (this.#lossReason !== null) return
-    this.#lossReason = reason
-    if (reason !== "released" && reason !== "closed" && !this.#isReleasedByHolder) {
+    if (this.#endReason !== null) return
+    if (this.#lossReason === null && reason !== "released" && reason !== "closed" && !this.#isReleasedByHolder) {
+      this.#lossReason = this.#endReason = reason
       this.#diagnosis = this.#diagnose(reason)
     }
-    const session = this.#session
-    if (reason === "freed") session.notices.revoked(this.grant.token, () => session.releaseInBackground(this.grant))
-    session.handleLost(this)
-    this.grant.claim?.handleLost(this)
-    this.#cancelTimer()
+    this.#lossReason ??= reason
+    if (reason !== "closed" || !this.isWorking) this.#end(reason)
     const listeners = [...this.#lossListeners]
     this.#lossListeners.clear()
     if (this.#isReleasedByHolder) return
@@ -238,7 +242,7 @@ export class HeldLock implements Handle {
   /** Releases the lock and then calls `done`. A release is also sent for a lost lock that may still be granted. */
   release(done: () => void): void {
     if (this.#releaseState === "done") return done()
-    this.#releaseCallbacks.push(done)
+    this.#awaitRelease(done)
     if (this.#releaseState === "none") this.#startRelease()
     return undefined
   }
@@ -249,15 +253,16 @@ export class HeldLock implements Handle {
    */
   finish(done: () => void): void {
     const session = this.#session
-    const shouldKeep = session.dispatcher.now < this.#keepUntil && this.#notice === null && this.loss === null
+    this.checkExpiry()
+    const shouldKeep = session.dispatcher.now < this.#keepUntil && this.#notice === null && this.#endReason === null
     if (!shouldKeep || this.#releaseState !== "none" || session.dispatcher.isClosed) return this.release(done)
-    this.#releaseCallbacks.push(done)
+    this.#awaitRelease(done)
     this.#releaseState = "pending"
-    this.#isReleasedByHolder = true
+    this.#isReleasedByHolder = this.#lossReason === null
     session.endWork(this)
     return session.keepUntil(this.#keepUntil, (problem) => {
       // The response contained a revocation notice.
-      if (problem === null && this.#notice !== null && this.#lossReason === null) return this.#startRelease()
+      if (problem === null && this.#notice !== null && this.#endReason === null) return this.#startRelease()
       this.#isKept = problem === null
       if (problem !== null) session.options.fork(Effect.logWarning(notKeptMessage(this.name)))
       this.lose("released")
@@ -289,6 +294,20 @@ export class HeldLock implements Handle {
     return lostMessage(name, token, this.#diagnose(hasOwnDeadline ? this.#expiryReason : session.expiryReason))
   }
 
+  #end(reason: LossReason): void {
+    this.#endReason = reason
+    const session = this.#session
+    if (reason === "freed") session.notices.revoked(this.grant.token, () => session.releaseInBackground(this.grant))
+    session.handleLost(this)
+    this.grant.claim?.handleLost(this)
+    this.#cancelTimer()
+  }
+
+  #awaitRelease(done: () => void): void {
+    this.#releaseCallbacks.push(done)
+    if (this.#session.isClosed) this.#releaseCallbacks.push(this.#session.addCleanup())
+  }
+
   #diagnose(reason: LossFacts["reason"]): Diagnosis {
     const { maxHoldMillis, session: { dispatcher, facts } } = this.grant
     const diagnosis = diagnose({ ...facts, reason, maxHoldMillis, notice: this.#latestNotice })
@@ -312,30 +331,28 @@ export class HeldLock implements Handle {
   // Loops because a timer may fire slightly early.
   readonly #awaitExpiry: Effect.Effect<void> = Effect.suspend(() => {
     const millis = Math.max(1, this.#expiresAt - this.#session.dispatcher.now)
-    const check = Effect.suspend(() => this.loss === null ? this.#awaitExpiry : Effect.void)
+    const check = Effect.suspend(() => {
+      this.checkExpiry()
+      return this.#endReason === null ? this.#awaitExpiry : Effect.void
+    })
     return Effect.andThen(Effect.sleep(Math.ceil(millis)), check)
   })
 
   #startRelease(): void {
     this.#releaseState = "pending"
-    const { loss } = this
-    this.#isReleasedByHolder = loss === null
+    this.#isReleasedByHolder = this.loss === null
     const { claim, session, token } = this.grant
     claim?.beginRelease(token)
     session.notices.released(token)
     this.lose("released")
     const { isClosed } = session.dispatcher
-    if (!isClosed && (loss === null || !sessionLosses.has(loss.reason))) {
+    if (!isClosed && !sessionLosses.has(this.#endReason!)) {
       this.#submitRelease(session.seqs.next(), true)
       return this.#unregister()
     }
     claim?.endRelease()
-    if (isClosed) {
-      session.releaseAfterClose(this, () => this.#completeRelease())
-      return this.#unregister()
-    }
     this.#unregister()
-    session.releaseIfUnused(this.grant, claim)
+    if (!isClosed) session.releaseIfUnused(this.grant, claim)
     return this.#completeRelease()
   }
 
@@ -363,6 +380,11 @@ export class HeldLock implements Handle {
     this.grant.claim?.handleReleased(this)
     this.#session.handleReleased(this)
   }
+}
+
+const controllerInThisContext = (): Pick<AbortController, "abort" | "signal"> => {
+  const controller = new AbortController()
+  return { signal: controller.signal, abort: AsyncLocalStorage.bind((reason: unknown) => controller.abort(reason)) }
 }
 
 /** Whether an error only reports the loss, as an `AbortError` does. As the cause of the loss, it would form a cycle. */

@@ -5,7 +5,7 @@
 import { Effect, Latch, type Scope } from "effect"
 import type { LossReport } from "../../api/LossReport.ts"
 import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { NoAnswer } from "../ClientErrors.ts"
+import { NoAnswer } from "../ClientErrors.ts"
 import type { NodeFailure } from "../LossDiagnosis.ts"
 import { never } from "../manager/Constants.ts"
 import type { Action, Event, NodeState } from "../manager/Events.ts"
@@ -23,6 +23,8 @@ interface Owner {
   readonly dispatcher: Dispatcher
   readonly transport: NetworkTransport
   readonly fork: Fork
+  /** Set if the address is not configured. The connection opens only if its node reports this cluster ID. */
+  readonly requiredClusterId: string | undefined
   readonly onEvent: (event: Event) => void
   readonly onFailure: (error: NoAnswer) => void
 }
@@ -36,13 +38,14 @@ export class NodeConnection {
   state: NodeState = { node: "", leader: "", isReady: true, idleMillis: never }
   isLeaderless = false
   acceptsBacklogReports = false
-  clusterId: string | undefined
   credentials: "current" | "checking" | "outdated" = "current"
   /** When a draining connection closes at the latest. */
   drainsUntil = Infinity
   readonly #owner: Owner
   readonly #woken = Latch.makeUnsafe(false)
   readonly #closed = Latch.makeUnsafe(false)
+  readonly #hasState = Latch.makeUnsafe(false)
+  #clusterId: string | undefined
   #pingId = -1
   #isPingDue = false
   /** The reports of losses that are in flight, by request ID. */
@@ -57,6 +60,11 @@ export class NodeConnection {
   /** The node's ID if it is known, and otherwise its host and port. */
   get name(): string {
     return this.state.node || hostOf(this.dial.address)
+  }
+
+  /** The ID of the node's cluster, if the node knows a leader. */
+  get servingClusterId(): string | null {
+    return this.state.leader === "" ? null : this.#clusterId ?? null
   }
 
   /** Dials and serves the connection. Its sockets outlive a failure until `close`, because they may have to drain. */
@@ -113,8 +121,9 @@ export class NodeConnection {
     const { dispatcher, onEvent, transport } = this.#owner
     const options: DialOptions = {
       kind,
-      onNode: (state, clusterId, acceptsBacklogReports) => {
+      onNode: (state, clusterId, acceptsBacklogReports, hasSessionLimit) => {
         this.acceptsBacklogReports = acceptsBacklogReports
+        this.channel.hasSessionLimit = hasSessionLimit
         this.#setState(state, clusterId)
       },
       onRequestLost: (attempt, why) => {
@@ -130,16 +139,29 @@ export class NodeConnection {
     return Effect.gen({ self: this }, function*() {
       dispatcher.observations.recordSend(address, dispatcher.now)
       const link = yield* transport.connect(address, (outcomes) => this.#receive(outcomes), options)
+      if (this.#owner.requiredClusterId !== undefined) yield* this.#verifyCluster(link)
       this.#recordArrival()
       this.link = link
       const isPooled = link.isPooled ?? link.drained !== undefined
+      const { hasSessionLimit } = this.channel
       this.channel = new Channel(isPooled, this.state.node !== "", kind === "stream" && Boolean(transport.capabilities))
+      this.channel.hasSessionLimit = hasSessionLimit
       if (link.nodeId !== undefined) this.state = { ...this.state, node: link.nodeId }
       if (kind === "stream") dispatcher.observations.streams.add(this)
       onEvent({ type: "opened", id, ...this.state })
       if (link.tokenReplaced) yield* Effect.forkChild(Effect.map(link.tokenReplaced, () => this.outdate()))
       return yield* Effect.raceFirst(link.ended, this.#sendForever(link))
     })
+  }
+
+  #verifyCluster({ address, ended }: Link): Effect.Effect<void, NoAnswer> {
+    return Effect.flatMap(
+      Effect.raceFirst(this.#hasState.await, ended),
+      () =>
+        this.#clusterId === this.#owner.requiredClusterId
+          ? Effect.void
+          : Effect.fail(new NoAnswer({ address, why: "the leader's address leads to another cluster" }))
+    )
   }
 
   #sendForever(link: Link): Effect.Effect<never, NoAnswer> {
@@ -213,9 +235,10 @@ export class NodeConnection {
     // RPC also names no leader to a caller that may not read the cluster's status.
     this.isLeaderless = state.leader === "" && (state.node !== "" || this.state.leader !== "")
     this.state = state
-    this.clusterId = clusterId
+    this.#clusterId = clusterId
     if (hasNewLeader && dispatcher.active === this.channel) dispatcher.endBackoffs()
     if (this.link !== null) onEvent({ type: "node", id: this.dial.id, ...state })
+    this.#hasState.openUnsafe()
   }
 }
 

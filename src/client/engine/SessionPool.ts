@@ -3,21 +3,32 @@
  * acquires wait at once, because the cluster retains a limited number of results per session. A lock with `progress` or
  * `atLeast` gets a dedicated session.
  *
- * An idle session is kept for the next acquire, unless the client has many sessions, as when it computes its TTLs.
+ * An idle session is kept for the next acquire while its connection lasts. A copy of the process, as in a cloned
+ * machine, loses the connection and must not use the session. A ping therefore precedes the first acquire after a
+ * silence, and any first acquire with an explicit owner, which the copies would otherwise even be granted together.
  */
 import { Effect, Equal, Latch } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { WaitGroup } from "../../data/WaitGroup.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { endSurplusSession } from "./Cleanup.ts"
-import { ClientSession, type SessionOptions } from "./ClientSession.ts"
+import { ClientSession, type SessionOptions, ttlMillisMin } from "./ClientSession.ts"
 import { WindowDriver } from "./WindowDriver.ts"
 import { Withdrawals } from "./Withdrawals.ts"
 
-type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label" | "sendAfterClose">
+interface PoolOptions extends Pick<SessionOptions, "dispatcher" | "fork" | "label"> {
+  /** Keeps the process alive until the returned function is called. */
+  readonly keepProcessAlive: () => () => void
+}
 
-/** Idle sessions are closed while the client has sessions for more TTLs than this. */
+/** Idle sessions are closed while the client has sessions for more TTLs than this, as when it computes its TTLs. */
 const ttlsKeptMax = 8
+
+/** A dropped session stays in the cluster for its TTL. */
+const idleTtlMillisMax = 60_000
+
+/** After this silence, the process may be a copy whose connection is dead. Starting a copy takes longer. */
+const silenceMillis = 100
 
 export class SessionPool {
   /** The pending `EndSession` requests for abandoned sessions, whose locks may block this client in the meantime. */
@@ -26,11 +37,14 @@ export class SessionPool {
   readonly cleanup = new WaitGroup()
   readonly withdrawals: Withdrawals
   readonly window: WindowDriver
+  /** Why new acquires fail at present, or null. */
+  refusal: string | null = null
   readonly #options: PoolOptions
   readonly #byTtl = new Map<number, Set<ClientSession>>()
-  /** Sessions that the client has abandoned but that may still exist in the cluster. Each latch opens at the end. */
+  /** The sessions that exist only for holders that have not stopped yet. Each latch opens at the end. */
   readonly #lingering = new Map<ClientSession, Latch.Latch>()
   #isClosed = false
+  #closeDeadline = -Infinity
 
   constructor(options: PoolOptions) {
     this.#options = options
@@ -40,6 +54,16 @@ export class SessionPool {
 
   get isClosed(): boolean {
     return this.#isClosed
+  }
+
+  /** One TTL after the first call of `close`. */
+  get closeDeadline(): number {
+    return this.#closeDeadline
+  }
+
+  /** After `close`, whether work is still running under a lock that the client has to release. */
+  get hasWork(): boolean {
+    return this.#lingering.size > 0
   }
 
   get isEmpty(): boolean {
@@ -67,6 +91,7 @@ export class SessionPool {
       : [...this.#byTtl.get(ttlMillis) ?? []].filter(({ isDedicated, isKnownOver }) => !isKnownOver && !isDedicated)
     const ofOwner = owner === null ? undefined : shared.find(({ claims }) => claims.has(name, owner))
     const existing = ofOwner ?? shared.find(({ acceptsAcquires }) => acceptsAcquires)
+    if (existing?.isIdle === true && (owner !== null || this.#wasSilent)) existing.confirmConnection()
     if (existing !== undefined) return existing
     const session = new ClientSession({
       ...this.#options,
@@ -74,7 +99,7 @@ export class SessionPool {
       progressMillis,
       atLeastMillis,
       endRequests: this.endRequests,
-      hasSurplus: () => this.#byTtl.size > ttlsKeptMax,
+      hasSurplus: () => !this.#keepsIdle(ttlMillis),
       onReady: () => this.window.sessionsChanged(),
       onOver: (session) => this.#remove(session)
     })
@@ -87,6 +112,14 @@ export class SessionPool {
     for (const session of this.#all) if (id === undefined || Equal.equals(session.id, id)) session.renewNow()
   }
 
+  /**
+   * Drops the idle sessions, because their connection has ended. The client may be a copy of a process that is still
+   * using them, as in a cloned machine, so they are left to expire.
+   */
+  dropIdle(): void {
+    for (const session of this.#all) if (session.isIdle) session.expired()
+  }
+
   /** Ends a session that a duplicate request has opened. A duplicated response can name a session that is in use. */
   endSurplus(session: SessionId): void {
     if (!this.#all.some(({ id }) => Equal.equals(id, session))) endSurplusSession(this.#options.dispatcher, session)
@@ -94,34 +127,71 @@ export class SessionPool {
 
   /** Closes all sessions, and rejects further acquires. */
   close(): void {
+    const { dispatcher } = this.#options
+    const all = this.#all
+    if (!this.#isClosed) {
+      this.#closeDeadline = dispatcher.now +
+        all.reduce((most, { ttlMillis }) => Math.max(most, ttlMillis), ttlMillisMin)
+    }
     this.#isClosed = true
     // The held-back acquires then proceed, and fail.
     this.window.connected(false)
-    for (const session of this.#all) session.close(this.cleanup)
+    for (const session of all) {
+      session.close({ add: () => this.#addCleanup() })
+      if (session.isLingering) this.#addLingering(session)
+    }
     // The program may have just released a lost lock. During an outage, waiting for that would only delay the close.
-    if (!this.#options.dispatcher.isResponsive) return
+    if (!dispatcher.isResponsive) return
     const done = this.cleanup.add()
     if (!this.endRequests.wait(done)) done()
   }
 
-  /** After `close`, waits until the work under all locks has ended or their leases have expired. */
+  /** After `close`, waits for the work under each session until its `drainMillis` have passed. */
   readonly drained: Effect.Effect<void> = Effect.suspend(() =>
     Effect.forEach([...this.#lingering], ([session, ended]) => {
       const millis = Math.ceil(session.drainMillis)
-      const wait = millis === 0 ? Effect.void : Effect.raceFirst(ended.await, Effect.sleep(millis))
-      return Effect.map(wait, () => session.warnOfRunningWork())
+      return millis === 0 ? Effect.void : Effect.raceFirst(ended.await, Effect.sleep(millis))
     }, { concurrency: "unbounded", discard: true })
   )
 
+  /** Waits until `hasWork` is false. */
+  readonly workEnded: Effect.Effect<void> = Effect.suspend(() =>
+    Effect.forEach([...this.#lingering.values()], (ended) => ended.await, { discard: true })
+  )
+
   get #all(): ReadonlyArray<ClientSession> {
-    return [...this.#byTtl.values(), this.#lingering.keys()].flatMap((sessions) => [...sessions])
+    return [...new Set([...this.#byTtl.values(), this.#lingering.keys()].flatMap((sessions) => [...sessions]))]
+  }
+
+  get #wasSilent(): boolean {
+    const { now, observations } = this.#options.dispatcher
+    return now - observations.receivedAt >= silenceMillis
+  }
+
+  /** Plain HTTP has no connection with which a session could end, and a limited account needs all its sessions. */
+  #keepsIdle(ttlMillis: number): boolean {
+    const { active } = this.#options.dispatcher
+    return this.#byTtl.size <= ttlsKeptMax && ttlMillis <= idleTtlMillisMax && !active?.isPooled &&
+      !active?.hasSessionLimit
+  }
+
+  #addCleanup(): () => void {
+    const [done, allowExit] = [this.cleanup.add(), this.#options.keepProcessAlive()]
+    return () => {
+      allowExit()
+      done()
+    }
+  }
+
+  #addLingering(session: ClientSession): void {
+    if (!this.#lingering.has(session)) this.#lingering.set(session, Latch.makeUnsafe())
   }
 
   #remove(session: ClientSession): void {
     const sameTtl = this.#byTtl.get(session.ttlMillis)
     if (sameTtl?.delete(session) === true && sameTtl.size === 0) this.#byTtl.delete(session.ttlMillis)
+    if (session.isLingering) return this.#addLingering(session)
     const ended = this.#lingering.get(session)
-    if (session.isLingering) return void this.#lingering.set(session, ended ?? Latch.makeUnsafe())
     this.#lingering.delete(session)
     return void ended?.openUnsafe()
   }

@@ -4,37 +4,18 @@
  * The timers are captured when this module loads. Tests often install fake timers later, and a client of a real cluster
  * must still renew its locks.
  */
-import { Clock, Context, Duration, Effect, Logger, LogLevel, Scheduler } from "effect"
+import { Clock, Context, Logger, LogLevel, Scheduler } from "effect"
 import { emitWarning, nextTick, versions } from "node:process"
 import * as timers from "node:timers"
 import { debuglog } from "node:util"
 import * as NextTick from "../../net/NextTick.ts"
+import { clockWith } from "../BackgroundClock.ts"
 
 const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers
 
 const scheduler = new Scheduler.MixedScheduler("async", (task) => {
   const immediate = setImmediate(task)
   return () => clearImmediate(immediate)
-})
-
-/** The longest delay that `setTimeout` supports. Node.js fires a timer with a longer delay immediately. */
-const timerMillisMax = 2 ** 31 - 1
-
-type Timers = Pick<typeof globalThis, "clearTimeout" | "setTimeout">
-
-/** Builds a sleep function on the given timers. A zero duration only yields, since a fake timer would never fire. */
-export const sleepWith =
-  ({ clearTimeout, setTimeout }: Timers) => (duration: Duration.Duration): Effect.Effect<void> => {
-    const millis = Math.min(Duration.toMillis(duration), timerMillisMax)
-    if (millis <= 0) return Effect.yieldNow
-    return Effect.callback((resume) => {
-      const timer = setTimeout(() => resume(Effect.void), millis)
-      return Effect.sync(() => clearTimeout(timer))
-    })
-  }
-
-const clock: Clock.Clock = Object.assign(Object.create(Effect.runSync(Clock.Clock)), {
-  sleep: sleepWith({ clearTimeout, setTimeout })
 })
 
 export const retainTickShape = (): void => NextTick.retainShape({ nextTick, versions })
@@ -51,6 +32,6 @@ const logger = Logger.make<unknown, void>(({ logLevel, message }) => {
 export type Environment = Context.Context<never>
 
 export const defaultEnvironment: Environment = Context.make(Scheduler.Scheduler, scheduler).pipe(
-  Context.add(Clock.Clock, clock),
+  Context.add(Clock.Clock, clockWith({ clearTimeout, setTimeout })),
   Context.add(Logger.CurrentLoggers, new Set([logger]))
 )

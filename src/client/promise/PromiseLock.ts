@@ -87,6 +87,7 @@ export const doWhileHeld = <A>(
     },
     (error: unknown) => {
       const loss = lossOf()
+      for (const block of blocks) block.fail()
       for (const held of all) if (held.unexpectedLoss === loss) held.workFailed(error)
       return finishAll().then(() => {
         throw loss ?? error

@@ -209,11 +209,10 @@ export interface Client extends AsyncDisposable {
   /** Checks whether a fencing token belongs to a current holder. Useful for resources that do not compare tokens. */
   check(name: string, token: number): Promise<boolean>
   /**
-   * Closes the client: aborts the signals of all locks and stops renewing them. A lock from `acquire` is released
-   * immediately. A lock of `withLock`, `withLocks` or `lead` is released when its callback ends, or expires with its
-   * lease, with a warning. Resolves when all locks have ended, or immediately if called from inside such a callback.
-   *
-   * To shut down safely, abort the `signal` option, wait for the work, and close the client last.
+   * Closes the client: aborts the signals of all locks, and cancels the waits. A lock from `acquire` is released
+   * immediately. A lock of `withLock`, `withLocks` or `lead` is renewed until its callback ends, which does not keep
+   * the process alive. Resolves when all locks have ended or after one TTL, and immediately if called from inside such
+   * a callback.
    */
   close(): Promise<void>
 }

@@ -67,6 +67,8 @@ export const open = Effect.fnUntraced(function*(
     Effect.forkScoped({ startImmediately: true })
   )
   yield* Effect.forkScoped(keepAlive(state))
+  // That timer keeps the process alive, except in a closed client. workerd has no `unref`.
+  net.unref?.()
   return {
     send: (groups) => send(state, groups),
     ready: Deferred.await(state.ready),

@@ -4,7 +4,7 @@
  */
 import { Clock, Effect } from "effect"
 import * as timers from "node:timers"
-import { sleepWith } from "../../client/promise/Environment.ts"
+import { sleepWith } from "../../client/BackgroundClock.ts"
 
 const real = { setTimeout: timers.setTimeout, now: performance.now }
 

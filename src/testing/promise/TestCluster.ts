@@ -140,7 +140,7 @@ export const createTestCluster = (): TestCluster => {
     })
   // The test is over, so no time passes any more: work that ignores its signal must not keep the cluster open.
   const closeNow = ([client, { processPause }]: readonly [Client, ClientControls]): Promise<void> => {
-    processPause.end()
+    processPause.skipsSleeps = true
     return client.close()
   }
   const close = (): Promise<void> =>

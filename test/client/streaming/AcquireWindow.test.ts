@@ -308,6 +308,8 @@ it.effect("an acquire whose owner already awaits the lock shares that grant, alt
   Effect.gen(function*() {
     const { respond, start } = yield* setup(true)
     const fibers = yield* start(["shared", ...namesOf(300), "shared"], { owner: "worker" })
+    // An idle session first awaits a pong.
+    yield* Effect.andThen(pass(50), settle)
     yield* respond(1)
     assert.isDefined(fibers.at(-1)!.pollUnsafe())
   }))

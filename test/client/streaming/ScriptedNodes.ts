@@ -21,6 +21,7 @@ export interface Request {
   readonly name?: string
   readonly session?: string
   readonly seq?: number
+  readonly owner?: string
   readonly waitMs?: number
   readonly heldBack?: number
   readonly failed?: number
@@ -46,12 +47,19 @@ export class ScriptedNodes {
   readonly clusterIds = new Map<string, string>()
   readonly httpRequests: Array<Request> = []
   readonly logs: Array<string> = []
-  readonly limits = { messageBytes: 1_048_576, messageRequests: 1_024, idleMs: 30_000, losses: 32 }
+  readonly limits = {
+    messageBytes: 1_048_576,
+    messageRequests: 1_024,
+    idleMs: 30_000,
+    losses: 32,
+    sessions: null as number | null
+  }
   /** The client takes a value ahead of the test's clock for a suspend of the machine. */
   uptimeMillis = 0
   /** The nodes that the balancer selects, repeatedly. */
   rotation = ["node1", "node2", "node3"]
   leaderId = "node1"
+  readonly leaderless = new Set<string>()
   handshake: DialFailed["kind"] | "hangs" | "succeeds" = "succeeds"
   /** Called for each HTTP connection, which fails if the result is false. */
   onHttp = (): boolean => true
@@ -76,9 +84,10 @@ export class ScriptedNodes {
 
   /** Sends the current state of each node to its clients. */
   announce(peers: Iterable<Peer> = this.peers): void {
-    const { backlogReports, leaderId, limits } = this
+    const { backlogReports, limits } = this
     for (const { nodeId, push } of peers) {
       const [clusterId, ready] = [this.clusterIds.get(nodeId), this.faults.get(nodeId) !== "unready"]
+      const leaderId = this.leaderless.has(nodeId) ? null : this.leaderId
       push({ event: "node", nodeId, clusterId, leaderId, ready, backlogReports, limits })
     }
   }

@@ -13,6 +13,7 @@ import {
   handOver,
   hold,
   lossReason,
+  renewedTtlMs,
   type Scenario,
   shortTtlMs
 } from "./Scenario.ts"
@@ -103,7 +104,7 @@ export const atLeast: Scenario = {
     yield* finish(job)
     const { holders } = yield* cluster.waitFor(name, "the lock is kept", ({ holders }) => holders[0]?.kept === true)
     assert.ok(holders[0]!.expiresInMs > 3_000_000)
-    assert.equal(yield* failure(client, { name, waitMs: 0 }), "lock-held")
+    assert.equal(yield* failure(client, { name, atLeastMs: 3_600_000 }), "lock-held", "the default wait is not 0")
   })
 }
 
@@ -170,12 +171,14 @@ export const shutdown: Scenario = {
 }
 
 export const stuckShutdown: Scenario = {
-  title: "shutdown: if the work does not end, the lock expires and close returns",
+  title: "shutdown: if the work does not end, close returns and the lock is renewed until it does",
   run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
     const client = yield* adapter.open(cluster.urls())
-    yield* hold(client, { name, ttlMs: shortTtlMs })
+    const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
     yield* client.close
     yield* client.events.next("closed")
+    yield* cluster.waitForRenewal(name)
+    assert.equal(yield* holder.finish, "lock-lost")
     yield* becomesFree(cluster, name)
   })
 }

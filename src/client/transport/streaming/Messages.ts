@@ -53,6 +53,7 @@ const NodeEvent = Schema.Struct({
     messageBytes: Positive,
     messageRequests: Positive,
     idleMs: Positive,
+    sessions: Schema.optionalKey(Schema.NullOr(Schema.Int)),
     losses: Schema.optionalKey(Positive)
   })
 })

@@ -115,7 +115,7 @@ export class StreamingConnection {
       }
       this.#limits = limits
       const state = { node: nodeId, leader: leaderId ?? "", isReady: ready, idleMillis: limits.idleMs }
-      this.#listener.onNode?.(state, clusterId, backlogReports === true)
+      this.#listener.onNode?.(state, clusterId, backlogReports === true, typeof limits.sessions === "number")
       Deferred.doneUnsafe(this.#identified, Effect.void)
     } else if (item["event"] === "notice") {
       const notice = Messages.decodeNoticeEvent(item)
