@@ -52,6 +52,17 @@ const contending: Worker = (rng) => ({
   ...rng.chance(0.3) && { cancelAfterMs: rng.between(0, 1_500) }
 })
 
+/** Cancels most of its waits for a permit, so that cancellations meet grants and broken connections. */
+const impatient: Worker = (rng) => ({
+  name: "contended/pool",
+  permits: 2,
+  ttlMs: 15_000,
+  idleMs: rng.between(0, 300),
+  holdMs: rng.between(0, 100),
+  cancelAfterMs: rng.between(0, 200),
+  cancelsOnGrant: rng.chance(0.3)
+})
+
 /** Holds a lock through several renewals. */
 const renewing = (...ttls: ReadonlyArray<number>): Worker => (rng, name) => {
   const ttlMs = rng.pick(ttls)
@@ -80,7 +91,7 @@ const limited: Worker = (rng, name) => ({
 
 const workers: ReadonlyArray<Worker> = [
   [cycling(2_400), cycling(4_500), cycling(6_000, 30_000), cycling(30_000)],
-  [contending, contending, contending],
+  [contending, contending, contending, impatient],
   [renewing(...shortTtls), renewing(...shortTtls), renewing(15_000), renewing(15_000)],
   // These leases outlast a fault and the reaction time. Their periods differ, so a short fault affects some renewal.
   [renewing(16_000), renewing(18_000), renewing(21_000), renewing(24_000)],
@@ -121,6 +132,8 @@ const runJob = Effect.fnUntraced(
     // A lease of only a few round trips would expire during the acquire, and cause endless retries.
     const ttlMs = plan.ttlMs < 15 * pauses.lagMillis ? Math.max(plan.ttlMs, 15_000) : plan.ttlMs
     const options = {
+      // With a minimum hold, the default wait is 0.
+      ...rest.atLeastMs !== undefined && { waitMs: 2 * waitMillisMax },
       ...rest,
       ttlMs,
       value,

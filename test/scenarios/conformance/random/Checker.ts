@@ -12,7 +12,7 @@
  * - Results: each error is possible for the options of its call. No wait or minimum hold ends early.
  * - Progress: renewals, grants, revocations, cancellations and releases take at most the reaction time. On a stream, a
  *   revocation does not wait for the next renewal, even after a reconnect. Cancellations do not keep timing out.
- * - Cleanup: after the last call, and before the client closes, nothing stays held or queued.
+ * - Cleanup: after the last call, and before the client closes, nothing stays held or queued, not even a permit.
  */
 import type { Holder } from "../../../../src/api/Holder.ts"
 import type { LockView } from "../../../../src/api/LockEndpoints.ts"

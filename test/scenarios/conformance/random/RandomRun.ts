@@ -7,7 +7,7 @@ import assert from "node:assert/strict"
 import { Rng } from "../../../../src/sim/Rng.ts"
 import * as Adapter from "../../../support/adapters/Adapter.ts"
 import { nowMillis } from "../../../support/Now.ts"
-import { cycle } from "../Scenario.ts"
+import { cycle, hold } from "../Scenario.ts"
 import * as Application from "./Application.ts"
 import { Checker, type Sample } from "./Checker.ts"
 import { Disruptions } from "./Disruptions.ts"
@@ -100,10 +100,32 @@ export const run = Effect.fnUntraced(
       }
     })
     yield* Effect.all([Effect.map(parties, () => (doneAt = nowMillis())), checks], { concurrency: 2 })
+    yield* closeUnderWork(client, testbed.list(prefix), disruptions, `${prefix}closing`, rng)
     return countsAt(doneAt)
   },
   Effect.scoped
 )
+
+/** Closes the client at a random age of a lease. The lock must outlast that lease, unless the machine has paused. */
+const closeUnderWork = Effect.fnUntraced(function*(
+  client: Adapter.Client,
+  list: Effect.Effect<Sample["locks"]>,
+  disruptions: Disruptions,
+  name: string,
+  rng: Rng
+) {
+  const [startedAt, ttlMs] = [nowMillis(), 6_000]
+  const job = yield* hold(client, { name, ttlMs, ...rng.chance(0.5) && { atLeastMs: 60_000 } })
+  yield* Effect.delay(client.close, rng.between(0, ttlMs / 3))
+  yield* Effect.sleep(ttlMs + 500)
+  const isHeld = (yield* disruptions.probe(list, sampleIntervalMillis)).some(({ holders }) =>
+    holders[0]?.token === job.token
+  )
+  const now = nowMillis()
+  const wasDisturbed = disruptions.healthyMillis(startedAt, now) < now - startedAt - 500
+  assert.ok(isHeld || wasDisturbed, "the lock of running work has ended after the close")
+  assert.equal(yield* job.finish, "lock-lost")
+})
 
 const sample = Effect.fnUntraced(function*(client: Adapter.Client, list: Effect.Effect<Sample["locks"]>) {
   yield* Effect.sleep(sampleIntervalMillis)
