@@ -1,5 +1,5 @@
 /**
- * The Vitest configuration for the tests of an earlier release. The test supplies the directory and the files.
+ * The Vitest configuration for the tests of the previous release. The test supplies the directory and the files.
  */
 import { join } from "node:path"
 import { defineConfig } from "vitest/config"
@@ -10,7 +10,7 @@ export default defineConfig({
   root,
   resolve: { alias: { "effect/testing/TestClock": join(root, "test/support/PatientClock.ts") } },
   test: {
-    // Node loads the source faster than Vitest does, and caches the result for the next release.
+    // Node loads the source faster than Vitest does.
     server: { deps: { inline: ["@effect/vitest"], external: [/(?<!\.test|inCluster)\.ts$/] } },
     env: { NODE_COMPILE_CACHE: join(root, "node_modules/.cache/node"), NODE_NO_WARNINGS: "1" },
     isolate: false,
