@@ -41,7 +41,7 @@ const payloads = {
     queueLength
   }),
   queued: Schema.Struct({ ...lockFields, queueLength }),
-  /** A revocation notice. Sent only to watchers that opt in to newer event types with `words=2`. */
+  /** A revocation notice. */
   notice: Schema.Struct({
     ...lockFields,
     token,
@@ -116,8 +116,6 @@ export interface WatchOptions {
   readonly prefix: string
   /** The ID of the event after which to resume. By default, only new events are sent. */
   readonly after?: string | undefined
-  /** Set to 2 to opt in to the event types and reasons that were added after the first release. */
-  readonly words?: 2 | undefined
 }
 
 export const makeEventsGroup = (fields: Fields) =>

@@ -145,7 +145,7 @@ const descriptions: Readonly<Record<string, string>> = {
   freed: "Always true: if the lock has no holder, the response is a problem.",
   endsInMs: "Milliseconds until the grant ends at the latest.",
   alsoEnds: "The other locks that also end, because the whole session is revoked.",
-  words: "With 2, the response may contain the enum values that were added after the first release, such as `freed`.",
+  words: "Has no effect. A node of 0.8.0 needs it to send `notice` events and the reason `freed`.",
   notices: "The revocation notices for the session's locks. Absent if there are none.",
   "Explanation.notices": "The grants that are being force-released, and when each ends at the latest. Absent if " +
     "there are none.",

@@ -6,9 +6,6 @@
  *
  * The default `detail` strings of `SessionExpired`, `Overloaded` and `NoLeader` must not change: released clients
  * compare against them to distinguish the general case from specific causes.
- *
- * Clients of the first release cannot decode `Deadlock`, `NodeTooOld` or the access errors (see `src/older/`). A node
- * therefore returns them only for requests that use newer features.
  */
 import { Effect, Schema } from "effect"
 import { HttpApiError, HttpApiSchema } from "effect/http-api"

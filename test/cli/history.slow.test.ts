@@ -2,7 +2,6 @@
 import { assert, layer } from "@effect/vitest"
 import { Deferred, Effect, Option } from "effect"
 import { parseAddress } from "../../src/api/Address.ts"
-import { connect } from "../../src/client/RpcNodeConnection.ts"
 import { watchEvents, type WatchUpdate } from "../../src/client/RpcWatch.ts"
 import { json, post, send } from "../ports/http/RawHttp.ts"
 import * as RealNode from "./support/RealNode.ts"
@@ -39,7 +38,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual([invalid.code, invalid.stdout], [64, ""])
     }))
 
-  it.effect("history shows a force-release as `freed`, but as `max-hold` to clients of the first release", () =>
+  it.effect("history shows a force-release as `freed`", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.RealNode
       const postTo = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
@@ -59,11 +58,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.strictEqual(yield* Deferred.await(notice), "ops")
       yield* postTo("/v1/locks/taken/free", { withinMs: 0 })
       assert.match((yield* call("taken")).stdout, / freed$/)
-      const old = yield* Effect.flatMap(
-        connect(nodes[0]!),
-        ({ rpc: node }) => node.lockHistory({ name: "taken", consistency: "linearizable" }, { headers: { words: "1" } })
-      )
-      assert.deepStrictEqual(old.history.map(({ ended }) => ended), ["max-hold"])
+      const history = yield* send(Number(http.split(":")[1]), { target: "/v1/lock/history?name=taken" })
+      assert.nestedPropertyVal(history.json, "history[0].ended", "freed")
       assert.strictEqual(yield* Deferred.await(reason), "freed")
     }))
 

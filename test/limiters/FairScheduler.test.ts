@@ -45,11 +45,7 @@ const rpcConnection = (pace: Pace, requests: ReadonlyArray<unknown> = [], pacer 
   return new RpcConnection(socketOf(pace), { limits, serialization, traffic: makeTraffic(), pacer })
 }
 
-const streamsOf = (start: StartBatch) => ({
-  decode: batchDecoder(defaults),
-  open: () => Effect.succeed(start),
-  end: Effect.void
-})
+const decode = batchDecoder(defaults)
 
 const ping = (id: number): Operation => ({ _tag: "Ping", id })
 const pings = Array.from({ length: 10_000 }, (_, id) => ping(id))
@@ -72,7 +68,7 @@ describe("a client that pipelines 10,000 requests", () => {
           if (batch instanceof Uint8Array) return assert.fail("the connection decodes each batch")
           for (const { operations } of batch) pace.begin(operations.length)
         }
-        yield* rpcConnection(pace).serveStream(Stream.make(Buffer.concat(frames)), 2, streamsOf(start))
+        yield* rpcConnection(pace).serveStream(Stream.make(Buffer.concat(frames)), decode, () => Effect.succeed(start))
         assert.strictEqual(pace.total, 10_000)
         assert.isAtMost(pace.most, 256)
       })
@@ -103,7 +99,7 @@ it.effect("An RPC stream starts a small batch as a whole after waiting for a tim
     const started: Array<{ groups: number; slice: number }> = []
     const start: StartBatch = (batch) => void started.push({ groups: batch.length, slice: pacer.slice })
     const frame = packed([{ operations: [ping(1)] }, { operations: [ping(2)] }])
-    yield* rpcConnection(pace, [], pacer).serveStream(Stream.make(frame), 2, streamsOf(start))
+    yield* rpcConnection(pace, [], pacer).serveStream(Stream.make(frame), decode, () => Effect.succeed(start))
     assert.deepStrictEqual(started, [{ groups: 2, slice: 1 }])
   }))
 

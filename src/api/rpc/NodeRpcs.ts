@@ -5,7 +5,6 @@
 import { Schema } from "effect"
 import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { latestWords } from "../../older/api/EnumOptInHeader.ts"
 import { Address } from "../Address.ts"
 import { ClientFilter, ClientPage, Losses } from "../ClientEndpoints.ts"
 import { Leadership, Members, SnapshotTaken, Status } from "../ClusterEndpoints.ts"
@@ -104,16 +103,16 @@ export class WatchRpcs extends RpcGroup.make(
   })
 ) {}
 
-/**
- * Middleware that authenticates each RPC request, so any request can fail with `Unauthenticated` or `Forbidden`. Older
- * clients cannot decode these errors, so newer clients declare their support in a header.
- */
+/** A node of 0.8.0 withholds events and errors from a client that lacks this header. Later nodes ignore it. */
+export const requestHeaders = { words: "2" } as const
+
+/** Middleware that authenticates each RPC request, so any request can fail with `Unauthenticated` or `Forbidden`. */
 export class RpcAuthentication extends RpcMiddleware.Service<RpcAuthentication>()("api/rpc/RpcAuthentication", {
   error: Schema.Union([Unauthenticated, Forbidden])
 }) {
   static readonly layerClient = RpcMiddleware.layerClient(
     RpcAuthentication,
-    ({ next, request }) => next({ ...request, headers: { ...Headers.fromInput(latestWords), ...request.headers } })
+    ({ next, request }) => next({ ...request, headers: { ...Headers.fromInput(requestHeaders), ...request.headers } })
   )
 }
 

@@ -4,13 +4,13 @@
  *
  *     node     "hold-rp" 1                    then frames of the selected protocol
  *     client   [key preamble] "hold-rp" 1     then `effect/rpc` frames
- *     client   [key preamble] "hold-cv" 1|2   then stream frames: a 4-byte big-endian length, and a batch
+ *     client   [key preamble] "hold-cv" 2     then stream frames: a 4-byte big-endian length, and a batch
  *
  * The key preamble is "hold-au" 1, a 2-byte length and the access key. It is sent only over TLS. An empty stream frame
  * is a keep-alive, which the node echoes. Any other protocol is recognized by its first bytes.
  *
  * A node that cannot verify an identity token sends a rejection instead of frames: "hold-no" 1, a 2-byte length and the
- * reason. Release 0.1 has no identity tokens, so its clients never receive a rejection.
+ * reason.
  */
 import { Effect, Layer, Result, Schema } from "effect"
 import { RpcSerialization } from "effect/rpc"
@@ -83,28 +83,22 @@ const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser
   }
 }
 
-/**
- * The versions of the stream protocol. Both use the same frames, but in version 1 a node sends only the enum values of
- * the first release (see `src/older/`). A node closes the connection if the version is unknown, and the client then
- * retries with an older version.
- */
-export type StreamVersion = 1 | 2
+/** The version of the stream protocol. A node refuses a client with a lower one. */
+export const streamVersion = 2
 
 const streamMagic = ascii("hold-cv")
 
 /** The preamble that a client sends to select the stream protocol instead of `effect/rpc`. */
-export const streamPreamble = (version: StreamVersion): Uint8Array => Uint8Array.of(...streamMagic, version)
+export const streamPreamble = (version: number): Uint8Array => Uint8Array.of(...streamMagic, version)
 
-/** Matches a stream preamble of a supported version. Any other input yields an empty frame and is not consumed. */
+/** Matches a stream preamble up to this version. Any other input yields an empty frame and is not consumed. */
 export const streamPreambleFormat: Framing.FrameFormat<never> = (bytes) => {
-  const version = bytes[streamMagic.length] ?? 1
-  const matches = mayStartWith(bytes, streamMagic) && (version === 1 || version === 2)
+  const matches = mayStartWith(bytes, streamMagic) && (bytes[streamMagic.length] ?? 0) <= streamVersion
   return Result.succeed(matches ? streamMagic.length + 1 : 0)
 }
 
 /** Decodes a frame of `streamPreambleFormat`. Null if the client did not select the stream protocol. */
-export const decodeStreamVersion = (frame: Uint8Array): StreamVersion | null =>
-  frame.length === 0 ? null : frame[streamMagic.length] === 1 ? 1 : 2
+export const decodeStreamVersion = (frame: Uint8Array): number | null => frame[streamMagic.length] ?? null
 
 const keyMagic = Uint8Array.of(...ascii("hold-au"), 1)
 const rejectionMagic = Uint8Array.of(...ascii("hold-no"), 1)

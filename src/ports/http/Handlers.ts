@@ -10,10 +10,8 @@ import { HttpEffect, HttpServerResponse } from "effect/http"
 import { HttpApiBuilder } from "effect/http-api"
 import type { Api } from "../../api/Api.ts"
 import { cookieName } from "../../api/Authentication.ts"
-import type { History } from "../../api/ExplainAndHistorySchemas.ts"
 import type { SearchOptions } from "../../api/LockListQuery.ts"
 import { NoLeader, Unauthenticated } from "../../api/Problems.ts"
-import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
 import { AccessAdmin } from "../../server/access/AccessAdmin.ts"
 import { loginMillis, Logins } from "../../server/access/BrowserLogins.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
@@ -49,7 +47,7 @@ const lockHandlers = (api: Api) =>
         check: ({ params, payload }) => Effect.map(locks.check(params.name, payload.token), (valid) => ({ valid })),
         get: ({ params, query }) => locks.get(params.name, query.consistency),
         explain: ({ params, query }) => locks.explain(params.name, query.consistency),
-        history: ({ params, query }) => forClient(query, locks.history(params.name, query.consistency)),
+        history: ({ params, query }) => locks.history(params.name, query.consistency),
         list: ({ query }) => isSearch(query) ? locks.search(query) : locks.list(query),
         acquireNamed: ({ payload: { name, ...acquire } }) => locks.acquire(name, acquire),
         releaseNamed: ({ payload: { name, ...release } }) => SessionApi.release(locks, name, release),
@@ -57,13 +55,10 @@ const lockHandlers = (api: Api) =>
         checkNamed: ({ payload: { name, token } }) => Effect.map(locks.check(name, token), (valid) => ({ valid })),
         getNamed: ({ query: { consistency, name } }) => locks.get(name, consistency),
         explainNamed: ({ query: { consistency, name } }) => locks.explain(name, consistency),
-        historyNamed: ({ query }) => forClient(query, locks.history(query.name, query.consistency))
+        historyNamed: ({ query }) => locks.history(query.name, query.consistency)
       })))
 
 const isSearch = ({ contains, holder, order }: SearchOptions): boolean => (contains ?? holder ?? order) !== undefined
-
-const forClient = <E>({ words }: { readonly words?: "2" }, history: Effect.Effect<History, E>) =>
-  words === undefined ? Effect.map(history, toLegacyHistory) : history
 
 const sessionHandlers = (api: Api) =>
   HttpApiBuilder.group(api, "sessions", (handlers) =>
@@ -92,8 +87,7 @@ const eventHandlers = (api: Api) =>
           const batches = yield* events.watch({
             prefix: query.prefix ?? "",
             // The header is newer than the query: a browser adds it when it reconnects to the same URL.
-            after: headers["last-event-id"] ?? query.lastEventId,
-            words: query.words && 2
+            after: headers["last-event-id"] ?? query.lastEventId
           })
           const bytes = Stream.map(batches, ({ serverSent }) => serverSent)
           return HttpServerResponse.stream(bytes, {

@@ -6,7 +6,6 @@ import { Context, Effect, Layer, Schema, type Scope } from "effect"
 import { Limits } from "../../api/Limits.ts"
 import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
-import type { StreamVersion } from "../../api/rpc/Wire.ts"
 import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../../server/access/Caller.ts"
 import { CurrentClientRegistry } from "../../server/clients/ClientRegistry.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
@@ -14,7 +13,7 @@ import { ClientDrain } from "../../server/streams/ClientDrain.ts"
 import * as StatePublisher from "../../server/streams/StatePublisher.ts"
 import * as StreamSet from "../../server/streams/StreamSet.ts"
 import { batchDecoder, type CheckedGroup, type DecodeBatch } from "./BatchSchema.ts"
-import { encodings } from "./Outcomes.ts"
+import { encoding } from "./Outcomes.ts"
 
 /** The connection that carries a stream. */
 export interface StreamConnection {
@@ -33,10 +32,7 @@ export class ClientStreams extends Context.Service<ClientStreams, {
   /** Decodes a batch with a Schema that has this node's request limits. */
   readonly decode: DecodeBatch
   /** Opens a stream, which lasts until the scope closes or the node shuts down. */
-  readonly open: (
-    connection: StreamConnection,
-    version?: StreamVersion
-  ) => Effect.Effect<StartBatch, never, Scope.Scope>
+  readonly open: (connection: StreamConnection) => Effect.Effect<StartBatch, never, Scope.Scope>
   /** Flushes the buffered outcomes and ends all streams. */
   readonly end: Effect.Effect<void>
 }>()("server/rpc/ClientStreams") {
@@ -63,12 +59,12 @@ const make = Effect.gen(function*() {
     }))
   )
 
-  const open = Effect.fnUntraced(function*(connection: StreamConnection, version: StreamVersion = 2) {
+  const open = Effect.fnUntraced(function*(connection: StreamConnection) {
     const { caller = noCredentials, ended } = connection
     const send = (outcomes: ReadonlyArray<Outcome>) => {
       for (const batch of splitOutcomes(outcomes)) connection.send(BatchCodec.outcomes.encode(batch))
     }
-    const stream = yield* add({ caller, encoding: encodings[version], send, ended })
+    const stream = yield* add({ caller, encoding, send, ended })
     yield* Effect.addFinalizer(() =>
       Effect.sync(() => {
         caller.flow?.close("detached")

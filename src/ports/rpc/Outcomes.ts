@@ -1,9 +1,7 @@
 /**
- * Converts the results of a client stream to the outcomes of each version of the RPC stream protocol.
+ * Converts the results of a client stream to the outcomes of the RPC stream protocol.
  */
-import { InvalidRequest, isNotAllowed, SessionExpired } from "../../api/Problems.ts"
-import type { Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { StreamVersion } from "../../api/rpc/Wire.ts"
+import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import type { Granted } from "../../lock/LockReply.ts"
 import type { Encoding, StreamOperation, StreamResult } from "../../server/streams/ClientStream.ts"
@@ -26,16 +24,11 @@ export const outcomeOf = (operation: StreamOperation, result: StreamResult): Out
     case "Freed":
       return { ...result, id }
     default:
-      return failed(id, result)
+      return { _tag: "Failed", id, problem: result }
   }
 }
 
-export const encodings: Readonly<Record<StreamVersion, Encoding<Outcome>>> = {
-  1: { response: (operation, result) => inVersion1(outcomeOf(operation, result)), notice: () => null },
-  2: { response: outcomeOf, notice: () => ({ _tag: "RenewNow" }) }
-}
-
-const failed = (id: number, problem: Problem): Outcome => ({ _tag: "Failed", id, problem })
+export const encoding: Encoding<Outcome> = { response: outcomeOf, notice: () => ({ _tag: "RenewNow" }) }
 
 type Renewed<A> = Extract<A, { readonly _tag: "SessionRenewed" }>
 
@@ -51,17 +44,3 @@ const grantedOf = (id: number, { expiresInMs, holdEndsInMs, token }: Granted): O
   holdEndsInMs === undefined
     ? { _tag: "Granted", id, token, expiresInMs }
     : { _tag: "Granted", id, token, expiresInMs, holdEndsInMs }
-
-/**
- * Translates an outcome for a version 1 client. Such a client assumes that a renewal extends all its locks, so a
- * renewal with a revocation notice is reported as an expired session.
- */
-const inVersion1 = (outcome: Outcome): Outcome => {
-  // Version 1 has no authentication or permission errors.
-  if (outcome._tag === "Failed" && isNotAllowed(outcome.problem)) {
-    return failed(outcome.id, new InvalidRequest({ field: "key", detail: outcome.problem.detail }))
-  }
-  return outcome._tag === "SessionRenewed" && outcome.notices !== undefined
-    ? failed(outcome.id, new SessionExpired({}))
-    : outcome
-}

@@ -8,7 +8,7 @@
 import { Array as Arr, Data, Effect, type SchemaIssue, type Scope, Stream } from "effect"
 import type { RpcMessage, RpcSerialization } from "effect/rpc"
 import type { Socket } from "node:net"
-import { frameBodies, framed, keepAliveFrame, type StreamVersion } from "../../api/rpc/Wire.ts"
+import { frameBodies, framed, keepAliveFrame } from "../../api/rpc/Wire.ts"
 import { BoundedWriter } from "../../net/BoundedWriter.ts"
 import { type ClientMemory, ConnectionBuffers } from "../../net/ClientMemory.ts"
 import { closeGracefully } from "../../net/ConnectionLimiter.ts"
@@ -18,8 +18,8 @@ import { Flow } from "../../node/admission/Flow.ts"
 import { type Caller, callerOf, type Credential, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import type { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { type Pacer, StreamPace } from "../CpuPacer.ts"
-import type { CheckedGroup } from "./BatchSchema.ts"
-import type { ClientStreams, StartBatch } from "./ClientStreams.ts"
+import type { CheckedGroup, DecodeBatch } from "./BatchSchema.ts"
+import type { StreamConnection } from "./ClientStreams.ts"
 
 export interface ConnectionLimits {
   /** The timeout for a client's first message. */
@@ -46,6 +46,8 @@ export const frameBytesMax = 1024 * 1024
 class ProtocolViolation extends Data.TaggedError("ProtocolViolation") {}
 
 type Request = RpcMessage.FromClientEncoded
+
+type StartBatch = (batch: ReadonlyArray<CheckedGroup>) => void
 
 export class RpcConnection {
   readonly #net: Socket
@@ -76,8 +78,8 @@ export class RpcConnection {
   /** Serves the stream protocol: Socket → Stream → Schema → lock service. Operations start as their bytes arrive. */
   serveStream<E>(
     bytes: Stream.Stream<Uint8Array, E>,
-    version: StreamVersion,
-    { decode, open }: ClientStreams["Service"]
+    decode: DecodeBatch,
+    open: (connection: StreamConnection) => Effect.Effect<StartBatch, never, Scope.Scope>
   ): Effect.Effect<void, E | FramingError | SchemaIssue.Issue, Scope.Scope> {
     const send = (outcomes: Uint8Array) => this.#write(framed(outcomes))
     const bodyBytesMax = this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax
@@ -86,7 +88,7 @@ export class RpcConnection {
       frameBodies(bodyBytesMax, (body) => this.#isKeepAlive(body) ? noOperations : decode(body))
     )
     return Effect.flatMap(
-      open({ caller: this.caller, send, ended: () => this.close() }, version),
+      open({ caller: this.caller, send, ended: () => this.close() }),
       (start) => Stream.runForEachArray(batches, (received) => this.#startFairly(Arr.flatten(received), start))
     )
   }

@@ -19,6 +19,7 @@ import * as ListenerSetup from "../ListenerSetup.ts"
 import { ClientStreams } from "./ClientStreams.ts"
 import * as HttpHint from "./HttpHint.ts"
 import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from "./RpcConnection.ts"
+import { refuse } from "./UnsupportedStream.ts"
 
 export interface Options extends ListenerSetup.PortOptions, Partial<ConnectionLimits> {
   /** Additional connections that cannot become streams. Default: 0. */
@@ -32,7 +33,6 @@ export class RpcPort extends Context.Service<RpcPort, {
   /** Stops accepting connections, waits a bounded time for requests in flight, and then closes all connections. */
   readonly drain: Effect.Effect<void>
   readonly callerOf: (connectionId: number) => Caller
-  readonly disconnect: (connectionId: number) => Effect.Effect<void>
 }>()("server/rpc/RpcPort") {}
 
 const defaultLimits: ConnectionLimits = {
@@ -57,8 +57,7 @@ export const layer = (options: Options) =>
         limiter.drain(isIdle, options.drainMillisMax ?? 2000),
         Effect.sync(() => connections.forEach((connection) => connection.close()))
       ),
-      callerOf: (id) => connections.get(id)?.caller ?? noCredentials,
-      disconnect: (id) => Effect.sync(() => connections.get(id)?.close())
+      callerOf: (id) => connections.get(id)?.caller ?? noCredentials
     }))
   }))
 
@@ -119,7 +118,7 @@ const makeProtocol = (listener: Listener, server: Server) =>
 type Handle = Parameters<Parameters<typeof RpcServer.Protocol.make>[0]>[0]
 
 const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handle: Handle) {
-  const { guard, limiter } = listener
+  const { guard, limiter, streams } = listener
   const reader = new FrameReader(yield* readSocket(net))
   const { connection, id } = yield* register(listener, net)
   yield* Effect.forkScoped(connection.closeWhenIdle())
@@ -143,7 +142,7 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   else if (!limiter.admitStream(net)) return
   const served: Effect.Effect<void, { readonly _tag: string }, Scope.Scope> = streamVersion === null
     ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
-    : connection.serveStream(reader.remaining, streamVersion, listener.streams)
+    : connection.serveStream(reader.remaining, streams.decode, streamVersion < Wire.streamVersion ? refuse : streams.open)
   // A caller without permissions gets an error for each call. Disconnecting it would only cause a reconnect loop.
   // A rejected identity token is verified again only on a new connection, and may have been mapped by then.
   const whileRejected = caller.token === undefined ? Effect.never : Effect.sleep("5 seconds")
@@ -152,7 +151,7 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
 
 /**
  * Responds to a client's first bytes, and returns the frame of its key preamble, or null if the client sent HTTP.
- * Clients of all releases write first, so the node's preamble can wait until the protocol is known.
+ * Clients write first, so the node's preamble can wait until the protocol is known.
  */
 const exchangePreambles = Effect.fnUntraced(function*<E>(net: Socket, reader: FrameReader<E>) {
   const isHttp = (yield* reader.next(HttpHint.methodFormat)).length > 0

@@ -10,9 +10,6 @@ import { makeFields } from "../../api/FieldSchemas.ts"
 import { Limits } from "../../api/Limits.ts"
 import { AdminRpcs, NodeRpcs, ReadRpcs, RpcAuthentication, WatchRpcs } from "../../api/rpc/NodeRpcs.ts"
 import { layerSerialization } from "../../api/rpc/Wire.ts"
-import { enumVersionOf } from "../../older/api/EnumOptInHeader.ts"
-import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
-import { makeLegacyRejection } from "../../older/server/LegacyPermissionErrors.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
 import { Clients } from "../../server/clients/Clients.ts"
 import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
@@ -49,17 +46,10 @@ const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
 /** Middleware that provides each RPC handler with the authenticated caller of its connection. */
 const authentication = Layer.effect(
   RpcAuthentication,
-  Effect.gen(function*() {
-    const { callerOf, disconnect } = yield* RpcListener.RpcPort
-    const forLegacyClient = makeLegacyRejection()
-    return (handler, { client: { id }, headers, rpc: { _tag: operation } }) => {
-      const caller = callerOf(id)
-      const handled = Effect.provideService(handler, CurrentCaller, caller)
-      return enumVersionOf({ headers }) === undefined
-        ? forLegacyClient(handled, { operation, from: caller.from, end: disconnect(id) })
-        : handled
-    }
-  })
+  Effect.map(
+    RpcListener.RpcPort,
+    ({ callerOf }) => (handler, { client }) => Effect.provideService(handler, CurrentCaller, callerOf(client.id))
+  )
 )
 
 const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
@@ -96,10 +86,7 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
   })
   return ReadRpcs.of({
     explainLock: ({ consistency, name }) => locks.explain(name, consistency),
-    lockHistory: ({ consistency, name }, request) => {
-      const history = locks.history(name, consistency)
-      return enumVersionOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
-    },
+    lockHistory: ({ consistency, name }) => locks.history(name, consistency),
     // The other members would reject an invalid name or prefix, and then appear to be missing.
     lockLosses: ({ name }) => isName(name) ? losses({ name }) : noLosses,
     listLosses: ({ limit, ...filter }) =>
@@ -113,8 +100,5 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
 /** The handlers for watch requests. A client's watches end when the client disconnects. */
 const watchHandlers = WatchRpcs.toLayer(
   Effect.map(Events, (events) =>
-    WatchRpcs.of({
-      watch: (options, request) =>
-        Stream.unwrap(Effect.map(events.watch({ ...options, words: enumVersionOf(request) }), eventsIn))
-    }))
+    WatchRpcs.of({ watch: (options) => Stream.unwrap(Effect.map(events.watch(options), eventsIn)) }))
 )

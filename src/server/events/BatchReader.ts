@@ -5,21 +5,19 @@
 import type { ClusterEvent, EventLog, Missing, Position, Read } from "../../node/EventLog.ts"
 import { Batch, idOf, SharedEvent, toWatchEvent } from "./EventBatch.ts"
 
-/** A watcher's event filter: the lock names and prefixes to watch, and the event format that the watcher supports. */
+/** A watcher's event filter: the lock names and prefixes to watch. */
 export interface View {
   /** A cache key. Two views have the same key if and only if they are equal. */
   readonly key: string
-  readonly isLegacy: boolean
   readonly names: ReadonlySet<string>
   readonly prefixes: ReadonlyArray<string>
 }
 
 /** Creates a watcher's event filter. Each scope is a lock name, or a prefix that ends in `*`. */
-export const makeView = (scopes: ReadonlyArray<string>, isLegacy: boolean): View => {
+export const makeView = (scopes: ReadonlyArray<string>): View => {
   const isPrefix = (scope: string) => scope.endsWith("*")
   return {
-    key: JSON.stringify([isLegacy, ...scopes]),
-    isLegacy,
+    key: JSON.stringify(scopes),
     names: new Set(scopes.filter((scope) => !isPrefix(scope))),
     prefixes: scopes.filter(isPrefix).map((scope) => scope.slice(0, -1))
   }
@@ -76,9 +74,7 @@ const filter = ({ converted, read: { events, missing, upTo } }: SharedRead, view
   const matching: Array<SharedEvent> = []
   events.forEach((event, index) => {
     if (!matches(view, event.payload)) return
-    const shared = converted[index] ??= new SharedEvent(toWatchEvent(event))
-    const supported = view.isLegacy ? shared.legacy : shared
-    if (supported !== null) matching.push(supported)
+    matching.push(converted[index] ??= new SharedEvent(toWatchEvent(event)))
   })
   const first = events[0]?.position
   const gapEnd = first === undefined ? upTo : { index: first.index, n: first.n - 1 }

@@ -5,14 +5,12 @@
 import type { WatchEvent } from "../../api/Events.ts"
 import type { LockEvent } from "../../lock/LockEvent.ts"
 import type { Position, PositionedEvent } from "../../node/EventLog.ts"
-import { toLegacyEvent } from "../../older/server/LegacyEvents.ts"
 import { wallTime } from "../TimestampFormat.ts"
 
 /** An event with its cached encodings, shared by all watchers that receive it. */
 export class SharedEvent {
   readonly event: WatchEvent
   #serverSent: string | undefined
-  #legacy: SharedEvent | null | undefined
 
   constructor(event: WatchEvent) {
     this.event = event
@@ -22,13 +20,6 @@ export class SharedEvent {
   get serverSent(): string {
     const { data, event, id } = this.event
     return this.#serverSent ??= `id: ${id}\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`
-  }
-
-  /** The event in the format of the first release, or null if that format has no equivalent. */
-  get legacy(): SharedEvent | null {
-    if (this.#legacy !== undefined) return this.#legacy
-    const [event] = toLegacyEvent(this.event)
-    return this.#legacy = event === undefined ? null : event === this.event ? this : new SharedEvent(event)
   }
 }
 

@@ -54,7 +54,7 @@ export const makeEvents = Effect.fnUntraced(function*(log: Log) {
       Effect.suspend(() => {
         if (!limits.hasCapacity(audience.quota)) return Effect.fail(overloaded("watchers", tooManyWatchers))
         const { after } = options
-        const watcher = makeWatcher(log, viewOf(options, audience), after === undefined ? undefined : positionOf(after))
+        const watcher = makeWatcher(log, viewOf(audience), after === undefined ? undefined : positionOf(after))
         const slot = Effect.acquireRelease(
           Effect.sync(() => limits.take(audience.quota)),
           (release) => Effect.sync(release)
@@ -73,12 +73,12 @@ const unrestricted = ({ prefix }: WatchOptions): WatcherAccess => {
 }
 
 /** Returns a function that yields the watcher's event filter, rebuilding it only when the watcher's scopes change. */
-const viewOf = ({ words }: WatchOptions, { scopes }: WatcherAccess): () => View => {
+const viewOf = ({ scopes }: WatcherAccess): () => View => {
   let known = scopes()
-  let view = makeView(known, words !== 2)
+  let view = makeView(known)
   return () => {
     const current = scopes()
-    if (current !== known) view = makeView(known = current, words !== 2)
+    if (current !== known) view = makeView(known = current)
     return view
   }
 }

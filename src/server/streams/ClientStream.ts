@@ -56,8 +56,8 @@ export type StreamResult =
 /** Builds the items that a protocol sends. */
 export interface Encoding<Item> {
   readonly response: (operation: StreamOperation, result: StreamResult) => Item
-  /** Announces a revocation notice for a session. Returns null if the protocol has no such item. */
-  readonly notice: (session: string) => Item | null
+  /** Announces a revocation notice for a session. */
+  readonly notice: (session: string) => Item
 }
 
 export interface StreamObserver {
@@ -144,8 +144,7 @@ export class ClientStream<Item> {
   /** Announces a revocation notice, if this stream has used the given session. */
   notify(session: SessionHash): void {
     const id = this.#sessions.idOf(session)
-    const notice = id === undefined ? null : this.#options.encoding.notice(id)
-    if (notice !== null) this.send(notice)
+    if (id !== undefined) this.send(this.#options.encoding.notice(id))
   }
 
   /** Discards all further responses, and abandons the reads of locks. */

@@ -6,11 +6,11 @@ import { Effect, Redacted, Result } from "effect"
 import * as AccessKeyFormat from "../../../src/access/AccessKeyFormat.ts"
 import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import { NodeRpcs } from "../../../src/api/rpc/NodeRpcs.ts"
+import { requestHeaders } from "../../../src/api/rpc/NodeRpcs.ts"
 import { encodeKey, framed, layerSerialization, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
 import * as SecureBootstrap from "../../../src/node/SecureBootstrap.ts"
-import { latestWords } from "../../../src/older/api/EnumOptInHeader.ts"
 import * as EtcdKeys from "../../../src/older/ports/etcd/LegacyKeyMapping.ts"
 import * as EtcdLeases from "../../../src/ports/etcd/LeaseIds.ts"
 import { sessionPrefix } from "../../../src/ports/redis/LockBackend.ts"
@@ -110,8 +110,8 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "peer version agreed": (bytes) =>
     String(agree(ourVersions, Result.getOrThrow(decodePreamble(Buffer.from(bytes, "hex"))))),
   "rpc preamble": () => hex(preamble),
-  "rpc headers": () => JSON.stringify(latestWords),
-  "client preamble": (version) => hex(streamPreamble(Number(version) as never)),
+  "rpc headers": () => JSON.stringify(requestHeaders),
+  "client preamble": (version) => hex(streamPreamble(Number(version))),
   "client key preamble": (key) => hex(encodeKey(key)),
   "client frame": (body) => hex(framed(Buffer.from(body, "hex")))
 }

@@ -88,29 +88,18 @@ const textOf = (events: ReadonlyArray<readonly [n: number, event: string, data: 
   events.map(([n, event, data]) => `id: 10.${n}\nevent: ${event}\ndata: {${data}}\n\n`).join("")
 
 describe("The bytes of an event", () => {
-  const both = (freed: string) => ({
-    first: [
-      [1, "queued", `${about()},"queueLength":1`],
-      [2, "granted", `${about()},"account":"worker","token":7,"waitedMs":12,"queueLength":0`],
-      [3, "released", `${about()},"token":7,"heldMs":5,"reason":"released","queueLength":1`]
-    ] as const,
-    last: [
-      [6, "expired", `${about()},"account":"worker","token":7,"heldMs":5,"reason":"${freed}","queueLength":1`],
-      [7, "expired", `${withoutTime},"token":7,"heldMs":5,"reason":"session-expired","queueLength":1`],
-      [8, "left", `${about("é\u2028")},"waitedMs":3,"reason":"timeout","queueLength":1`]
-    ] as const
-  })
-  const notices = [
+  const expected = [
+    [1, "queued", `${about()},"queueLength":1`],
+    [2, "granted", `${about()},"account":"worker","token":7,"waitedMs":12,"queueLength":0`],
+    [3, "released", `${about()},"token":7,"heldMs":5,"reason":"released","queueLength":1`],
     [4, "notice", `${about()},"token":7,"endsInMs":900,"by":"bob","reason":"a \\"quoted\\"\\nreason","queueLength":1`],
-    [5, "notice", `${about()},"token":7,"endsInMs":900,"by":"","queueLength":1`]
+    [5, "notice", `${about()},"token":7,"endsInMs":900,"by":"","queueLength":1`],
+    [6, "expired", `${about()},"account":"worker","token":7,"heldMs":5,"reason":"freed","queueLength":1`],
+    [7, "expired", `${withoutTime},"token":7,"heldMs":5,"reason":"session-expired","queueLength":1`],
+    [8, "left", `${about("é\u2028")},"waitedMs":3,"reason":"timeout","queueLength":1`]
   ] as const
 
-  it.live.each(
-    [
-      ["/v1/events", [...both("max-hold").first, ...both("max-hold").last]],
-      ["/v1/events?words=2", [...both("freed").first, ...notices, ...both("freed").last]]
-    ] as const
-  )("the bytes of the events at %s match release 0.1", ([target, expected]) => {
+  it.live.each(["/v1/events", "/v1/events?words=2"])("%s sends every event, and a force-release as `freed`", (target) => {
     const { eventLog, layer } = served()
     return Effect.gen(function*() {
       const text = yield* watch(target)

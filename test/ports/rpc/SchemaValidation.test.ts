@@ -5,10 +5,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Redacted } from "effect"
 import { defaults } from "../../../src/api/Limits.ts"
+import { InvalidRequest } from "../../../src/api/Problems.ts"
 import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import * as StreamProtocolClient from "../../../src/client/transport/StreamProtocolClient.ts"
+import { oldestSupportedRelease } from "../../../src/data/Releases.ts"
 import { listenPaused } from "../../support/Listener.ts"
 import { knownSession, makeRecorder, type Recorder } from "../http/FakeLocks.ts"
 import { open } from "./RawRpc.ts"
@@ -73,6 +75,33 @@ describe("A node", () => {
       socket.write(Buffer.concat([streamPreamble(2), frameOf(release(1, "valid")), malformed, frameOf(acquire)]))
       yield* Effect.callback<void>((resume) => void socket.once("close", () => resume(Effect.void)))
       assertOnlyValidCall(locks)
+    }).pipe(Effect.scoped, Effect.provide(RpcTestServer.layer({ locks })))
+  })
+
+  it.effect("a node refuses every operation of stream version 1, and names the oldest supported release", () => {
+    const locks = makeRecorder()
+    return Effect.gen(function*() {
+      const { socket } = yield* open(yield* RpcTestServer.port)
+      const operations = [{ _tag: "RenewSession", id: 7 } as const, release(8, "valid")]
+      const problem = new InvalidRequest({
+        field: "client",
+        detail: `This client is from a release before ${oldestSupportedRelease.name}, the oldest that the node ` +
+          "supports. Upgrade the client."
+      })
+      const outcomes: ReadonlyArray<Outcome> = [
+        { _tag: "Leader", address: null },
+        ...operations.map(({ id }) => ({ _tag: "Failed", id, problem } as const))
+      ]
+      const expected = Buffer.concat([preamble, ...outcomes.map((one) => framed(BatchCodec.outcomes.encode([one])))])
+      let received = Buffer.alloc(0)
+      socket.write(Buffer.concat([streamPreamble(1), framed(BatchCodec.batch.encode([{ session, operations }]))]))
+      yield* Effect.callback<void>((resume) =>
+        void socket.on("data", (chunk: Buffer) => {
+          received = Buffer.concat([received, chunk])
+          if (received.length >= expected.length || locks.calls.length > 0) resume(Effect.void)
+        })
+      )
+      assert.deepStrictEqual([received, locks.calls], [expected, []])
     }).pipe(Effect.scoped, Effect.provide(RpcTestServer.layer({ locks })))
   })
 })

@@ -32,8 +32,8 @@ const violations: ReadonlyArray<readonly [what: string, bytes: Uint8Array]> = [
   ["another protocol version", Uint8Array.of(...preamble.subarray(0, 7), 99)],
   ["a malformed frame", Uint8Array.of(...preamble, ...Buffer.from("\x04nope"))],
   ["an oversized frame", Uint8Array.of(...preamble, ...endless)],
-  ["a malformed batch", Uint8Array.of(...streamPreamble(1), ...framed(Buffer.from("nope")))],
-  ["an oversized batch", Uint8Array.of(...streamPreamble(1), 0xff, 0xff, 0xff, 0x7f)],
+  ["a malformed batch", Uint8Array.of(...streamPreamble(2), ...framed(Buffer.from("nope")))],
+  ["an oversized batch", Uint8Array.of(...streamPreamble(2), 0xff, 0xff, 0xff, 0x7f)],
   ["random bytes", Uint8Array.from({ length: 4096 }, (_, i) => (i * 7919) % 251)]
 ]
 

@@ -82,7 +82,7 @@ describe("An account with several prefixes", () => {
       const node = yield* RaftNode
       const events = guardEvents(yield* Guard, node.access, yield* makeEvents(node.events))
       yield* accountWith("worker", "look:c/*", "look:a")
-      const watched = yield* as(worker)(events.watch({ prefix: "", after: "0.0", words: 2 }))
+      const watched = yield* as(worker)(events.watch({ prefix: "", after: "0.0" }))
       for (const name of ["b", "a", "ab", "c/1"]) yield* locks.acquire(name, { ...noWait, ...session })
       const told = yield* eventsIn(watched).pipe(
         Stream.flatMap(({ data }) => "name" in data ? Stream.make(data.name) : Stream.empty),

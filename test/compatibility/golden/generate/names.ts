@@ -39,7 +39,8 @@ const credentials = async (load: Load): Promise<ReadonlyArray<Derivation>> => {
   if (AccessKey === undefined) return []
   const { hashOf } = await load("src/server/cluster/SessionIds.ts")
   const { encodeKey } = await load("src/api/rpc/KeyPreamble.ts")
-  const { latestWords } = await load("src/older/api/KnownWords.ts") ?? await load("src/api/rpc/KnownWords.ts")
+  const { latestWords } = await load("src/older/api/KnownWords.ts") ?? await load("src/api/rpc/KnownWords.ts") ??
+    await load("src/api/rpc/NodeRpcs.ts")
   const { mint } = await load("src/node/keys/FoundedClosed.ts")
   const [id, secret, pin] = ["c2Vzc2lvbi0xMjM0NTY3OA", "01".repeat(16), "ab".repeat(16)]
   const key = AccessKey.format({ secret, pin })

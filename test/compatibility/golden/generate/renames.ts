@@ -35,6 +35,7 @@ const names: Readonly<Record<string, string>> = {
   hashPrefix: "sessionPrefix",
   isOfDoor: "isPlainOwner",
   keyOf: "parseKey",
+  latestWords: "requestHeaders",
   mint: "newClusterIdOf",
   textFor: "encodeValue"
 }
