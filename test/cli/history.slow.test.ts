@@ -59,7 +59,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       yield* postTo("/v1/locks/taken/free", { withinMs: 0 })
       assert.match((yield* call("taken")).stdout, / freed$/)
       const history = yield* send(Number(http.split(":")[1]), { target: "/v1/lock/history?name=taken" })
-      assert.nestedPropertyVal(history.json, "history[0].ended", "freed")
+      assert.nestedPropertyVal(json(history), "history[0].ended", "freed")
       assert.strictEqual(yield* Deferred.await(reason), "freed")
     }))
 

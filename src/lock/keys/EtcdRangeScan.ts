@@ -174,7 +174,7 @@ export class EtcdRangeScan {
 
 /**
  * Whether this claim was created by release 5a4fc2e, for the lease that the requested key names. That release stored no
- * etcd key with its claims (see `older/ports/etcd/`).
+ * etcd key with its claims (see `ports/etcd/UnstoredKeys.ts`).
  */
 const isLegacyClaim = ({ key, owner, phase, session }: Claim, range: KeyRange): boolean =>
   session.hash === range.session && key?.name === undefined && phase !== "delayed" && owner.startsWith("lease ")

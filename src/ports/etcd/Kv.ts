@@ -9,8 +9,6 @@ import { Effect } from "effect"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import { isWrite } from "../../lock/keys/EtcdTxnRules.ts"
 import type { KeyGet, KeyOutcome, KeysDone, KeyTxn, KeyValue } from "../../lock/keys/EtcdTxnSchemas.ts"
-import * as LegacyKv from "../../older/ports/etcd/LegacyKv.ts"
-import { isKnownTooOld } from "../../server/locks/ErrorMapping.ts"
 import { asClient, type Backend, type Client, perform } from "./Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, validate } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
@@ -18,6 +16,7 @@ import { queueLockOf } from "./KeyRanges.ts"
 import { toKeyTxn, toRange, toResponse } from "./KvRequestTranslation.ts"
 import type * as Messages from "./Messages.ts"
 import { withScanLimits } from "./ScanLimits.ts"
+import * as UnstoredKeys from "./UnstoredKeys.ts"
 
 /** Called when a newly created key has to wait in a lock's queue. `revision` is the key's create revision. */
 export type OnQueued = (key: Buffer, lock: string, revision: bigint) => void
@@ -32,7 +31,7 @@ export const txn = Effect.fnUntraced(function*(
   const limited = createsKey(keyTxn) ? backend.guard?.checkRate(client.caller) : null
   if (limited) return yield* Effect.fail(fromProblem(limited))
   const done = yield* evaluate(backend, client, keyTxn)
-  if (done === null) return yield* LegacyKv.txn(backend, client, request)
+  if (done._tag === "Unstored") return yield* UnstoredKeys.txn(backend, client, done.key, request)
   const { results, succeeded } = done
   const [operations, keyOperations] = succeeded ? [request.success, keyTxn.success] : [request.failure, keyTxn.failure]
   const queued = keyOperations[results.findIndex(({ waits }) => waits)]
@@ -62,8 +61,9 @@ export const range = Effect.fnUntraced(function*(
   const get = single.success[0] as KeyGet
   const own = ownKeyOf(get)
   const query = own === null ? single : { ...single, success: [get, own] }
-  const read = LegacyKv.isLegacyRange(request) ? null : yield* evaluate(backend, client, query)
-  if (read === null) return yield* LegacyKv.range(backend, client, request)
+  if (UnstoredKeys.isPredecessorRead(request)) return yield* Effect.fail(UnstoredKeys.unstoredKey())
+  const read = yield* evaluate(backend, client, query)
+  if (read._tag === "Unstored") return yield* UnstoredKeys.range(backend, client, request)
   const done = own === null || onPredecessorRead === undefined ? read : yield* onPredecessorRead(query, read)
   const result = done.results[0]!
   const isFirst = own !== null && result.kvs.length === 0
@@ -88,7 +88,7 @@ export const leaveQueue = Effect.fnUntraced(function*(backend: Backend, client: 
   const range = yield* validate(() => toRange(backend, client, key, Buffer.alloc(0)))
   const success = [{ _tag: "Delete", range, unlessGranted: true }] as const
   const done = yield* evaluate(backend, client, { compare: [], success, failure: [] })
-  if (done === null) yield* LegacyKv.leaveQueue(backend, client, key)
+  if (done._tag === "Unstored") yield* UnstoredKeys.leaveQueue(backend, client, key)
 })
 
 /** If `get` is the mutex recipe's query for a waiter's predecessor, returns a query for the waiter's key; else null. */
@@ -116,20 +116,22 @@ const createsKey = ({ compare, failure, success }: KeyTxn): boolean => {
 
 const empty: KeyTxn = { compare: [], success: [], failure: [] }
 
-/** Returns the cluster's current revision, or null while a member is known to run an earlier release. */
-export const currentRevision = (backend: Backend, client: Client): Effect.Effect<number | null, GrpcError> =>
-  Effect.map(evaluate(backend, client, empty), (done) => done?.revision ?? null)
+/** Returns the cluster's current revision. The empty transaction names no key, so it is never `Unstored`. */
+export const currentRevision = (backend: Backend, client: Client): Effect.Effect<number, GrpcError> =>
+  Effect.map(evaluate(backend, client, empty), (done) => (done as KeysDone).revision)
 
-/**
- * Runs a key transaction. Returns null if the legacy handlers must serve the request instead, because a member is
- * known to run an earlier release, or an earlier release created the key.
- */
-const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | null, GrpcError> =>
+/** A transaction has had no effect, because it names a key that the state machine does not store. */
+interface Unstored {
+  readonly _tag: "Unstored"
+  readonly key: Buffer
+}
+
+const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | Unstored, GrpcError> =>
   Effect.matchEffect(withScanLimits(backend, client, keyTxn, submit(backend, client, keyTxn)), {
-    onFailure: (problem) => isKnownTooOld(problem) ? Effect.succeed(null) : Effect.fail(fromProblem(problem)),
-    onSuccess: (result) => {
+    onFailure: (problem) => Effect.fail(fromProblem(problem)),
+    onSuccess: (result): Effect.Effect<KeysDone | Unstored, GrpcError> => {
       if (result._tag === "Done") return Effect.succeed(result)
-      if (result.reason === "legacy-claim") return Effect.succeed(null)
+      if (result.reason === "legacy-claim") return Effect.succeed({ _tag: "Unstored", key: Buffer.from(result.detail) })
       const denial = result.reason === "may-not-acquire"
         ? backend.guard?.authorize(client.caller, "Acquire", result.detail)
         : null

@@ -49,7 +49,7 @@ export const toRange = (backend: Backend, client: Client, key: Buffer, rangeEnd:
   if (key.length === 0) throw invalid("etcdserver: key is not provided")
   if (Math.max(key.length, rangeEnd.length) > nameBytesMax + suffixBytesMax) throw invalidName(nameBytesMax)
   const range = rangeOf(key, rangeEnd)
-  // Release 5a4fc2e shows a waiter the key `NAME/before-LEASE`.
+  // A waiter of release 5a4fc2e knows the key `NAME/before-LEASE`, and would take its absence for a grant.
   const segment = range.end === undefined ? splitKey(range.start)?.[1].replace(/^before-/, "") : undefined
   const lease = segment === undefined ? null : parseLease(segment)
   return authorizeRange(

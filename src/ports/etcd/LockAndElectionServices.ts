@@ -62,8 +62,7 @@ export const acquire = Effect.fnUntraced(function*(
       lock,
       awaitFirstInQueue(context, client, name, key, createRevision)
     )
-    // For a waiter on the legacy path, `createRevision` holds the lease ID instead of a revision.
-    return { key, lease, createRevision: createRevision === lease ? granted : createRevision, token: granted }
+    return { key, lease, createRevision, token: granted }
   })
   // A stale node ends the call itself. A client that knows its lease resumes the wait on another node.
   const canResume = () => request.lease !== 0n && context.node.freshness.staleness !== null

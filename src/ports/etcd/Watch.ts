@@ -4,7 +4,6 @@
  */
 import { Deferred, Effect, Fiber, Schedule, type Scope, Stream } from "effect"
 import type { KeyEvent, KeyRange } from "../../lock/keys/EtcdTxnSchemas.ts"
-import * as LegacyWatch from "../../older/ports/etcd/LegacyWatch.ts"
 import { type Backend, type Client, localHeader, queryLocal } from "./Backend.ts"
 import { compacted, invalid, validate } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
@@ -13,6 +12,7 @@ import type { Decoded } from "./grpc/Protobuf.ts"
 import { currentRevision } from "./Kv.ts"
 import { toKeyValue, toRange } from "./KvRequestTranslation.ts"
 import * as Messages from "./Messages.ts"
+import { modRevisionMin, unstoredKey } from "./UnstoredKeys.ts"
 import { Compacted, Watcher, type WatchHub } from "./WatchHub.ts"
 
 export interface WatchContext extends Backend {
@@ -25,8 +25,8 @@ export interface Watch {
   /** The revision at which the watch was created. */
   readonly revision: bigint
   readonly run: <E>(deliver: Deliver<E>) => Effect.Effect<never, E | Compacted | GrpcError>
-  /** Returns the revision up to which all events have been delivered, or null for a legacy watch without revisions. */
-  readonly deliveredThrough: () => number | null
+  /** Returns the revision up to which all events have been delivered. */
+  readonly deliveredThrough: () => number
 }
 
 const eventTypesOf = ({ filters }: Messages.WatchCreateRequest): ReadonlyArray<number> =>
@@ -47,18 +47,13 @@ export const openWatch = Effect.fnUntraced(function*(
     return yield* Effect.fail(invalid("mvcc: watcher range is empty"))
   }
   if (startRevision < 0n) return yield* Effect.fail(invalid("The start revision is negative."))
-  const revision = LegacyWatch.isLegacyRevision(startRevision)
-    ? null
-    : yield* revisionFor(context, client, range, request)
+  if (startRevision >= modRevisionMin) return yield* Effect.fail(unstoredKey())
+  const revision = yield* revisionFor(context, client, range, request)
   // The list of filters can be as long as the message, so the watch does not keep it.
   const types: ReadonlyArray<number> = eventTypesOf(request)
   const filtered = <E>(deliver: Deliver<E>): Deliver<E> => (all, revision) => {
     const events = all.filter(({ type = 0 }) => types.includes(type))
     return events.length === 0 ? Effect.void : deliver(events, revision)
-  }
-  if (revision === null) {
-    const run = yield* LegacyWatch.open(context, client, { ...request, key })
-    return { revision: 1n, run: (deliver) => run(filtered(deliver)), deliveredThrough: () => null }
   }
   const watcher = new Watcher(startRevision === 0n ? revision + 1 : Number(startRevision))
   return {
@@ -75,9 +70,8 @@ export const openWatch = Effect.fnUntraced(function*(
 })
 
 /**
- * Returns the creation revision of a watch, or null if a legacy watch is required. A watch without a start revision
- * uses the leader's revision, so it reports no earlier events. If there is no leader, it uses the local one, like etcd.
- * A node that has neither cannot determine which kind of watch is required, and waits.
+ * Returns the creation revision of a watch. A watch without a start revision uses the leader's revision, so it reports
+ * no earlier events. If there is no leader, it uses the local one, like etcd. A node that has neither waits.
  */
 const revisionFor = Effect.fnUntraced(
   function*(
@@ -85,10 +79,10 @@ const revisionFor = Effect.fnUntraced(
     client: Client,
     range: KeyRange,
     { startRevision }: Messages.WatchCreateRequest
-  ): Effect.fn.Return<number | null, GrpcError> {
+  ): Effect.fn.Return<number, GrpcError> {
     const success = range.session === undefined ? [] : [{ _tag: "Get", range } as const]
     const { outcome } = yield* queryLocal(backend, { _tag: "KeyRead", txn: { compare: [], success, failure: [] } })
-    if (outcome._tag === "Rejected" && outcome.reason === "legacy-claim") return null
+    if (outcome._tag === "Rejected" && outcome.reason === "legacy-claim") return yield* Effect.fail(unstoredKey())
     if (outcome._tag !== "Done") return yield* currentRevision(backend, client)
     if (startRevision > 0n) return outcome.revision
     return yield* Effect.catchIf(
@@ -179,9 +173,7 @@ class WatchStream {
     return Effect.gen({ self: this }, function*() {
       const revision = yield* currentRevision(this.#context, this.#client)
       const positions = Effect.sync(() => Array.from(this.#running.values(), ({ watch }) => watch.deliveredThrough()))
-      // A legacy watch cannot resume from a revision, so its client must not be given one.
-      if (revision === null || (yield* positions).includes(null)) return
-      const isDelivered = (all: ReadonlyArray<number | null>) => all.every((through) => through! >= revision)
+      const isDelivered = (all: ReadonlyArray<number>) => all.every((through) => through >= revision)
       yield* Effect.repeat(positions, { until: isDelivered, schedule: Schedule.spaced("10 millis") })
       yield* this.#send({ header: { revision: BigInt(revision) }, watchId: noWatchId })
     })
@@ -207,10 +199,7 @@ class WatchStream {
   }
 
   #notifyProgress(watchId: bigint, watch: Watch): Effect.Effect<never, GrpcError> {
-    const notify = Effect.suspend(() => {
-      const through = watch.deliveredThrough()
-      return through === null ? Effect.void : this.#send({ header: { revision: BigInt(through) }, watchId })
-    })
+    const notify = Effect.suspend(() => this.#send({ header: { revision: BigInt(watch.deliveredThrough()) }, watchId }))
     return Effect.forever(Effect.delay(notify, progressNotifyMillis))
   }
 

@@ -11,7 +11,6 @@ import { encodeKey, framed, layerSerialization, preamble, streamPreamble } from 
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
 import * as SecureBootstrap from "../../../src/node/SecureBootstrap.ts"
-import * as EtcdKeys from "../../../src/older/ports/etcd/LegacyKeyMapping.ts"
 import * as EtcdLeases from "../../../src/ports/etcd/LeaseIds.ts"
 import { sessionPrefix } from "../../../src/ports/redis/LockBackend.ts"
 import { Keyspace, TransactionView } from "../../../src/ports/redis/TransactionView.ts"
@@ -101,11 +100,7 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "redis session prefix": () => sessionPrefix,
   "etcd session": (lease, account) => EtcdLeases.sessionOf(BigInt(lease), account || null),
   "etcd owner": (session) => EtcdLeases.ownerOf(session as never),
-  "etcd owner is recognized": (owner) => String(EtcdKeys.isPlainOwner(owner)),
-  "etcd lock name": (key) => EtcdKeys.parseKey(Buffer.from(key)).lock,
   "etcd claim key": (lock, lease) => EtcdLeases.queueKey(lock, BigInt(lease)).toString(),
-  "etcd holder key": (lock, token) => EtcdKeys.holderKey(lock, Number(token)).toString(),
-  "etcd predecessor key": (lock, lease) => EtcdKeys.beforeKey(lock, BigInt(lease)).toString(),
   "peer preamble": (oldest, newest) => hex(encodePreamble({ oldest: Number(oldest), newest: Number(newest) })),
   "peer version agreed": (bytes) =>
     String(agree(ourVersions, Result.getOrThrow(decodePreamble(Buffer.from(bytes, "hex"))))),

@@ -2,7 +2,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { TestClock } from "effect/testing"
 import { defaults } from "../../../src/api/Limits.ts"
 import * as FairScheduler from "../../../src/limiters/FairScheduler.ts"
 import { makeBackend } from "../../../src/ports/etcd/Backend.ts"
@@ -16,37 +15,21 @@ import { WatchHub } from "../../../src/ports/etcd/WatchHub.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { LocalNode } from "../../../src/server/LocalNodeState.ts"
-import { nodeTooOld } from "../../../src/server/locks/ErrorMapping.ts"
-import { Locks, makeLocks } from "../../../src/server/locks/Locks.ts"
+import { Locks } from "../../../src/server/locks/Locks.ts"
 import { accountWith, change, guarded, live, withKey } from "../../server/access/Accounts.ts"
 import { client as keylessClient } from "./support/MemoryPort.ts"
 import { enqueueRequest, queueOf } from "./support/Mutex.ts"
 
 const cluster = Layer.merge(LocalNode.layer, SecureRandom.layerWebCrypto).pipe(Layer.provideMerge(live))
 
-/** In a mixed cluster, key transactions fail, and the reply to a waiting acquire never reaches this node. */
-const port = Effect.fnUntraced(function*({ isMixed = false } = {}) {
+const port = Effect.fnUntraced(function*() {
   yield* change({ _tag: "Close" })
   yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:jobs/*"] })
   yield* accountWith("reader", "look:*")
   yield* accountWith("worker", "acquire:jobs/*")
   const real = yield* Locks
-  const mixed = makeLocks({
-    ...real,
-    perform: (operation, inSession, settle) => {
-      if (operation._tag === "KeyTxn") {
-        settle(nodeTooOld({ node: "old" }))
-        return () => {}
-      }
-      return real.perform(
-        operation,
-        inSession,
-        operation._tag === "Acquire" && operation.waitMs > 0 ? () => {} : settle
-      )
-    }
-  })
   const backend = makeBackend({
-    locks: yield* Effect.provideService(guarded, Locks, isMixed ? mixed : real),
+    locks: yield* guarded,
     node: yield* LocalNode,
     random: yield* SecureRandom.SecureRandom,
     guard: yield* Guard,
@@ -109,16 +92,13 @@ describe("etcd keys of anonymous clients", () => {
       assert.strictEqual((yield* worker.remove(key)).deleted, 1)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect.each([false, true])(
-    "a read-only account cannot delete an anonymous client's plain key (mixed cluster: %s)",
-    (isMixed) =>
-      Effect.gen(function*() {
-        const { keyless, reader, worker } = yield* port({ isMixed })
-        yield* keyless.createPlain(plainKey, yield* keyless.lease)
-        assert.match((yield* Effect.flip(reader.remove(plainKey))).message, /holdfast free/)
-        assert.strictEqual((yield* worker.remove(plainKey)).deleted, 1)
-      }).pipe(Effect.provide(cluster))
-  )
+  it.effect("a read-only account cannot delete an anonymous client's plain key", () =>
+    Effect.gen(function*() {
+      const { keyless, reader, worker } = yield* port()
+      yield* keyless.createPlain(plainKey, yield* keyless.lease)
+      assert.match((yield* Effect.flip(reader.remove(plainKey))).message, /holdfast free/)
+      assert.strictEqual((yield* worker.remove(plainKey)).deleted, 1)
+    }).pipe(Effect.provide(cluster)))
 
   it.effect("an anonymous client can delete its queue key after losing the acquire permission", () =>
     Effect.gen(function*() {
@@ -139,29 +119,3 @@ it.effect("The permission to see a lock covers its queue keys, but not the locks
     assert.strictEqual((yield* range({ key: Buffer.from(`jobs/a/holder-${header!.revision}`) })).count, 1)
     assert.strictEqual((yield* Effect.flip(range({ key: Buffer.from("jobs/a/secret") }))).status, "permissionDenied")
   }).pipe(Effect.provide(cluster)))
-
-describe("Loss of the acquire permission in a mixed-version cluster", () => {
-  const waiting = Effect.gen(function*() {
-    const { keyless, view, worker } = yield* port({ isMixed: true })
-    yield* keyless.createPlain(plainKey, yield* keyless.lease)
-    yield* worker.txn(enqueueRequest("jobs/a", yield* worker.lease))
-    assert.strictEqual((yield* view).queueLength, 1)
-    const deny = change({ _tag: "SetRights", account: "worker", may: ["look:*"] })
-    return { view, release: keyless.remove(plainKey), deny: Effect.andThen(deny, TestClock.adjust("1 second")) }
-  })
-
-  it.effect("an account that loses the acquire permission keeps a grant whose reply has not arrived", () =>
-    Effect.gen(function*() {
-      const { deny, release, view } = yield* waiting
-      yield* release
-      yield* deny
-      assert.lengthOf((yield* view).holders, 1)
-    }).pipe(Effect.provide(cluster)))
-
-  it.effect("a waiter is removed from the queue when its account loses the acquire permission", () =>
-    Effect.gen(function*() {
-      const { deny, view } = yield* waiting
-      yield* deny
-      assert.strictEqual((yield* view).queueLength, 0)
-    }).pipe(Effect.provide(cluster)))
-})

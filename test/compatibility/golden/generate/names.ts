@@ -67,7 +67,6 @@ const ports = async (load: Load): Promise<ReadonlyArray<Derivation>> => {
   const { hashPrefix } = await load("src/server/redis/Looking.ts")
   const { textFor } = await load("src/server/cluster/ValueBytes.ts")
   const lease = 0x5a4f_c2ef_0123_4567n
-  const etcdKeys = ["", `/${lease.toString(16)}`, `/${lease}`, "/holder-7", `/before-${lease.toString(16)}`, "/other"]
   const session = (lease: string, account: string) => etcd.sessionOf(BigInt(lease), account || null)
   const values = ["c3a9", "00ff", hex(Buffer.from("base64:"))]
   const redisKeys = [["0", "jobs"], ["2", "jobs"], ["15", "a:b"], ["2", "holdfast:token:jobs"], ["0", "\xc3\xa9"]]
@@ -81,11 +80,7 @@ const ports = async (load: Load): Promise<ReadonlyArray<Derivation>> => {
     ...derive("redis session prefix", () => hashPrefix, []),
     ...derive("etcd session", session, [`${lease}`, ""], [`${lease}`, "billing"]),
     ...derive("etcd owner", etcd.ownerOf, [session(`${lease}`, "")]),
-    ...derive("etcd owner is recognized", etcd.isOfDoor, ["etcd 0123456789ab"], ["thread 1"]),
-    ...derive("etcd lock name", (key) => etcd.keyOf(Buffer.from(key)).lock, ...etcdKeys.map((end) => [`/a/b${end}`])),
-    ...derive("etcd claim key", (lock, lease) => etcd.claimKey(lock, BigInt(lease)), ["jobs", `${lease}`]),
-    ...derive("etcd holder key", (lock, token) => etcd.holderKey(lock, Number(token)), ["jobs", "7"]),
-    ...derive("etcd predecessor key", (lock, lease) => etcd.beforeKey(lock, BigInt(lease)), ["jobs", `${lease}`])
+    ...derive("etcd claim key", (lock, lease) => etcd.claimKey(lock, BigInt(lease)), ["jobs", `${lease}`])
   ]
 }
 

@@ -20,7 +20,6 @@ const paths: Readonly<Record<string, string>> = {
   "src/older/api/KnownWords.ts": "src/older/api/EnumOptInHeader.ts",
   "src/server/cluster/SessionIds.ts": "src/server/locks/SessionIds.ts",
   "src/server/cluster/ValueBytes.ts": "src/server/locks/BinaryValueEncoding.ts",
-  "src/server/etcd/Keys.ts": "src/older/ports/etcd/LegacyKeyMapping.ts",
   "src/server/etcd/Leases.ts": "src/ports/etcd/LeaseIds.ts",
   "src/server/redis/Keyspace.ts": "src/ports/redis/TransactionView.ts",
   "src/server/redis/Looking.ts": "src/ports/redis/LockBackend.ts"
@@ -33,8 +32,6 @@ const names: Readonly<Record<string, string>> = {
   claimKey: "queueKey",
   conversationPreamble: "streamPreamble",
   hashPrefix: "sessionPrefix",
-  isOfDoor: "isPlainOwner",
-  keyOf: "parseKey",
   latestWords: "requestHeaders",
   mint: "newClusterIdOf",
   textFor: "encodeValue"
