@@ -114,12 +114,6 @@ describe("Every document", () => {
   })
 })
 
-it("src/older/README.md lists every file in src/older", () => {
-  const files = globSync("**/*.ts", { cwd: join(root, "src/older") }).toSorted()
-  const rows = rowsOf(read("src/older/README.md")).flatMap(([file = ""]) => namesIn(file)).toSorted()
-  assert.deepStrictEqual(rows, files)
-})
-
 /** Returns the anchors that GitHub generates for a document's headings. */
 const anchorsOf = (text: string): ReadonlyArray<string> =>
   [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>

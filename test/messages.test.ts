@@ -15,7 +15,7 @@ const page = read("docs/reference/messages.md")
 /** The in-memory network is used only by tests and simulations, so users never see its messages. */
 const network = "src/transport/MemoryNetwork.ts"
 
-const messages = globSync("src/{,older/}{assembly,cli,client,config,node,ports,server,storage,transport}/**/*.ts", {
+const messages = globSync("src/{assembly,cli,client,config,node,ports,server,storage,transport}/**/*.ts", {
   cwd: root
 })
   .filter((path) => path !== network)

@@ -88,15 +88,12 @@ const layers: ReadonlyArray<Layer> = [
   }
 ]
 
-/** A layer's code for older releases is in the folder of the same name in `src/older/`. */
-const withOlder = (pattern: string): string => pattern.replace("^src/", "^src/(older/)?")
-
 const layerRules = layers.map(({ may, name, why }): IForbiddenRuleType => ({
   name: `layer-${name}`,
   comment: why,
   severity: "error",
-  from: { path: withOlder(`^src/${name}/`) },
-  to: { path: "^src/", pathNot: [`^src/${name}/`, ...may].map(withOlder) }
+  from: { path: `^src/${name}/` },
+  to: { path: "^src/", pathNot: [`^src/${name}/`, ...may] }
 }))
 
 // dependency-cruiser sees only files, so `.oxlintrc.json` restricts the names that a pure core imports from these.
@@ -107,10 +104,10 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     name: "separate-ports",
     comment: "a port reaches the node through the guarded services, and never imports another port",
     severity: "error",
-    from: { path: `^src/(?:older/)?ports/(${protocols.join("|")})/` },
+    from: { path: `^src/ports/(${protocols.join("|")})/` },
     to: {
-      path: [`^src/(older/)?ports/(${protocols.join("|")})/`, "^src/node/RaftNode\\.ts$"],
-      pathNot: "^src/(older/)?ports/$1/"
+      path: [`^src/ports/(${protocols.join("|")})/`, "^src/node/RaftNode\\.ts$"],
+      pathNot: "^src/ports/$1/"
     }
   },
   {
@@ -118,7 +115,7 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     comment: "only the modules of the node's main loop step the Raft core, so no event bypasses the inbox",
     severity: "error",
     from: {
-      path: "^src/(node|older|server|ports|assembly|transport|storage)/",
+      path: "^src/(node|server|ports|assembly|transport|storage)/",
       pathNot: "^src/node/(Turn|Proposer|Administration|requests/Reads)\\.ts$"
     },
     to: { path: "^src/raft/RaftCore\\.ts$" }
@@ -135,7 +132,7 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     comment: "the package's entry points include no server",
     severity: "error",
     from: { path: "^src/[^/]+$", pathNot: "^src/testing\\.ts$" },
-    to: { path: "^src/", pathNot: ["^src/(index|promise|fencing)\\.ts$", "^src/(older/)?(client|api|fencing)/"] }
+    to: { path: "^src/", pathNot: ["^src/(index|promise|fencing)\\.ts$", "^src/(client|api|fencing)/"] }
   },
   {
     name: "no-testing",

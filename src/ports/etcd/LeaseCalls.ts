@@ -2,7 +2,7 @@
  * Implements etcd's Lease service. Each lease is a Holdfast session, which lasts as long as its client renews it.
  */
 import { Effect } from "effect"
-import { NodeTooOld, SessionExpired } from "../../api/Problems.ts"
+import { SessionExpired } from "../../api/Problems.ts"
 import { asClient, type Backend, type Client, leaseSession, localHeader, perform } from "./Backend.ts"
 import { fromProblem, leaseNotFound } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
@@ -38,12 +38,9 @@ export const renewLease = (backend: Backend, client: Client, id: bigint) =>
 
 export const revokeLease = Effect.fnUntraced(function*(backend: Backend, client: Client, id: bigint) {
   const session = leaseSession(backend, client, id)
-  // `EndSession` succeeds even for an unknown session, so check first. Leaders on earlier releases lack this query.
-  const exists = yield* asClient(client, backend.locks.session(session)).pipe(
-    Effect.map((found) => found !== null),
-    Effect.catch((problem) => problem instanceof NodeTooOld ? Effect.succeed(true) : Effect.fail(fromProblem(problem)))
-  )
-  if (!exists) return yield* Effect.fail(leaseNotFound())
+  // `EndSession` succeeds even for an unknown session, so check first.
+  const found = yield* Effect.mapError(asClient(client, backend.locks.session(session)), fromProblem)
+  if (found === null) return yield* Effect.fail(leaseNotFound())
   yield* Effect.mapError(perform(backend, client, session, { _tag: "EndSession" }), fromProblem)
   return yield* withHeader(backend, {})
 })

@@ -35,8 +35,6 @@ const limits = { locks: 256, valueBytes: 256 * 1024, steps: 200_000 } as const
 
 export interface BatchContext extends Pick<Executor, "pacer"> {
   readonly backend: Backend
-  /** Called when a member's release does not support batches, or may not. */
-  readonly onUnsupported: () => void
 }
 
 interface Planned {
@@ -57,21 +55,17 @@ export const transactBatch = Effect.fnUntraced(function*(
   programs: ReadonlyArray<Program>
 ): Effect.fn.Return<ReadonlyArray<Reply>> {
   const { backend } = context
-  const afterFailure = (commands: ReadonlyArray<Planned>, isPending: (one: Planned) => boolean, failure: Rejection) => {
-    if (failure.reason === "NodeTooOld") context.onUnsupported()
-    return repliesAfterFailure(commands, isPending, failure)
-  }
   const surveyed = yield* survey(context, programs)
   if (surveyed.filter(accessesLocks).length < 2) return repliesBefore(surveyed, accessesLocks)
   const states = yield* orRejection(read(context, surveyed))
-  if (states instanceof Rejection) return afterFailure(surveyed, accessesLocks, states)
+  if (states instanceof Rejection) return repliesAfterFailure(surveyed, accessesLocks, states)
   const planned = yield* plan(backend, surveyed, new Map(states))
   const steps = planned.flatMap(({ step }) => step ?? [])
-  // A single change needs no new log format, so it does not prevent a downgrade.
+  // A batch saves nothing for a single change.
   if (steps.length < 2) return repliesBefore(planned, hasStep)
   const results = yield* orRejection(backend.commitBatch(steps))
   return results instanceof Rejection
-    ? afterFailure(planned, hasStep, results)
+    ? repliesAfterFailure(planned, hasStep, results)
     : yield* repliesAfterCommit(planned, results)
 })
 
@@ -111,7 +105,7 @@ const read = (
   if (accessed.size === 0) return Effect.succeed(nothingKnown)
   const declared = [...new Set(views.flatMap(({ likelyNames }) => likelyNames))].filter((name) => !accessed.has(name))
   pacer.charge(declared.length * lockSteps)
-  return backend.readBatch([...accessed, ...declared.filter((name) => backend.mayUse(name))])
+  return backend.read([...accessed, ...declared.filter((name) => backend.mayUse(name))])
 }
 
 /** Plans the commands in order, up to the first one that needs a state that is not in `states`. */

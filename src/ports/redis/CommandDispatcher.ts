@@ -68,9 +68,6 @@ interface OpenTransaction {
 const queuedCommandsMax = 1_000
 const queuedBytesMax = 1024 * 1024
 
-/** While a member is too old for batches, each attempt wastes up to two round trips to the leader. */
-const commandsBetweenAttempts = 256
-
 /** The estimated memory of a subscription, or of a watched lock without its name. */
 const entryBytes = 128
 
@@ -92,8 +89,6 @@ export class CommandDispatcher {
   #watched = new Map<string, string>()
   #watchedNameBytes = 0
   #transaction: OpenTransaction | null = null
-  /** The number of commands until the next attempt to use a batch. */
-  #unbatchedCount = 0
 
   constructor(context: DispatcherContext) {
     this.#context = context
@@ -140,10 +135,8 @@ export class CommandDispatcher {
         onSuccess: Array.of<Reply>
       })
     const { backend, pacer } = this.#context
-    const onUnsupported = () => void (this.#unbatchedCount = commandsBetweenAttempts)
-    this.#unbatchedCount = Math.max(0, this.#unbatchedCount - 1)
-    const replies = commands.length === 1 || this.#unbatchedCount > 0 ? alone() : Effect.filterOrElse(
-      transactBatch({ backend, pacer, onUnsupported }, commands.map(({ program }) => program)),
+    const replies = commands.length === 1 ? alone() : Effect.filterOrElse(
+      transactBatch({ backend, pacer }, commands.map(({ program }) => program)),
       ({ length }) => length > 0,
       alone
     )

@@ -6,7 +6,7 @@
  * A grant is never rolled back, because the client may learn of it through another connection. As in Redis, it lasts
  * until it is released or expires.
  */
-import { Effect, Fiber, Struct } from "effect"
+import { Effect, Fiber } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Base64Url } from "effect/encoding"
 import { Limits } from "../../api/Limits.ts"
@@ -15,11 +15,9 @@ import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { FencingToken, LockName, SessionHash } from "../../lock/Identifiers.ts"
 import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
 import type { HolderWithSession } from "../../lock/LockView.ts"
-import { commitInSteps, readInSteps } from "../../older/ports/redis/LegacyMultiLockCommands.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
 import { LocalNode } from "../../server/LocalNodeState.ts"
 import { decodeValue, encodeValue } from "../../server/locks/BinaryValueEncoding.ts"
-import { isKnownTooOld } from "../../server/locks/ErrorMapping.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { restoreMessage } from "../../server/locks/PostRestoreDelay.ts"
 import { isUsableBy } from "../../server/locks/SessionIds.ts"
@@ -37,8 +35,7 @@ import {
   pendingToken,
   type Plan,
   type Release,
-  type Take,
-  type Update
+  type Take
 } from "./TransactionView.ts"
 
 /** The prefix of all session hashes created by the Redis port. HTTP and RPC session hashes never start with it. */
@@ -95,7 +92,11 @@ class ClusterBackend implements Backend {
   }
 
   readLocal(name: string): Effect.Effect<KeyState, Rejection> {
-    return this.#asClient([{ name }], () => this.#readHolder(name, "stale"))
+    return this.#asClient([{ name }], () =>
+      Effect.map(
+        this.#deps.locks.holders(name, "stale"),
+        ([holder]) => holder === undefined ? free : this.#held(name, holder, undefined)
+      ))
   }
 
   commit(plan: Plan): Effect.Effect<Tokens | null, Rejection> {
@@ -107,10 +108,6 @@ class ClusterBackend implements Backend {
 
   mayUse(name: string): boolean {
     return checkLimits(this.#deps, { name }) === null && this.#deps.mayAcquire(this.#client, name)
-  }
-
-  readBatch(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Rejection> {
-    return this.#asClient(names.map((name) => ({ name })), () => this.#readAtomically(names))
   }
 
   deny(take: Take): Effect.Effect<boolean> {
@@ -155,21 +152,12 @@ class ClusterBackend implements Backend {
 
   #commit(plan: Plan): Effect.Effect<Tokens | null, Failure> {
     const change = singleChange(plan)
-    if (change === undefined) return this.#transact(plan)
-    // Acquires and releases use the commands of earlier releases, so they do not prevent a downgrade.
-    if (change._tag !== "Update") return this.#apply(change)
-    return Effect.catchIf(this.#submit(plan, this.#expect(plan)), isTooOld, () => this.#extend(change))
+    if (change === undefined || change._tag === "Update") return this.#transact(plan)
+    if (change._tag === "Release") return this.#release(change)
+    return Effect.flatMap(this.#deps.newSession, (session) => this.#take(change, session))
   }
 
   #read(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Failure> {
-    return Effect.catchIf(
-      this.#readAtomically(names),
-      isKnownTooOld,
-      () => readInSteps(names, (name) => this.#readFromOlderLeader(name))
-    )
-  }
-
-  #readAtomically(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Failure> {
     return this.#deps.locks.keys(names, "linearizable").pipe(
       Effect.map(({ heldBackMs, keys }): KeyStates =>
         new Map(keys.map(({ busy, holder, lastToken, lockDelayLeftMs = 0 }, at): [string, KeyState] => {
@@ -178,30 +166,6 @@ class ClusterBackend implements Backend {
           return [name, busy && heldBackMs === 0 ? inLockDelay(lockDelayLeftMs) : { _tag: "Free", lastToken }]
         }))
       )
-    )
-  }
-
-  #readHolder(name: string, consistency: "stale" | "linearizable"): Effect.Effect<KeyState, Failure> {
-    return Effect.map(
-      this.#deps.locks.holders(name, consistency),
-      ([holder]) => holder === undefined ? free : this.#held(name, holder, undefined)
-    )
-  }
-
-  #readFromOlderLeader(name: string): Effect.Effect<KeyState, Failure> {
-    return Effect.flatMap(
-      this.#readHolder(name, "linearizable"),
-      (state) => state._tag === "Free" ? this.#readLockDelay(name) : Effect.succeed(state)
-    )
-  }
-
-  #readLockDelay(name: string): Effect.Effect<KeyState, Failure> {
-    return Effect.map(
-      this.#deps.locks.get(name, "linearizable"),
-      ({ lockDelayLeftMs: ttlMs }): KeyState =>
-        ttlMs === 0 || this.#deps.node.heldBackMillis() > 0
-          ? free
-          : inLockDelay(ttlMs)
     )
   }
 
@@ -222,17 +186,6 @@ class ClusterBackend implements Backend {
     const own = this.#deps.node.sessionAccount(this.#client.caller)?.account
     if (account !== undefined && account === own) return true
     return isUsableBy(account, own) && this.#deps.mayAcquire(this.#client, name)
-  }
-
-  #apply(change: Change): Effect.Effect<Tokens | null, Failure> {
-    switch (change._tag) {
-      case "Take":
-        return Effect.flatMap(this.#deps.newSession, (session) => this.#take(change, session))
-      case "Update":
-        return this.#extend(change)
-      case "Release":
-        return this.#release(change)
-    }
   }
 
   #take(take: Take, session: string): Effect.Effect<Tokens | null, Failure> {
@@ -280,33 +233,9 @@ class ClusterBackend implements Backend {
     })
   }
 
-  /**
-   * Extends a lock by renewing its session, while some member may be unable to read `Transact`. A session outlives its
-   * grant for a moment after a release, so the grant is read both before and after the renewal.
-   */
-  #extend({ grant, name, ttlMs = null }: Update): Effect.Effect<Tokens | null, Failure> {
-    const readGrant = Effect.map(
-      Effect.suspend(() => this.#readHolder(name, "linearizable")),
-      (state) => state._tag === "Held" && state.grant?.token === grant.token ? state.grant : null
-    )
-    return Effect.gen({ self: this }, function*() {
-      if ((yield* readGrant) === null) return null
-      const requested = this.#sessionTtl(ttlMs)
-      const renewed = yield* this.#perform({ _tag: "RenewSession", ttlMs: requested }, grant.session).pipe(
-        Effect.catchTag("SessionExpired", () => Effect.succeed(null))
-      )
-      // Once the TTL has changed, an error must not claim that nothing was done.
-      const current = yield* Effect.mapError(readGrant, (error) => renewed === null ? error : new OutcomeUnknown({}))
-      // The grant may have ended before or after the renewal.
-      if (current === null) return renewed === null ? null : yield* new OutcomeUnknown({})
-      if (renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)) return noTokens
-      return current.session === grant.session ? yield* Effect.fail(beingRevoked) : null
-    })
-  }
-
   #release({ grant: { session, token }, name }: Release) {
     return this.#perform({ _tag: "Release", lock: name, token }, session).pipe(
-      // Only one of several concurrent releases ends the grant. Leaders on earlier releases do not report which one.
+      // Only one of several concurrent releases ends the grant.
       Effect.flatMap(({ ended }): Effect.Effect<Tokens | null> =>
         ended === false ? Effect.succeed(null) : Effect.as(this.#endSession(session), noTokens)
       ),
@@ -316,21 +245,6 @@ class ClusterBackend implements Backend {
 
   #transact(plan: Plan): Effect.Effect<Tokens | null, Failure> {
     const expect = this.#expect(plan)
-    return this.#submit(plan, expect).pipe(
-      // Release 0.2.0 identifies a grant only by its session.
-      Effect.catchIf(
-        (error) => isKnownTooOld(error) && expect.some(({ token }) => token !== undefined),
-        () => this.#submit(plan, expect.map((one) => Struct.omit(one, ["token"])))
-      ),
-      Effect.catchIf(
-        (error) =>
-          isKnownTooOld(error) && plan.changes.every((one) => one._tag !== "Update" || one.value === undefined),
-        () => commitInSteps(plan, { read: (names) => this.#read(names), apply: (change) => this.#apply(change) })
-      )
-    )
-  }
-
-  #submit(plan: Plan, expect: ReadonlyArray<Expectation>): Effect.Effect<Tokens | null, Failure> {
     return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
       Effect.flatMap((changes) => this.#perform({ _tag: "Transact", expect, changes }, "")),
       Effect.map((reply) => reply._tag === "Conflict" ? null : tokensOf(plan, reply.tokens)),
@@ -456,8 +370,6 @@ const stateAfter = (change: Change, logged: LockChange, before: KeyState): KeySt
 }
 
 const storedValue = (bytes: string): string => encodeValue(Buffer.from(bytes, "latin1"))
-
-const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && error._tag === "NodeTooOld"
 
 /** Detects an acquire that a later acquire replaced: it fails with `OutcomeUnknown` and a non-default detail. */
 const isSuperseded = (error: Failure): boolean =>

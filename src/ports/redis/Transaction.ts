@@ -56,8 +56,6 @@ export interface Backend {
   readonly wait: (take: Take, until: Effect.Effect<void>) => Effect.Effect<Tokens | null, Rejection>
   /** Whether the name is valid and the client may acquire the lock. Logs no denial. */
   readonly mayUse: (name: string) => boolean
-  /** Like `read`, but fails if the leader cannot read all locks atomically. */
-  readonly readBatch: (names: ReadonlyArray<string>) => Effect.Effect<KeyStates, Rejection>
   /** Denies an acquire of a lock that a read has found held. Returns false if the acquire may get an error instead. */
   readonly deny: (take: Take) => Effect.Effect<boolean>
   /** Prepares a step without submitting it. With `ifFree`, the plan is one acquire, skipped if the lock is in use. */

@@ -142,7 +142,11 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   else if (!limiter.admitStream(net)) return
   const served: Effect.Effect<void, { readonly _tag: string }, Scope.Scope> = streamVersion === null
     ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
-    : connection.serveStream(reader.remaining, streams.decode, streamVersion < Wire.streamVersion ? refuse : streams.open)
+    : connection.serveStream(
+      reader.remaining,
+      streams.decode,
+      streamVersion < Wire.streamVersion ? refuse : streams.open
+    )
   // A caller without permissions gets an error for each call. Disconnecting it would only cause a reconnect loop.
   // A rejected identity token is verified again only on a new connection, and may have been mapped by then.
   const whileRejected = caller.token === undefined ? Effect.never : Effect.sleep("5 seconds")

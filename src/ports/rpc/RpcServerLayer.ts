@@ -99,6 +99,8 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
 
 /** The handlers for watch requests. A client's watches end when the client disconnects. */
 const watchHandlers = WatchRpcs.toLayer(
-  Effect.map(Events, (events) =>
-    WatchRpcs.of({ watch: (options) => Stream.unwrap(Effect.map(events.watch(options), eventsIn)) }))
+  Effect.map(
+    Events,
+    (events) => WatchRpcs.of({ watch: (options) => Stream.unwrap(Effect.map(events.watch(options), eventsIn)) })
+  )
 )

@@ -76,10 +76,6 @@ export const nodeTooOld = (
       : `${node} runs a release that does not support this: upgrade it first. Nothing was done.`
   })
 
-/** Whether the error shows that a member runs an earlier release. Only then may a caller use that release's code. */
-export const isKnownTooOld = (error: unknown): boolean =>
-  error instanceof Problems.NodeTooOld && error.versionUnknown !== true
-
 const liveSessionDetails = {
   "for-another-lock": "This session was opened implicitly by an acquire, and is valid only for that lock. It is " +
     "still alive and keeps that lock. Nothing was done.",

@@ -59,27 +59,27 @@ export interface LockPrimitives extends AcquirePrimitives {
   readonly holders: (
     name: string,
     consistency: Consistency
-  ) => Effect.Effect<ReadonlyArray<HolderWithSession>, NodeTooOld | Unreadable>
+  ) => Effect.Effect<ReadonlyArray<HolderWithSession>, Unreadable>
   /** Returns the grant or queue position of one owner in a session, or null. Used by the Redis and etcd ports. */
   readonly claim: (
     name: string,
     session: SessionHash,
     owner: string,
     consistency: Consistency
-  ) => Effect.Effect<OwnClaim | null, NodeTooOld | Unreadable>
+  ) => Effect.Effect<OwnClaim | null, Unreadable>
   /** Whether an owner is known to be in the lock's queue. A node with a stale state queries the leader. */
   readonly isWaiting: (name: string, session: SessionHash, owner: string) => Effect.Effect<boolean>
   /** Whether an owner holds or waits for a lock, according to this node's state. */
   readonly hasClaimHere: (name: string, session: SessionHash, owner: string) => boolean
   /** Returns the session with the given hash, or null. Used by the Redis and etcd ports. */
-  readonly session: (session: SessionHash) => Effect.Effect<SessionDetail | null, NodeTooOld | Unreadable>
+  readonly session: (session: SessionHash) => Effect.Effect<SessionDetail | null, Unreadable>
   /** Atomically reads the first holder of each of several locks, to prepare a `Transact` command. */
   readonly keys: (
     names: ReadonlyArray<string>,
     consistency: Consistency
-  ) => Effect.Effect<LockKeys, NodeTooOld | Unreadable>
+  ) => Effect.Effect<LockKeys, Unreadable>
   /** Runs a read-only etcd transaction. Each range in the transaction specifies which locks the caller may read. */
-  readonly readKeys: (txn: KeyTxn) => Effect.Effect<KeyOutcome, NodeTooOld | Unreadable>
+  readonly readKeys: (txn: KeyTxn) => Effect.Effect<KeyOutcome, Unreadable>
   /** Checks whether a current holder of the lock has the given fencing token. The read is always linearizable. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, Unreadable>
   readonly get: (name: string, consistency: Consistency) => Effect.Effect<LockView, Unreadable>
@@ -92,7 +92,7 @@ export interface LockPrimitives extends AcquirePrimitives {
    */
   readonly search: (
     options: SearchOptions & { readonly within?: ReadonlyArray<string> }
-  ) => Effect.Effect<LockPage, NodeTooOld | Unreadable>
+  ) => Effect.Effect<LockPage, Unreadable>
   readonly sessions: (options: SessionPageOptions) => Effect.Effect<SessionPage, Unreadable>
   /**
    * Stops serving requests. Pending requests fail immediately with `NoLeader` or `OutcomeUnknown`, and later requests

@@ -99,14 +99,17 @@ describe("The bytes of an event", () => {
     [8, "left", `${about("é\u2028")},"waitedMs":3,"reason":"timeout","queueLength":1`]
   ] as const
 
-  it.live.each(["/v1/events", "/v1/events?words=2"])("%s sends every event, and a force-release as `freed`", (target) => {
-    const { eventLog, layer } = served()
-    return Effect.gen(function*() {
-      const text = yield* watch(target)
-      eventLog.add(10, every)
-      eventLog.wake()
-      yield* untilTrue(() => text().includes("id: 10.8\n") && text().endsWith("\n\n"))
-      assert.strictEqual(text().slice(text().indexOf("id: 10.1")), textOf(expected))
-    }).pipe(Effect.scoped, Effect.provide(layer))
-  })
+  it.live.each(["/v1/events", "/v1/events?words=2"])(
+    "%s sends every event, and a force-release as `freed`",
+    (target) => {
+      const { eventLog, layer } = served()
+      return Effect.gen(function*() {
+        const text = yield* watch(target)
+        eventLog.add(10, every)
+        eventLog.wake()
+        yield* untilTrue(() => text().includes("id: 10.8\n") && text().endsWith("\n\n"))
+        assert.strictEqual(text().slice(text().indexOf("id: 10.1")), textOf(expected))
+      }).pipe(Effect.scoped, Effect.provide(layer))
+    }
+  )
 })

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Forbidden, NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
+import { Forbidden, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
 import { batchedCommandsMax, BatchQuota } from "../../../src/ports/redis/BatchQuota.ts"
 import { batchCommandsMax } from "../../../src/ports/redis/CommandSequencer.ts"
@@ -286,36 +286,11 @@ describe("A batch", () => {
 })
 
 describe("A batch that fails", () => {
-  it.effect.each(
-    [
-      ["an older member", new NodeTooOld({ node: "n2", detail: "" })],
-      ["a member of unknown version", new NodeTooOld({ node: "n2", detail: "", versionUnknown: true })],
-      ["an overloaded leader", new Overloaded({})]
-    ] as const
-  )("with %s, the commands commit one at a time", ([, problem]) =>
+  it.effect("with an overloaded leader, the commands commit one at a time", () =>
     Effect.gen(function*() {
-      const { operations, pipeline } = yield* connect(failingBatches(problem))
+      const { operations, pipeline } = yield* connect(failingBatches(new Overloaded({})))
       assert.deepStrictEqual(yield* pipeline(...acquires(300), "DEL 0"), [...times(300, () => "OK"), 1])
       assert.lengthOf(operations.filter((tag) => tag === "Acquire"), 300)
-    }).pipe(Effect.provide(cluster)))
-
-  it.effect("with an older member, a batch is attempted once in 256 commands, and is used after the upgrade", () =>
-    Effect.gen(function*() {
-      let isOld = true
-      const tooOld = new NodeTooOld({ node: "n2", detail: "" })
-      const { operations, pipeline } = yield* connect({
-        locks: (locks) => ({
-          perform: (operation, inSession, settle) =>
-            isOld && operation._tag === "TransactBatch"
-              ? (settle(tooOld), () => {})
-              : locks.perform(operation, inSession, settle)
-        })
-      })
-      yield* pipeline(...acquires(300))
-      assert.lengthOf(operations.splice(0).filter((tag) => tag === "TransactBatch"), 2)
-      isOld = false
-      yield* pipeline(...times(300, (at) => `DEL ${at}`))
-      assert.strictEqual(operations.at(-1), "TransactBatch")
     }).pipe(Effect.provide(cluster)))
 
   it.effect("after an unknown outcome, every command from the first change on is UNCERTAIN and is not retried", () =>

@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Queue } from "effect"
 import { TestClock } from "effect/testing"
-import { Forbidden, NodeTooOld, NoLeader } from "../../../src/api/Problems.ts"
+import { Forbidden } from "../../../src/api/Problems.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import type { Outcome } from "../../../src/node/requests/PendingRequests.ts"
 import { makeFlush } from "../../../src/ports/redis/FlushDb.ts"
@@ -64,27 +64,6 @@ describe("A Redis lock", () => {
       yield* other.ask("DEL a")
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(1), [0])
-    }).pipe(Effect.provide(cluster)))
-
-  it.effect("with a 0.1.0 member, PEXPIRE fails with UNCERTAIN if the leader is lost after the renewal", () =>
-    Effect.gen(function*() {
-      const noLeader = Effect.fail(new NoLeader({}))
-      const tooOld = new NodeTooOld({ node: "n2", detail: "n2 runs an older release." })
-      let isRenewed = false
-      const client = yield* connect({
-        locks: (locks) => ({
-          holders: (name, how) => isRenewed && how === "linearizable" ? noLeader : locks.holders(name, how),
-          perform: (operation, inSession, settle) => {
-            isRenewed ||= operation._tag === "RenewSession"
-            if (operation._tag !== "Transact") return locks.perform(operation, inSession, settle)
-            settle(tooOld)
-            return () => {}
-          }
-        })
-      })
-      yield* client.ask(acquire)
-      assert.match(String(yield* client.ask("PEXPIRE a 2000")), /^-UNCERTAIN /)
-      assert.strictEqual(yield* client.ask("PTTL a"), 2_000)
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a Redis lock cannot be extended beyond its TTL while it is being revoked", () =>

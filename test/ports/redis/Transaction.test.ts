@@ -4,17 +4,15 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
-import { NodeTooOld } from "../../../src/api/Problems.ts"
 import { SessionHash } from "../../../src/lock/Identifiers.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
-import { cluster, connect, extend, type Line, type Options, release } from "./support/MemoryPort.ts"
+import { cluster, connect, extend, type Line, release } from "./support/MemoryPort.ts"
 
 /** Runs `setUp`, then `line` with `rival` between its read and its commit. Returns its reply and that to `check`. */
 const race = Effect.fnUntraced(function*(
-  steps: { setUp: ReadonlyArray<Line>; line: Line; rival: ReadonlyArray<Line>; check: Line },
-  options: Options = {}
+  steps: { setUp: ReadonlyArray<Line>; line: Line; rival: ReadonlyArray<Line>; check: Line }
 ) {
-  const [client, other] = [yield* connect(options), yield* connect()]
+  const [client, other] = [yield* connect(), yield* connect()]
   yield* client.pipeline(...steps.setUp)
   yield* client.pause
   yield* client.send(steps.line)
@@ -91,100 +89,22 @@ describe("A concurrent change between read and commit", () => {
   )
 })
 
-const tooOld = new NodeTooOld({ node: "n2", detail: "n2 runs an older release." })
-
-const withoutTransactions = (error: NodeTooOld): Options => ({
-  locks: (locks) => ({
-    keys: () => Effect.fail(tooOld),
-    perform: (operation, inSession, settle) => {
-      if (!operation._tag.startsWith("Transact")) return locks.perform(operation, inSession, settle)
-      settle(error)
-      return () => {}
-    }
-  })
-})
-
-const withOlderMember = withoutTransactions(tooOld)
-
-describe("A cluster with a member on an older release", () => {
-  it.effect.each(grantCases)(
-    "with a member on an older release, %s",
-    ([, setUp, line, rival, check, expected]) =>
-      Effect.map(
-        race({ setUp, line, rival, check }, withOlderMember),
-        (replies) => assert.deepStrictEqual<unknown>(replies, expected)
-      )
-  )
-
-  it.effect("multi-lock scripts, TTL conditions and WATCH are accepted, and a value change is rejected", () =>
-    Effect.gen(function*() {
-      const { ask, pipeline } = yield* connect(withOlderMember)
-      const lines = [
-        script(acquireAll, "a", "b"),
-        script(addTime, "a"),
-        "PTTL a",
-        "WATCH a",
-        "MULTI",
-        "DEL a b",
-        "EXEC"
-      ]
-      assert.deepStrictEqual(yield* pipeline(...lines), [2, 1, 19_000, "OK", "OK", "QUEUED", [2]])
-      yield* ask("SETNX a v")
-      assert.strictEqual(yield* ask("SET a w XX"), "-REJECTED n2 runs an older release.")
-    }).pipe(Effect.provide(cluster)))
-
-  it.effect("an extension of a released lock returns 0 if the node's copy is stale and the session still exists", () =>
-    Effect.gen(function*() {
-      const other = yield* connect()
-      yield* other.pipeline(...held)
-      const locks = yield* Locks
-      const stale = yield* locks.holders("a", "stale")
-      const { session, token } = stale[0]!
-      yield* locks.execute({ _tag: "Release", lock: "a", token }, { session: SessionHash.make(session) })
-      const { ask } = yield* connect({
-        locks: (real) => ({
-          ...withOlderMember.locks!(real),
-          holders: (name, how) => how === "stale" ? Effect.succeed(stale) : real.holders(name, how)
-        })
-      })
-      assert.strictEqual(yield* ask(script(extend, "a")), 0)
-    }).pipe(Effect.provide(cluster)))
-
-  it.effect("a multi-lock script is rejected instead of run in steps if the member's release is unknown", () =>
-    Effect.gen(function*() {
-      const unknown = new NodeTooOld({ node: "n2", detail: "n2 is not connected.", versionUnknown: true })
-      const { pipeline } = yield* connect(withoutTransactions(unknown))
-      const replies = yield* pipeline(script(acquireAll, "a", "b"), "EXISTS a b")
-      assert.deepStrictEqual(replies, ["-REJECTED n2 is not connected.", 0])
-    }).pipe(Effect.provide(cluster)))
-})
-
-describe("An extension whose lock is deleted right after the new TTL takes effect", () => {
-  const extendThenDelete = Effect.fnUntraced(function*(options: Options) {
+it.effect("An extension returns 1 if its lock is deleted right after the new TTL takes effect", () =>
+  Effect.gen(function*() {
     const other = yield* connect()
     const run = yield* FiberSet.makeRuntime()
     const client = yield* connect({
-      locks: (real) => {
-        const locks = { ...real, ...options.locks?.(real) }
-        return {
-          perform: (operation, inSession, settle) =>
-            locks.perform(operation, inSession, (result) => {
-              const isExtended = result._tag === "Transacted" || result._tag === "SessionRenewed"
-              if (isExtended) run(Effect.map(other.ask("DEL a"), () => settle(result)))
-              else settle(result)
-            })
-        }
-      }
+      locks: (locks) => ({
+        perform: (operation, inSession, settle) =>
+          locks.perform(operation, inSession, (result) => {
+            if (result._tag === "Transacted") run(Effect.map(other.ask("DEL a"), () => settle(result)))
+            else settle(result)
+          })
+      })
     })
     yield* client.pipeline(...held)
-    return yield* client.ask(script(extend, "a"))
-  }, Effect.provide(cluster))
-
-  it.effect("the extension returns 1", () => Effect.map(extendThenDelete({}), (reply) => assert.strictEqual(reply, 1)))
-
-  it.effect("with a member on release 0.1.0, the extension fails with UNCERTAIN", () =>
-    Effect.map(extendThenDelete(withOlderMember), (reply) => assert.match(String(reply), /^-UNCERTAIN /)))
-})
+    assert.strictEqual(yield* client.ask(script(extend, "a")), 1)
+  }).pipe(Effect.provide(cluster)))
 
 describe("A command", () => {
   it.effect("single-lock commands use only operations of earlier releases, and need no read", () =>

@@ -24,7 +24,7 @@ clusterTest("a read on a stream is admitted once, and completes although it has 
   const responses: Array<string> = []
   const stream = yield* streams.add({
     caller: noCredentials,
-    encoding: { response: ({ id }, { _tag }) => `${id} ${_tag}`, notice: () => null },
+    encoding: { response: ({ id }, { _tag }) => `${id} ${_tag}`, notice: () => "notice" },
     send: (items) => responses.push(...items),
     ended: () => {}
   })

@@ -1,7 +1,7 @@
 /** Which clients' renewals are exempt from the routine pace. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { encodings } from "../../../src/ports/rpc/Outcomes.ts"
+import { encoding } from "../../../src/ports/rpc/Outcomes.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { ClientRegistry } from "../../../src/server/clients/ClientRegistry.ts"
 import { makePerform } from "../../../src/server/locks/SessionOperations.ts"
@@ -38,7 +38,7 @@ it("the renewals of an RPC client are prompt until it identifies itself as a pac
   const stream = new ClientStream({
     now: () => 0,
     registration: new ClientRegistry(stub({ now: () => 0 })).add("rpc", { caller: noCredentials }),
-    encoding: encodings[2],
+    encoding,
     caller: noCredentials,
     locks: stub({ perform, sessionOf: () => ({ session: "" }) }),
     budgetRead: (read) => read,

@@ -4,7 +4,7 @@
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
-import { encodings } from "../../../src/ports/rpc/Outcomes.ts"
+import { encoding } from "../../../src/ports/rpc/Outcomes.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
 import type { Locks } from "../../../src/server/locks/Locks.ts"
 import { ClientStream, concurrentReadsMax } from "../../../src/server/streams/ClientStream.ts"
@@ -42,7 +42,7 @@ const makeStream = () => {
   } as unknown as Locks["Service"]
   const stream = new ClientStream({
     now: () => 0,
-    encoding: encodings[2],
+    encoding,
     caller: noCredentials,
     locks,
     budgetRead: (read) => read,
