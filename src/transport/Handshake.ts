@@ -10,14 +10,14 @@
  * the sender considers this direction established.
  */
 import { Data, Effect } from "effect"
+import { oldestSupportedRelease } from "../data/Releases.ts"
 import type { ClusterKey } from "../net/ClusterKeyFile.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { ConnectionEnded, type Side } from "./ByteTransport.ts"
 import type { Connection } from "./Connection.ts"
 import { Frame, smallBodyBytesMax } from "./Frame.ts"
 import type { KeyOffer } from "./FrameBodies.ts"
-import { agree, encodePreamble, type Versions } from "./Preamble.ts"
-import { describeMismatch } from "./ProtocolVersions.ts"
+import { agree, encodePreamble, formatVersions, type Versions } from "./Preamble.ts"
 import type { Hello, OpenOptions, Refusal } from "./Transport.ts"
 
 export interface LinkOptions extends OpenOptions {
@@ -140,10 +140,13 @@ const offerOf = Effect.fnUntraced(function*({ hello, keys, needsKey }: LocalNode
 })
 
 /** Builds the rejection for incompatible versions locally, because the nodes cannot exchange a `Refusal` frame. */
-const versionMismatch = (ours: Versions, theirs: Versions): Refusal => ({
-  reason: "version",
-  message: describeMismatch(ours, theirs)
-})
+const versionMismatch = (ours: Versions, theirs: Versions): Refusal => {
+  const remedy = theirs.newest < ours.oldest
+    ? `Upgrade the peer, which is older than ${oldestSupportedRelease.name}, the oldest supported release`
+    : "Upgrade this node, whose release the peer no longer supports"
+  const ranges = `the peer supports ${formatVersions(theirs)}, this node ${formatVersions(ours)}`
+  return { reason: "version", message: `no common protocol version: ${ranges}. ${remedy}` }
+}
 
 /** Exchanges key fingerprints with the peer, and starts TLS if both nodes have a key in common. */
 const negotiateTls = Effect.fnUntraced(function*(
