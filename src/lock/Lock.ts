@@ -10,6 +10,7 @@ import type { Created } from "../data/IntrusiveList.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import type { Session } from "./Session.ts"
+import { WaitersByDemand } from "./WaitersByDemand.ts"
 
 /**
  * The maximum number of holders and waiters for which a lock uses a linear scan instead of an index. Most locks have a
@@ -25,6 +26,7 @@ class RareFields {
   /** The number of extra permits in use: each grant that takes n permits contributes n - 1. */
   more = 0
   index: Map<FencingToken | string, Claim> | undefined = undefined
+  byDemand: WaitersByDemand | undefined = undefined
 }
 
 /** The default values of the rarely used fields. Most locks share this object, so it must never be mutated. */
@@ -99,6 +101,11 @@ export class Lock implements Created<Session | Lock | Claim> {
     return this.firstWaiting !== undefined && this.admits(this.firstWaiting)
   }
 
+  /** The first waiter of each mode and permit count. The first call indexes the queue, which few locks need. */
+  firstWaitersByDemand(): ReadonlyArray<Claim> {
+    return (this.#mutableRare().byDemand ??= new WaitersByDemand(this.firstWaiting)).firsts()
+  }
+
   /** Returns the grant or waiter of the given session and owner. */
   find(session: Session, owner: Owner): Claim | undefined {
     const { index } = this.#rare
@@ -128,6 +135,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     if (claim.phase === "waiting") {
       this.firstWaiting ??= claim
       this.waiting++
+      this.#rare.byDemand?.add(claim)
     } else this.#take(claim, 1)
     const { index } = this.#rare
     if (index !== undefined) enter(index, claim)
@@ -140,7 +148,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     claim.phase = "held"
     claim.token = token
     this.firstWaiting = claim.next
-    this.waiting--
+    this.#stopWaiting(claim)
     this.#take(claim, 1)
     this.lastToken = token
     this.#rare.index?.set(token, claim)
@@ -165,10 +173,15 @@ export class Lock implements Created<Session | Lock | Claim> {
   remove(claim: Claim): void {
     if (claim.phase === "delayed") this.#mutableRare().delayed--
     else this.#unindex(claim)
-    if (claim.phase === "waiting") this.waiting--
+    if (claim.phase === "waiting") this.#stopWaiting(claim)
     else this.#take(claim, -1)
     if (this.firstWaiting === claim) this.firstWaiting = claim.next
     this.#unlink(claim)
+  }
+
+  #stopWaiting(claim: Claim): void {
+    this.waiting--
+    this.#rare.byDemand?.remove(claim)
   }
 
   #take({ take }: Claim, by: 1 | -1): void {

@@ -2,6 +2,8 @@
  * The cost of every command and query is at most linear in the size of what it touches. Every node applies a command
  * without yielding, so a quadratic command stalls the whole cluster.
  *
+ * Sequences of commands are measured too, because a linear command that every waiter sends is quadratic in total.
+ *
  * Each case runs at two sizes, and its steps are counted. A new command or query does not compile without a case.
  */
 import { stepsOf } from "./support/StepCounter.ts"
@@ -254,6 +256,29 @@ const queryCases: { readonly [Tag in LockQuery["_tag"]]: Array.NonEmptyReadonlyA
   TouchedKeys: [["a long queue", etcdQueue, () => ({ after: 2 })]]
 }
 
+/** A task holds its own lock and waits for `l`, whose holders wait for another semaphore. */
+const nestedWait = (request: string, at: number, take: number) =>
+  queue(request, `t${at}`, { permits: 6, take, holding: [{ name: `task/${at}`, token: 9 + at }] })
+
+const tasks: State = (size) => [
+  ...nestedSemaphores(6),
+  ...each(size, (at) => [session(`t${at}`), acquire(`t${at}`, `t${at}`, { lock: `task/${at}` })])
+]
+
+const arrivals = (prefix: string, takeOf: (at: number, size: number) => number): State => (size) =>
+  each(size, (at) => nestedWait(`${prefix}${at}`, at, takeOf(at, size)))
+
+const afterArrivals: State = (size) => [...tasks(size), ...arrivals("w", () => 1)(size)]
+
+const sequenceCases: ReadonlyArray<readonly [title: string, state: State, commands: State]> = [
+  ["nested waiters that arrive", tasks, arrivals("w", () => 1)],
+  ["nested waiters for different numbers of permits", tasks, arrivals("w", (at) => 1 + at % 2)],
+  ["nested waiters behind one for all permits", tasks, arrivals("w", (at, size) => at === size / 2 ? 6 : 1)],
+  ["nested waiters that a failover resends", afterArrivals, arrivals("again", () => 1)],
+  ["nested waiters whose sessions end", afterArrivals, (size) => each(size, (at) => end(`t${at}`))],
+  ["readers that release", readers(true), (size) => each(size, (at) => release(`r${at}`, `s${at}`, at + 1))]
+]
+
 const assertLinear = (state: State, operation: (table: LockTable, size: number) => () => unknown): void => {
   const [small, large] = [baseSize, 10 * baseSize].map((size) => {
     const table = makeLockTable()
@@ -279,6 +304,14 @@ describe("At ten times the size, at most linear steps are taken by", () => {
           }
         }))
     }
+  }
+
+  for (const [title, state, commands] of sequenceCases) {
+    it(`the commands of ${title}`, () =>
+      assertLinear(state, (table, size) => () => {
+        const replies = new Set(table.apply(1, commands(size)).map(({ reply }) => reply._tag))
+        assert.isFalse(replies.has("Deadlock") || replies.has("ModeConflict"))
+      }))
   }
 
   for (const [_tag, cases] of Object.entries(queryCases)) {

@@ -179,6 +179,23 @@ const entries = (term: number, from: number, count: number): RaftMessage =>
     round: 0
   })
 
+it.effect("a follower resends a forwarded command after one second without a response", () =>
+  Effect.gen(function*() {
+    const [wire, node] = [yield* Wire, yield* RaftNode]
+    const request = RequestId.make("node1/boot/1")
+    yield* wire.connect(two)
+    const proposalsWithin = Effect.fnUntraced(function*(millis: number) {
+      for (let elapsed = 0; elapsed < millis; elapsed += 50) {
+        yield* wire.receive(two, entries(1, 2, 0))
+        yield* TestClock.adjust(50)
+      }
+      return wire.takeMessages().filter(({ message }) => message._tag === "Propose").length
+    })
+    yield* proposalsWithin(100)
+    yield* Effect.forkChild(node.submit({ _tag: "EndSession", request, session: SessionHash.make("session") }))
+    assert.deepStrictEqual([yield* proposalsWithin(950), yield* proposalsWithin(550)], [1, 1])
+  }).pipe(Effect.provide(nodeLayer)))
+
 describe("A follower whose disk hangs", () => {
   it.effect("a follower stops responding to heartbeats while a disk write hangs", () =>
     Effect.gen(function*() {
