@@ -2,8 +2,8 @@
  * Incremental CRC-32 (IEEE 802.3 polynomial): `crc32(b, crc32(a))` is the checksum of `a` followed by `b`.
  *
  * It detects every single-bit error and every burst of up to 32 bits. It protects against accidents, not attacks. It is
- * implemented here because this layer imports no platform modules. It processes eight bytes at a time (Kounavis and
- * Berry, 2005: "slicing-by-8"), because a node may have a hundred megabytes to verify at startup.
+ * implemented here because the lock table also runs in a browser, at `/learn`. It processes eight bytes at a time
+ * (Kounavis and Berry, 2005: "slicing-by-8"), because a node may have a hundred megabytes to verify at startup.
  */
 export const crc32 = (bytes: Uint8Array, before = 0): number => {
   const end = bytes.length - bytes.length % 8
