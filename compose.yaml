@@ -12,8 +12,14 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-x-peers: &peers
+x-settings: &settings
   HOLDFAST_PEERS: node1@node1:9081,node2@node2:9081,node3@node3:9081
+  # This cluster is disposable: empty volumes form a new one, whose tokens start at 1.
+  HOLDFAST_BOOTSTRAP: auto
+  # It needs no key, because its ports are published on 127.0.0.1 only.
+  HOLDFAST_INSECURE: "true"
+  # With these names, a node rejects reads under any other, which protects it against DNS rebinding.
+  HOLDFAST_OWN_ORIGINS: http://node1:8081,http://node2:8081,http://node3:8081
 
 services:
   node1:
@@ -21,7 +27,7 @@ services:
     build: .
     hostname: node1
     environment:
-      <<: *peers
+      <<: *settings
       HOLDFAST_NODE_ID: node1
     ports: ["127.0.0.1:8081:8081", "127.0.0.1:7081:7081"]
     volumes: ["node1:/var/lib/holdfast"]
@@ -29,7 +35,7 @@ services:
     <<: *node
     hostname: node2
     environment:
-      <<: *peers
+      <<: *settings
       HOLDFAST_NODE_ID: node2
     ports: ["127.0.0.1:8082:8081", "127.0.0.1:7082:7081"]
     volumes: ["node2:/var/lib/holdfast"]
@@ -37,7 +43,7 @@ services:
     <<: *node
     hostname: node3
     environment:
-      <<: *peers
+      <<: *settings
       HOLDFAST_NODE_ID: node3
     ports: ["127.0.0.1:8083:8081", "127.0.0.1:7083:7081"]
     volumes: ["node3:/var/lib/holdfast"]

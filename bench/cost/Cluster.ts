@@ -62,7 +62,7 @@ export const start = Effect.fnUntraced(function*(
       seed
     })
   const startNode = (at: number, launcher?: Launcher) =>
-    startParty(at + 1, launcher, [build.nodeParty, build.cli, ...argsOf({ ...places[at]!, peers })])
+    startParty(at + 1, launcher, [build.nodeParty, build.cli, ...argsOf({ ...places[at]!, peers }), "--bootstrap=auto"])
 
   const leader = yield* startNode(0, launchers.leader)
   const followers = [yield* startNode(1, launchers.follower), yield* startNode(2)] as const

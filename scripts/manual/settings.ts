@@ -24,7 +24,7 @@ value, its source and the allowed values. The file may be encoded in UTF-8 or UT
 
 Use the same values on all nodes of a cluster, except for names, addresses and directories. Separate environment
 variables enable [tracing](../operate/monitoring.md#traces) and
-[joining](../operate/membership.md#add-replace-and-remove-a-node) (\`HOLDFAST_JOIN\`).
+[joining](../operate/membership.md#bootstrap-a-cluster) (\`HOLDFAST_JOIN\`).
 `
 
 const tail = `

@@ -121,7 +121,7 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
   "cluster.overviewPast": { about: "This node queries all others. A node that does not respond has no samples." },
   "cluster.members": { about: "Works with or without a leader." },
   "cluster.addMember": {
-    about: "Start the new node with `--join` first. Members are added and removed one at a time.",
+    about: "Start the new node on an empty data directory first. Members are added and removed one at a time.",
     example: { nodeId: "node4", raft: "127.0.0.1:9084" }
   },
   "cluster.removeMember": { about: "The node loses its vote immediately. You can stop it once you have the response." },

@@ -1,11 +1,11 @@
 /**
- * Starts a node. With `--join`, a node whose data is corrupt starts on a new store instead, and asks to be admitted as
- * after the loss of its disk. The corrupt data is set aside only when a leader has committed the admission. A learner
+ * Starts a node. A node whose data is corrupt starts on a new store instead, and asks to be admitted as after the loss
+ * of its disk. The corrupt data is set aside only when a leader has committed the admission. A learner
  * counts toward no quorum, so that never happens while a majority is corrupt.
  */
 import { Clock, Effect, Exit, Scope } from "effect"
 import { copyFileSync } from "node:fs"
-import { NodeConfig } from "../config/NodeConfig.ts"
+import { mayJoin, NodeConfig } from "../config/NodeConfig.ts"
 import { StartupCorruption } from "../node/integrity/Corruptions.ts"
 import type { RaftNode } from "../node/RaftNode.ts"
 import * as IssuerKeysFile from "../server/identity/IssuerKeysFile.ts"
@@ -21,9 +21,9 @@ type StoreError = LogStoreError | SnapshotStoreError
 /** Returns when a node is listening. The result's `join` lasts until the node fails, across the restart of a rejoin. */
 export const start = Effect.fnUntraced(function*<E, R>(build: Effect.Effect<Node, E, R>) {
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const { joins, peers } = yield* NodeConfig
-  if (peers.size === 1) return yield* Effect.mapError(Scope.provide(build, scope), withRestoreAdvice)
-  if (!joins) return yield* Scope.provide(build, scope)
+  const config = yield* NodeConfig
+  if (config.peers.size === 1) return yield* Effect.mapError(Scope.provide(build, scope), withRestoreAdvice)
+  if (!mayJoin(config)) return yield* Scope.provide(build, scope)
   const started = yield* unlessCorrupt(build, scope)
   return isCorruption(started) ? yield* rejoin(build, scope, started) : started
 })
@@ -38,9 +38,8 @@ const withRestoreAdvice = <E>(error: E): E | LogStoreError =>
     : error
 
 const restoreAdvice = "This node has no peers from which to fetch its data. Restore the directory from a copy made " +
-  "after the node last stopped, or restore a backup into a new directory with `holdfast snapshot restore`. Do not " +
-  "start on an empty directory, because fencing tokens would restart at 1. If the cluster has other members, list " +
-  "them in peers instead"
+  "after the node last stopped, or restore a backup into a new directory with `holdfast snapshot restore`. If the " +
+  "cluster has other members, list them in peers instead"
 
 /** Returns the node, or the corruption that has made two attempts fail. A failed read can look like corruption once. */
 const unlessCorrupt = <E, R>(build: Effect.Effect<Node, E, R>, scope: Scope.Scope) =>
@@ -62,7 +61,7 @@ const rejoin = Effect.fnUntraced(function*<E, R>(
   yield* Scope.provide(DataDirectory.acquire(dataDir), lockScope)
   const nodeScope = yield* Scope.fork(lockScope)
   const onNewStore = unlessCorrupt(build, nodeScope).pipe(
-    Effect.provideService(NodeConfig, { ...config, dataDir: RejoinDirectory.pathIn(dataDir) }),
+    Effect.provideService(NodeConfig, { ...config, joins: true, dataDir: RejoinDirectory.pathIn(dataDir) }),
     Effect.provideService(StartupCorruption, { store, hasRejoined: false })
   )
   const withTime = <A>(run: (dataDir: string, nowMillis: number) => A) =>

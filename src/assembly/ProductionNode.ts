@@ -12,6 +12,7 @@ import { MemoryLimit } from "../node/MemoryQuota.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import * as EtcdPort from "../ports/etcd/EtcdPort.ts"
 import { OwnOrigins } from "../ports/http/CrossOriginCheck.ts"
+import { HostCheck } from "../ports/http/HostCheck.ts"
 import * as HttpRoutes from "../ports/http/HttpRoutes.ts"
 import * as HttpServerLayer from "../ports/http/HttpServerLayer.ts"
 import { StreamingEnabled } from "../ports/http/streaming/WebSocketRoute.ts"
@@ -20,6 +21,7 @@ import * as RpcServerLayer from "../ports/rpc/RpcServerLayer.ts"
 import { AccessAdmin } from "../server/access/AccessAdmin.ts"
 import { Guard } from "../server/access/AuthorizationGuard.ts"
 import { PlainHttp } from "../server/access/Caller.ts"
+import * as CertificateNameWarning from "../server/access/CertificateNameWarning.ts"
 import * as ExpiryWarnings from "../server/access/ExpiryWarnings.ts"
 import * as GuardedServices from "../server/access/GuardedServices.ts"
 import * as NoAuthWarning from "../server/access/NoAuthWarning.ts"
@@ -70,6 +72,7 @@ const http = fromConfig(({ connectionsMax, host, httpPort, keepAliveMillis, ownO
   HttpRoutes.layer.pipe(
     Layer.provide([
       HttpServerLayer.layer({ host, port: httpPort, keepAliveMillis, connectionsMax, reservedConnections }),
+      HostCheck.layer,
       Layer.succeed(OwnOrigins, new Set(ownOrigins)),
       Layer.succeed(StreamingEnabled, streamingApi !== "disabled")
     ])
@@ -125,10 +128,10 @@ const guarded = GuardedServices.layer.pipe(
   Layer.provideMerge(Guard.layer)
 )
 
+const warnings = Layer.mergeAll(CertificateNameWarning.layer, ExpiryWarnings.layer, NoAuthWarning.layer)
+
 const layer = leadershipTransfer.pipe(
-  Layer.provideMerge(
-    Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, PostRestoreDelay.layer)
-  ),
+  Layer.provideMerge(Layer.mergeAll(http, rpc, redis, etcd, warnings, PostRestoreDelay.layer)),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provide(verifier),
   Layer.provideMerge(fromConfig(({ shutdownDrainMillis }) => layerClientDrain(shutdownDrainMillis))),

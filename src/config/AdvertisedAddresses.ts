@@ -14,11 +14,11 @@ interface Listening {
   readonly peers: Peers
 }
 
-/**
- * Returns the advertised address for a port. A node that listens on all interfaces advertises its host from `peers`.
- */
-const addressOf = ({ host, nodeId, peers }: Listening, port: number): string =>
-  formatAddress({ host: isWildcard(host) ? peers.get(nodeId)?.host ?? host : host, port })
+/** A node that listens on all interfaces advertises its host from `peers`. */
+export const advertisedHost = ({ host, nodeId, peers }: Listening): string =>
+  isWildcard(host) ? peers.get(nodeId)?.host ?? host : host
+
+const addressOf = (config: Listening, port: number): string => formatAddress({ host: advertisedHost(config), port })
 
 export const ownAddresses = (config: Listening) => ({
   http: addressOf(config, config.httpPort),

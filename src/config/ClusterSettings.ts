@@ -14,6 +14,8 @@ export interface Cluster {
   readonly peers: Peers
   /** The address at which peers reach this node. */
   readonly self: Address
+  /** Whether this node only joins a cluster, and takes no part in a bootstrap. */
+  readonly joins: boolean
 }
 
 /**
@@ -21,7 +23,7 @@ export interface Cluster {
  * member, and need not list this node.
  */
 export const clusterOf = (parsed: ParsedSettings, joins: boolean): Result.Result<Cluster, ReadonlyArray<string>> => {
-  const { describe, values: { nodeId, peers: written } } = parsed
+  const { describe, values: { bootstrap, nodeId, peers: written } } = parsed
   const missing = [...unset(parsed, "nodeId"), ...unset(parsed, "peers")]
   if (written === null) return Result.fail(missing)
   const peers = parsePeers(written)
@@ -29,7 +31,8 @@ export const clusterOf = (parsed: ParsedSettings, joins: boolean): Result.Result
     return Result.fail([...missing, `peers ${describe("peers", written)}: ${peers.failure.join("; ")}`])
   }
   if (nodeId === null) return Result.fail(missing)
-  const cluster = joins ? joining(parsed, nodeId, peers.success) : bootstrapping(nodeId, peers.success)
+  const onlyJoins = joins || (bootstrap === "manual" && !peers.success.has(nodeId))
+  const cluster = onlyJoins ? joining(parsed, nodeId, peers.success) : bootstrapping(nodeId, peers.success)
   return Result.mapError(cluster, (must) => [`peers ${describe("peers", written)}, but must ${must}`])
 }
 
@@ -37,7 +40,7 @@ const bootstrapping = (nodeId: NodeId, peers: Peers): Result.Result<Cluster, str
   const self = peers.get(nodeId)
   return self === undefined
     ? Result.fail(`include this node, ${nodeId}`)
-    : Result.succeed({ nodeId, peers, self })
+    : Result.succeed({ nodeId, peers, self, joins: false })
 }
 
 const joining = (
@@ -47,11 +50,11 @@ const joining = (
 ): Result.Result<Cluster, string> => {
   if ([...peers.keys()].every((id) => id === nodeId)) return Result.fail("list a member of the cluster to join")
   const named = peers.get(nodeId)
-  if (named !== undefined) return Result.succeed({ nodeId, peers, self: named })
+  if (named !== undefined) return Result.succeed({ nodeId, peers, self: named, joins: true })
   if (host === null || raftPort === null) return Result.fail(`include this node, ${nodeId}, unless raftPort is set`)
   if (isWildcard(host)) return Result.fail(`include this node, ${nodeId}, because peers cannot reach it at ${host}`)
   const self = { host, port: raftPort }
-  return Result.succeed({ nodeId, peers: new Map([...peers, [nodeId, self]]), self })
+  return Result.succeed({ nodeId, peers: new Map([...peers, [nodeId, self]]), self, joins: true })
 }
 
 const unset = ({ isGiven }: ParsedSettings, key: Key): ReadonlyArray<string> =>

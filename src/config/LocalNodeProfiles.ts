@@ -12,6 +12,7 @@ export const profile = (name: ProfileName): ConfigSource => {
   const position = profileNames.indexOf(name)
   return preset(`profile ${name}`, {
     nodeId: name,
+    bootstrap: "auto",
     httpPort: 8081 + position,
     rpcPort: 7081 + position,
     peers: profileNames.map((peer, index) => `${peer}@127.0.0.1:${9081 + index}`)

@@ -13,7 +13,7 @@ import type { Peers } from "./PeerList.ts"
 import { timings, type Values } from "./Settings.ts"
 import { SettingsError } from "./SettingsError.ts"
 import { read } from "./SettingsReader.ts"
-import { checkTls, type Tls, tlsOf } from "./TlsSettings.ts"
+import { checkExposure, checkTls, type Tls, tlsOf } from "./TlsSettings.ts"
 import { joinedLines, listenAddressOf, type Resolve, unknownNames, warningsOf } from "./Warnings.ts"
 
 /** The values of the timing settings. */
@@ -46,7 +46,7 @@ export class ProcessConfig extends Context.Service<ProcessConfig, {
 export type Loaded = ProcessConfig["Service"] & { readonly config: NodeConfig["Service"] }
 
 interface LayerOptions {
-  /** Whether a node with an empty log joins a cluster instead of bootstrapping one. Default: false. */
+  /** Whether the node was started with `--join`. Default: false. */
   readonly joins?: boolean
   /** Maps the `host` setting to an address that this system can listen on. Default: the setting itself. */
   readonly listenHost?: (host: string) => string
@@ -85,8 +85,10 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly identity: IdentitySettings | null
   /** The Raft addresses of all members, including this node. A joining node may list only some of them. */
   readonly peers: Peers
-  /** Whether a node with an empty log joins a cluster instead of bootstrapping one. */
+  /** Whether a node with an empty log only joins a cluster, and takes no part in a bootstrap. */
   readonly joins: boolean
+  /** Whether any other node with an empty log waits for `holdfast init`, or bootstraps a cluster by itself. */
+  readonly bootstrap: "manual" | "auto"
   readonly timings: Timings
   /** Whether a slow or distant leader transfers leadership by itself. Default: auto. */
   readonly leaderPlacement?: "auto" | "off"
@@ -118,7 +120,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
         ...parsed.errors,
         ...Result.isFailure(cluster) ? cluster.failure : [],
         ...checkConstraints(parsed, derived),
-        ...checkTls(parsed)
+        ...checkTls(parsed),
+        ...checkExposure(parsed)
       ]
       if (Result.isFailure(cluster) || errors.length > 0) {
         // A missing setting may be present under a misspelled name.
@@ -127,9 +130,9 @@ export class NodeConfig extends Context.Service<NodeConfig, {
       // There are no errors, so every setting has a valid value.
       const values = parsed.values as Values
       return {
-        config: complete(values, cluster.success, joins),
+        config: complete(values, cluster.success),
         logging: { level: values.logLevel, format: values.logFormat },
-        warnings: warningsOf(sources, parsed, cluster.success, joins, yield* listenAddressOf(values.host, resolve))
+        warnings: warningsOf(sources, parsed, cluster.success, yield* listenAddressOf(values.host, resolve))
       }
     })
 
@@ -146,7 +149,11 @@ export class NodeConfig extends Context.Service<NodeConfig, {
     )
 }
 
-const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boolean): NodeConfig["Service"] => ({
+/** Whether a node with an empty or corrupt data directory asks the members of its cluster to admit it. */
+export const mayJoin = ({ bootstrap, joins }: Pick<NodeConfig["Service"], "bootstrap" | "joins">): boolean =>
+  joins || bootstrap === "manual"
+
+const complete = (values: Values, { joins, nodeId, peers, self }: Cluster): NodeConfig["Service"] => ({
   nodeId,
   host: values.host,
   httpPort: values.httpPort,
@@ -166,6 +173,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   identity: values.oidcIssuers === null ? null : identityOf(values.oidcIssuers, values),
   peers,
   joins,
+  bootstrap: values.bootstrap,
   timings: timingsOf(values),
   leaderPlacement: values.leaderPlacement,
   compareIntervalMillis: values.compareIntervalMillis,

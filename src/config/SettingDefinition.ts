@@ -59,6 +59,15 @@ export const count = <F extends number | null>(
   about: string
 ): Setting<number, F> => integer(key, { minimum: 1, maximum, unit }, fallback, about)
 
+/** Defines a setting that is off by default. Its flag needs no value. */
+export const toggle = (key: string, about: string): Setting<boolean, boolean> => ({
+  key,
+  about,
+  allowed: "true or false",
+  fallback: false,
+  config: Config.Boolean(key)
+})
+
 /** Defines a string setting that is validated by a schema. */
 export const text = <A extends string, F extends A | null>(
   key: string,

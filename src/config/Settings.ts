@@ -6,7 +6,7 @@ import { Schema } from "effect"
 import { defaultLimits as limit } from "../lock/Limits.ts"
 import { NodeId } from "../raft/Membership.ts"
 import { asymmetricAlgorithms, isHttpsUrl, isIssuer } from "./IdentitySettings.ts"
-import { choice, count, list, millis, port, type Setting, text } from "./SettingDefinition.ts"
+import { choice, count, list, millis, port, type Setting, text, toggle } from "./SettingDefinition.ts"
 
 const HostName = Schema.String.check(Schema.isPattern(/^[A-Za-z0-9:._%-]+$/))
 
@@ -49,12 +49,23 @@ const node = {
     "a comma-separated list of node@host:port",
     "The Raft addresses of all nodes in the cluster, including this one"
   ),
+  bootstrap: choice(
+    "bootstrap",
+    ["manual", "auto"],
+    "manual",
+    "Whether nodes with empty data directories wait for `holdfast init` (manual) or form a new cluster (auto); " +
+      "use auto only for disposable clusters"
+  ),
   clusterKeyFile: text(
     "clusterKeyFile",
     Schema.NonEmptyString,
     "a file created by `holdfast cluster-key new`",
     null,
     "The cluster key, shared by all nodes, which authenticates and encrypts peer traffic; by default none"
+  ),
+  insecure: toggle(
+    "insecure",
+    "Whether a node without clusterKeyFile or tlsCaFile may listen beyond loopback, and serve anyone who reaches it"
   )
 }
 
@@ -159,8 +170,8 @@ const http = {
   ownOrigins: list(
     "ownOrigins",
     "origins as browsers send them, such as https://locks.example.com",
-    "Origins from which the dashboard may make changes; IP addresses and localhost are always " +
-      "allowed; by default none",
+    "Origins from which the dashboard may make changes, and whose host names may be used for reads without " +
+      "authentication; IP addresses and localhost are always allowed; by default none",
     Origin
   ),
   metricsPrefixes: list(

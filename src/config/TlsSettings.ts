@@ -1,10 +1,12 @@
 /**
- * The settings for operator-supplied certificates, and the dependencies between them.
+ * The settings for operator-supplied certificates, the dependencies between them, and the rule that a node
+ * without credentials stays on loopback.
  */
 import type { CertificateFiles } from "../transport/keys/OperatorCertificate.ts"
 import type { AuthorityFiles } from "../transport/keys/PkiPeerAuthentication.ts"
 import type { Values } from "./Settings.ts"
 import type { Key, ParsedSettings } from "./SettingsReader.ts"
+import { isLoopback } from "./Warnings.ts"
 
 export interface Tls {
   /** The certificate presented to HTTP clients. */
@@ -49,3 +51,14 @@ export const checkTls = ({ describe, isGiven, values }: ParsedSettings): Readonl
     ? [`tlsCaFile ${describe("tlsCaFile", null)}, but replaces clusterKeyFile: set only one of them`]
     : [])
 ]
+
+/** A node that can authenticate neither its peers nor its clients listens on the network only on request. */
+export const checkExposure = ({ describe, values }: ParsedSettings): ReadonlyArray<string> => {
+  const { clusterKeyFile, host, insecure, tlsCaFile } = values
+  if (host === null || isLoopback(host) || insecure || clusterKeyFile !== null || tlsCaFile !== null) return []
+  return [
+    `host ${describe("host", host)}, so anyone who can reach this node could use its locks and read its data. ` +
+    "Set clusterKeyFile (--cluster-key-file, HOLDFAST_CLUSTER_KEY_FILE) to a file from `holdfast cluster-key new`, " +
+    "or allow it with --insecure or HOLDFAST_INSECURE=true"
+  ]
+}

@@ -13,11 +13,10 @@ import type { ParsedSettings } from "./SettingsReader.ts"
 export const warningsOf = (
   sources: ReadonlyArray<ConfigSource>,
   { describe, values }: ParsedSettings,
-  { peers, self }: Cluster,
-  joins: boolean,
+  { joins, peers, self }: Cluster,
   listenAddress: string
 ): ReadonlyArray<string> => {
-  const { clusterKeyFile, host, httpPort, raftPort, tlsCaFile } = values
+  const { bootstrap, clusterKeyFile, host, httpPort, raftPort, tlsCaFile } = values
   // Only a warning, because curl and proxies can use such a port.
   const blocked = httpPort === null || !blockedPorts.has(httpPort)
     ? []
@@ -33,8 +32,8 @@ export const warningsOf = (
       `host ${describe("host", host)}: anyone who can reach these ports can use the locks. A cluster ` +
       "key (--cluster-key-file) enables authentication"
     ]
-  // A joining node need not list all nodes in `peers`.
-  const even = !joins && peers.size % 2 === 0
+  // A node that may join need not list all nodes in `peers`.
+  const even = !joins && bootstrap === "auto" && peers.size % 2 === 0
     ? [`a cluster of ${peers.size} nodes tolerates no more failures than one of ${peers.size - 1}`]
     : []
   const forwarded = raftPort === null || raftPort === self.port

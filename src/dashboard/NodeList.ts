@@ -103,7 +103,9 @@ export const RemoveButton = (props: NodeProps) => {
   const ask = () =>
     confirm({
       title: `Remove ${nodeId} from the cluster?`,
-      detail: `${impactOfRemoving(props)} No lock is lost. To add the node again, start it with --join or --rejoin.`,
+      detail: `${
+        impactOfRemoving(props)
+      } No lock is lost. To add the node again, start it on an empty data directory or with --rejoin.`,
       verb: "Remove",
       onConfirm: () => commands.removeMember(nodeId).then(() => `${nodeId} was removed.`, errorMessage).then(setStatus)
     })

@@ -92,5 +92,5 @@ const removedError = ({ self }: RaftState): NodeRefused =>
   new NodeRefused({
     by: [],
     message: `${self} was removed from its cluster and is stopping. To add it again, empty its data directory ` +
-      "and start it with --join"
+      "and start it"
   })

@@ -20,6 +20,7 @@ import type { LockQuery, LockQueryResult } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
 import type { LockSummary } from "../lock/LockSummaryForMetrics.ts"
 import type { Place } from "../lock/LockView.ts"
+import { Event } from "../raft/Event.ts"
 import type { Member } from "../raft/Membership.ts"
 import { defaultSettings, initial, isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/SnapshotMetadata.ts"
@@ -34,6 +35,7 @@ import { Transport } from "../transport/Transport.ts"
 import type { Sender } from "./admission/Flow.ts"
 import { UnreadRequests } from "./admission/UnreadRequests.ts"
 import { WindowSize } from "./admission/Window.ts"
+import * as ClusterInit from "./ClusterInit.ts"
 import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
@@ -158,6 +160,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly takeSnapshot: Effect.Effect<StoredSnapshot, SnapshotStoreError | SnapshotRefused>
   /** The bytes of a snapshot file. Fails with `gone` if a newer snapshot has replaced it. */
   readonly readSnapshot: (stored: StoredSnapshot) => Stream.Stream<Uint8Array, SnapshotStoreError>
+  /** Tries for at most this long to bootstrap a cluster. */
+  readonly init: (waitMillis: number) => Effect.Effect<ClusterInit.InitResult>
   /** Executes an administrative request on the leader. */
   readonly administer: (ask: AdminRequest) => Effect.Effect<AdminOutcome, RequestFailed>
   /** Transfers leadership, if this node is leader, within a bounded time. Call before a graceful shutdown. */
@@ -264,6 +268,7 @@ const makeOperations = (
     events: applier.events,
     takeSnapshot: replica.snapshotter.take(),
     readSnapshot: (stored) => bytesOf(replica.snapshotStore, stored),
+    init: (waitMillis) => ClusterInit.run(replica, waitMillis),
     administer: (ask) =>
       Effect.flatMap(
         nextRequest,
@@ -276,7 +281,7 @@ const makeOperations = (
 
 /** Builds the initial Raft state from the stored data and the configured peers. */
 const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot, start }: Recovery.StartupState) {
-  const { joins, nodeId: self, peers, snapshots: { retainedEntries } } = yield* NodeConfig
+  const { bootstrap, joins, nodeId: self, peers, snapshots: { retainedEntries } } = yield* NodeConfig
   const { recovered: { storeId } } = yield* LogStore
   // A joining node does not bootstrap a cluster. It knows the addresses of some members and waits for a leader.
   const initialMembers = [...peers]
@@ -291,7 +296,7 @@ const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot,
     entries,
     isDiverged: (yield* SnapshotStore).divergence.recovered !== null
   }
-  return initial({ self, storeId, newClusterId, initialMembers, settings, ...stored })
+  return initial({ self, storeId, newClusterId, initialMembers, bootstrap, settings, ...stored })
 })
 
 const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snapshot | null) {
@@ -343,7 +348,14 @@ const openTransport = Effect.fnUntraced(
         memoryLimit: replica.memoryLimit,
         processId
       })),
-      admit: (hello) => Effect.sync(() => peerAdmission.check(replica.state, hello)),
+      // A handshake proves that a cluster exists, even if no link results from it.
+      admit: (hello) =>
+        Effect.map(
+          hello.hasEntries && replica.state.log.lastIndex === 0
+            ? Queue.offer(inbox, Event.ClusterFound())
+            : Effect.void,
+          () => peerAdmission.check(replica.state, hello)
+        ),
       needsKey,
       deliver: (event) => Effect.asVoid(Queue.offer(inbox, { _tag: "Transport", event }))
     })

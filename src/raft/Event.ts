@@ -37,6 +37,12 @@ export type Event = Data.TaggedEnum<{
    * `extraChecks` gives a transfer with a slow link or disk that many more quorum checks to complete.
    */
   TransferRequested: { readonly to: NodeId | null; readonly extraChecks?: number }
+  /** An operator requests a new cluster. */
+  BootstrapRequested: {}
+  /** That request has ended. */
+  BootstrapCanceled: {}
+  /** A node with log entries has contacted this node. */
+  ClusterFound: {}
   /** An operator requests a membership change. */
   ChangeRequested: { readonly change: Change }
   /** A client requests a linearizable read. `read` is a sequence number assigned by the node. */

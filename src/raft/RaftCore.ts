@@ -7,6 +7,7 @@
  */
 import type { Action } from "./Action.ts"
 import * as AppendEntriesHandler from "./AppendEntriesHandler.ts"
+import * as Bootstrap from "./Bootstrap.ts"
 import * as Divergence from "./Divergence.ts"
 import * as Election from "./Election.ts"
 import type { Event } from "./Event.ts"
@@ -17,7 +18,7 @@ import type { NodeId } from "./Membership.ts"
 import * as NonMemberMessages from "./NonMemberMessages.ts"
 import * as PeerConnectionEvents from "./PeerConnectionEvents.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
-import { memberOf, type RaftState } from "./RaftState.ts"
+import { type Link, memberOf, type RaftState } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
 import * as Resignation from "./Resignation.ts"
 import { nothing, type Step } from "./StepResult.ts"
@@ -42,6 +43,12 @@ export const step = (state: RaftState, event: Event): Step => {
       return Leadership.moveClock(state, event.bytes, event.time)
     case "TransferRequested":
       return LeadershipTransfer.request(state, event.to, event.extraChecks ?? 0)
+    case "BootstrapRequested":
+      return nothing(Bootstrap.request(state))
+    case "BootstrapCanceled":
+      return nothing(Bootstrap.cancel(state))
+    case "ClusterFound":
+      return nothing(Bootstrap.withdraw(state))
     case "ChangeRequested":
       return Leadership.changeRequested(state, event.change)
     case "ReadRequested":
@@ -65,16 +72,13 @@ export const step = (state: RaftState, event: Event): Step => {
     case "HealthChanged":
       return nothing({ ...state, impairments: event.impairments })
     case "PeerConnected":
-      return PeerConnectionEvents.connected(state, event.peer, {
-        storeId: event.storeId,
-        hasEntries: event.hasEntries,
-        joins: event.joins,
-        listed: event.listed
-      })
+      return PeerConnectionEvents.connected(state, event.peer, linkOf(event))
     case "PeerDisconnected":
       return PeerConnectionEvents.disconnected(state, event.peer)
   }
 }
+
+const linkOf = ({ hasEntries, joins, listed, storeId }: Link): Link => ({ storeId, hasEntries, joins, listed })
 
 /** Processes a batch of events. Omits actions that a later event in the batch has made obsolete. */
 export const steps = (before: RaftState, events: Iterable<Event>): Step => {

@@ -128,6 +128,11 @@ export interface RaftState {
   readonly newClusterId: ClusterId
   /** The configured members, which apply until the log contains a membership. */
   readonly initialMembers: ReadonlyArray<Member>
+  /**
+   * Whether this node campaigns while its log is empty: always (`auto`), because an operator's request is in progress
+   * (`requested`), or not until then (`manual`).
+   */
+  readonly bootstrap: "auto" | "requested" | "manual"
   readonly term: Term
   readonly votedFor: NodeId | null
   readonly role: Role
@@ -165,6 +170,7 @@ export interface InitialOptions {
   readonly storeId: StoreId
   readonly newClusterId: ClusterId
   readonly initialMembers: ReadonlyArray<Member>
+  readonly bootstrap?: RaftState["bootstrap"]
   readonly hardState: HardState
   /**
    * The position before the first entry: index 0 for an uncompacted log, and at most the snapshot's index otherwise.
@@ -193,6 +199,7 @@ export const initial = (options: InitialOptions): RaftState => {
     storeId: options.storeId,
     newClusterId: options.newClusterId,
     initialMembers: options.initialMembers,
+    bootstrap: options.bootstrap ?? "auto",
     term: hardState.term,
     votedFor: hardState.votedFor,
     role: followerOf(null),

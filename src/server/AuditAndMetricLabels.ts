@@ -48,6 +48,7 @@ export const operationNames = {
   viewLosses: "viewLosses",
   reportLosses: "reportLosses",
   scrape: "scrape",
+  init: "init",
   addMember: "addMember",
   removeMember: "removeMember",
   transferLeadership: "transferLeadership",

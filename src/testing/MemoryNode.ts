@@ -150,6 +150,7 @@ const tick = (applied: Latch.Latch, due: () => Due): Effect.Effect<never> =>
 const absent = (what: string) => Effect.die(new Error(`the in-memory cluster has no ${what}`))
 
 const unsupported = {
+  init: () => absent("bootstrap"),
   handOver: Effect.void,
   join: Effect.never,
   isAdmitted: () => true,

@@ -13,7 +13,7 @@ describe.each([
   ["snapshot", corruptFile({ path: "data", advice: corruptionAdvice }, "a wrong checksum")]
 ])("A node with a corrupt %s", (_, error) => {
   const messageWith = Effect.fnUntraced(function*(peers: string) {
-    const { config } = yield* NodeConfig.load([flags({ nodeId: "a", dataDir: "data", peers })])
+    const { config } = yield* NodeConfig.load([flags({ nodeId: "a", dataDir: "data", peers, bootstrap: "auto" })])
     const start = Effect.provideService(AutomaticRejoin.start(Effect.fail(error)), NodeConfig, config)
     return (yield* Effect.flip(start)).message
   }, Effect.provide(NodeFileSystem.layer))

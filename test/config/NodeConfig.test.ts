@@ -181,10 +181,20 @@ describe("Configuration errors", () => {
     }))
 })
 
+describe("A node that listens beyond loopback", () => {
+  it.effect.each([{}, { HOLDFAST_INSECURE: "false" }, { HOLDFAST_CLUSTER_KEY_FILE: "" }])(
+    "is refused without a key, with both remedies: %o",
+    (variables) =>
+      Effect.map(errorsOf({ HOLDFAST_HOST: "::", ...variables }), (errors) => {
+        assert.match(errors.join(), /HOLDFAST_CLUSTER_KEY_FILE.*HOLDFAST_INSECURE=true/)
+      })
+  )
+})
+
 describe("Configuration warnings", () => {
   it.effect("the layer provides the configuration with the address to listen on, and the warnings", () =>
     Effect.gen(function*() {
-      const sources = [Source.environment({ HOLDFAST_HOST: "::" }), profile("node1")]
+      const sources = [Source.environment({ HOLDFAST_HOST: "::", HOLDFAST_INSECURE: "true" }), profile("node1")]
       const [{ host, joins }, { warnings }] = yield* Effect.provide(
         Effect.all([NodeConfig, ProcessConfig]),
         NodeConfig.layer(sources, { joins: true, listenHost: () => "0.0.0.0" })

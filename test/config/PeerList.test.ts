@@ -95,7 +95,7 @@ describe("The peers setting of a joining node", () => {
       )
     }))
 
-  it.effect("a node does not join a cluster unless it is started with --join", () =>
+  it.effect("a node that lists itself can take part in a bootstrap unless it is started with --join", () =>
     Effect.gen(function*() {
       const { config } = yield* loadNode1()
       assert.isFalse(config.joins)

@@ -221,6 +221,7 @@ const config = (timings: Timings) =>
     dataDir: "",
     peers: new Map([self, ...peers].map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }])),
     joins: false,
+    bootstrap: "auto",
     timings,
     snapshots: { entries: 100_000, bytesMin: 64 * 1024 * 1024, retainedEntries: 10_000 },
     eventsKept: 1000,

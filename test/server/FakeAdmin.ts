@@ -62,6 +62,7 @@ export const makeAdmin = (recorder: AdminRecorder): ClusterAdmin["Service"] => {
   )
   return ClusterAdmin.of({
     members: Effect.sync(() => ({ leaderId: leadership.leaderId, members: [...members.values()] })),
+    init: () => Effect.succeed({ outcome: "refused", reason: "This node is a fake." }),
     addMember: ({ nodeId, raft }) =>
       record("addMember", nodeId, raft).pipe(
         Effect.andThen(outcomeOf(nodeId)),

@@ -7,6 +7,7 @@ import { defaults, Limits } from "../../src/api/Limits.ts"
 import { CurrentClientMemory } from "../../src/net/ClientMemory.ts"
 import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"
+import { HostCheck } from "../../src/ports/http/HostCheck.ts"
 import { StreamingEnabled } from "../../src/ports/http/streaming/WebSocketRoute.ts"
 import { PlainHttp } from "../../src/server/access/Caller.ts"
 import { CurrentClientRegistry } from "../../src/server/clients/ClientRegistry.ts"
@@ -40,5 +41,6 @@ export const serverDefaults = Layer.fresh(Layer.mergeAll(
   orDefault(MemoryLimit, () => 0),
   orDefault(Traffic, makeTraffic),
   orDefault(PlainHttp, () => "loopback" as const),
+  orDefault(HostCheck, () => ({ allows: () => true })),
   orDefault(OwnOrigins, () => new Set<string>())
 ))

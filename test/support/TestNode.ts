@@ -5,6 +5,7 @@ import { Effect, Result, Schema, Scope } from "effect"
 import { readFileSync } from "node:fs"
 import { execPath } from "node:process"
 import { type Status, Status as StatusSchema } from "../../src/api/ClusterEndpoints.ts"
+import { isLoopback } from "../../src/config/Warnings.ts"
 import { type ClusterKey, parse } from "../../src/net/ClusterKeyFile.ts"
 import { type Holdfast, isAlive, run, untilPrints } from "./Holdfast.ts"
 import { NoAnswer, type Reply, request } from "./Http.ts"
@@ -66,6 +67,15 @@ export const argsOf = (
   ...flags
 ]
 
+/** The settings with which a node forms a cluster without `holdfast init`. Flags override them. */
+export const disposable = { HOLDFAST_BOOTSTRAP: "auto" }
+
+/** A node that an earlier release has started first is upgraded with the default settings, as a user's node is. */
+const environmentOf = ({ host = "127.0.0.1", release = "current" }: Place) => ({
+  ...release === "current" && disposable,
+  ...!isLoopback(host) && { HOLDFAST_INSECURE: "true" }
+})
+
 const endless: ReadonlySet<string> = new Set(["SIGSTOP", "SIGCONT"])
 
 /** A node that is not started yet; its processes end with the scope, and a failure keeps its log. */
@@ -84,7 +94,7 @@ export const make = Effect.fnUntraced(function*(place: Place) {
     request(method, `http://${place.host ?? "127.0.0.1"}:${place.httpPort}${path}`, body)
   const startWith = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
     const launcher = place.launcher ?? (yield* installationOf(release)).launcher
-    const options = { within: place.within ?? [], program: [execPath, launcher] as const }
+    const options = { env: environmentOf(place), within: place.within ?? [], program: [execPath, launcher] as const }
     const holdfast = yield* Scope.provide(run([...argsOf(place), ...flags], options), scope)
     started.push(holdfast)
     yield* Effect.orDie(untilPrints(holdfast, / listens: /))

@@ -39,11 +39,25 @@ const RpcStatus = Schema.Struct({
 })
 export type RpcStatus = typeof RpcStatus.Type
 
-/** The cluster administration RPCs, equivalent to the HTTP endpoints under `/cluster`. */
+/** `refused` is final. After `waiting`, which means that a node is missing, the request can be repeated. */
+const InitResult = Schema.Union([
+  Schema.Struct({ outcome: Schema.Literal("created"), clusterId: Schema.String }),
+  Schema.Struct({ outcome: Schema.Literal("exists"), clusterId: Schema.String }),
+  Schema.Struct({ outcome: Schema.Literal("refused"), reason: Schema.String }),
+  Schema.Struct({ outcome: Schema.Literal("waiting"), reason: Schema.String })
+])
+export type InitResult = typeof InitResult.Type
+
+/** The cluster administration RPCs. Most are equivalent to an HTTP endpoint under `/cluster`. */
 export class AdminRpcs extends RpcGroup.make(
   Rpc.make("status", { success: RpcStatus }),
   // The oldest release to which the cluster can be downgraded, or null. Nodes of the first release lack this request.
   Rpc.make("goesBackTo", { success: Schema.NullOr(Schema.String) }),
+  Rpc.make("init", {
+    payload: { waitMs: Schema.Natural },
+    success: InitResult,
+    error: Schema.Union([NoLeader, Overloaded])
+  }),
   Rpc.make("members", { success: Members }),
   Rpc.make("addMember", {
     payload: { nodeId: NodeId, raft: Address },

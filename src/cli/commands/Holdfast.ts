@@ -18,6 +18,7 @@ import { separateCommand } from "../run/RunArgs.ts"
 const commands = {
   dev: () => import("./Dev.ts").then(({ dev }) => dev),
   start: () => import("./Start.ts").then(({ start }) => start),
+  init: () => import("./Init.ts").then(({ init }) => init),
   run: () => import("./Run.ts").then(({ run }) => run),
   acquire: () => import("./Acquire.ts").then(({ acquire }) => acquire),
   release: () => import("./Release.ts").then(({ release }) => release),

@@ -45,7 +45,7 @@ const add = Command.make(
         const text = `Added ${nodeId} at ${raft}. It becomes a voter once it has caught up.`
         yield* show(json, { nodeId, raft }, text)
       }))
-).pipe(Command.withDescription("Add a node; start it with --join and an empty data directory"))
+).pipe(Command.withDescription("Add a node; start it with an empty data directory"))
 
 const portOf = (address: string | null): string | undefined => address?.slice(address.lastIndexOf(":") + 1)
 

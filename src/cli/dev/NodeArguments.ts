@@ -67,6 +67,7 @@ const valuesOf = (options: DevOptions, host: string) => {
       const port = options[setting] ?? null
       return port === null ? [] : [[setting, port + position]]
     })),
+    bootstrap: "auto",
     dataDir: `${dataDir}/${nodeId(position)}`,
     peers: peers.join(","),
     ...(secure ? { clusterKeyFile: clusterKeyFileIn(dataDir) } : {})

@@ -134,7 +134,7 @@ export class LostFiles {
   #suspend(reason: string): Effect.Effect<void> {
     const { corruptions, writes } = this.#deps
     writes.lossReason = `This node accepts no writes, because ${reason}. Its memory may have the last copy of the ` +
-      "data: restart it only with --join, and only while the other nodes have a leader."
+      "data: restart it only while the other nodes have a leader."
     writes.requestBatch()
     corruptions.add("log")
     return Effect.annotateLogs(Effect.logError("a data file was deleted or replaced; writes are suspended"), { reason })

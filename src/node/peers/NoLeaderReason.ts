@@ -10,11 +10,9 @@ import { leaderOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftSt
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import type { Environment } from "../Environment.ts"
 import type { DialedPeers } from "./DialedPeers.ts"
-import type { PeerAdmission } from "./PeerAdmission.ts"
 import type { Peers } from "./Peers.ts"
 
 interface Dependencies {
-  readonly peerAdmission: Pick<PeerAdmission, "wantsToJoin">
   readonly dialedPeers: Pick<DialedPeers, "addresses">
   readonly env: Pick<Environment, "config">
   readonly peers: Pick<Peers, "activeRejection" | "get">
@@ -23,7 +21,7 @@ interface Dependencies {
 /** Explains why the node has no leader. Returns null if there is a leader or an election can proceed. */
 export const describe = (deps: Dependencies, state: RaftState): string | null => {
   if (leaderOf(state) !== null) return null
-  if (state.log.lastIndex === 0 && deps.peerAdmission.wantsToJoin) return describeJoin(state)
+  if (state.log.lastIndex === 0 && !Bootstrap.isEligible(state)) return describeJoin(state)
   const awaited = Bootstrap.awaited(state, new Map())
   if (state.log.lastIndex > 0) {
     if (awaited.length === 0) return describeQuorum(deps, state)
@@ -33,7 +31,11 @@ export const describe = (deps: Dependencies, state: RaftState): string | null =>
     const obstacle = bootstrapObstacle(deps, state, id)
     return obstacle === null ? [] : [`${withAddress(deps, id)} (${obstacle})`]
   })
+  const { bootstrap, role } = state
+  if (bootstrap === "manual" && role._tag === "Follower") return messageTemplates.empty(missing.join(", "))
   if (missing.length > 0) return messageTemplates.bootstrap(missing.join(", "))
+  const abstaining = bootstrap !== "auto" && role._tag === "PreCandidate" ? Bootstrap.awaited(state, role.votes) : []
+  if (abstaining.length > 0) return messageTemplates.abstaining(listOf(abstaining))
   return awaited.length + 1 < quorumOf(state) ? messageTemplates.joining : null
 }
 
@@ -54,15 +56,25 @@ export const monitor = Effect.fnUntraced(function*(deps: Dependencies, state: ()
 const checkIntervalMillis = 3_000
 
 const messageTemplates = {
+  empty: (missing: string) =>
+    "This node has no data. To create a new cluster, run `holdfast init` once. If a cluster has lost its data, " +
+    "restore a backup with `holdfast snapshot restore` instead." +
+    (missing === "" ? "" : ` This node is also waiting for ${missing}, and joins their cluster if they have one.`),
+  onlyJoins: "This node has no data, and waits for a member of its cluster. If the cluster has lost its data, " +
+    "restore a backup with `holdfast snapshot restore`. To create a new cluster instead, restart this node without " +
+    "--join, and run `holdfast init`.",
+  abstaining: (missing: string) =>
+    `Bootstrapping a cluster needs the votes of all nodes in peers, and this node has none from ${missing}. A node ` +
+    "does not vote if it was started with --join, or if a member of an existing cluster has contacted it.",
   bootstrap: (missing: string) =>
     `Bootstrapping a cluster needs all nodes in peers. This node is waiting for ${missing}. If one ` +
     "of them has data, start it. If it is also new and will not start, remove it from peers on all " +
-    "nodes, restart them, and add it later with --join.",
+    "nodes, restart them, and add it later.",
   joining: "Bootstrapping a cluster needs a majority of the nodes in peers to be started without --join, " +
     "but most were started with it.",
   restored: (missing: string) =>
     "This node was restored from a backup. The cluster starts when all other nodes in peers have " +
-    "connected, each started with --join on an empty data directory. This node is waiting for " +
+    "connected, each on an empty data directory. This node is waiting for " +
     `${missing}. To proceed without them, start it with only itself in peers.`,
   minority: (missing: string, voters: number) =>
     `Missing: ${missing}. A leader needs a majority of the ${voters} voters. If the missing nodes ` +
@@ -93,13 +105,9 @@ const describeQuorum = ({ peers }: Dependencies, state: RaftState): string | nul
     : messageTemplates.minority(listOf(missing.map(({ nodeId }) => nodeId)), voters.length)
 }
 
-/**
- * Describes a pending join. Returns null if this node has not reached the cluster yet, because the transport already
- * logs unreachable peers.
- */
-const describeJoin = ({ links }: RaftState): string | null => {
+const describeJoin = ({ links }: RaftState): string => {
   const reached = [...links].flatMap(([id, { hasEntries }]) => hasEntries ? [id] : [])
-  return reached.length === 0 ? null : messageTemplates.notAdmitted(listOf(reached))
+  return reached.length === 0 ? messageTemplates.onlyJoins : messageTemplates.notAdmitted(listOf(reached))
 }
 
 /** Returns why a peer cannot vote in the bootstrap election, or null if the peer can vote. */

@@ -2,6 +2,7 @@
  * The node's side of the peer handshake: describes this node to its peers, and admits or rejects connecting peers. This
  * module collects the facts and formats the rejection messages; `PeerAdmissionRules.ts` makes the decisions.
  */
+import { mayJoin, type NodeConfig } from "../../config/NodeConfig.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { ClusterId, Member, NodeId } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
@@ -27,7 +28,7 @@ export class PeerAdmission {
     this.#deps = deps
   }
 
-  /** Whether this node was started with `--join` and has not been removed since, according to its log. */
+  /** Whether this node asks to join while it is not a voter: see `wantsToJoin`. */
   get wantsToJoin(): boolean {
     return this.#deps.wantsToJoin
   }
@@ -89,8 +90,8 @@ export class PeerAdmission {
  * asks even if its own log already lists it as a member, because that entry may be uncommitted and the next leader may
  * not have it.
  */
-export const wantsToJoin = (config: { readonly joins: boolean }, state: RaftState): boolean =>
-  config.joins &&
+export const wantsToJoin = (config: Pick<NodeConfig["Service"], "bootstrap" | "joins">, state: RaftState): boolean =>
+  mayJoin(config) &&
   !(wasMember(state, state.self, state.storeId) && memberOf(state, state.self)?.storeId !== state.storeId)
 
 /** Whether this node is a voter, with its current store ID, according to its own log. */
@@ -141,7 +142,7 @@ const messages: Record<Exclude<Decision, "admitted" | "gone-back">, (peer: Hello
     `the name ${nodeId} is in use by another process with a different data directory. Start this ` +
     "node with another --node-id, or stop the other process first if this one replaces it",
   "removed": ({ nodeId }) =>
-    `${nodeId} was removed from its cluster. To add it again, start it with --join on an empty data directory`,
+    `${nodeId} was removed from its cluster. To add it again, start it on an empty data directory`,
   "disk-replaced": ({ nodeId }) =>
     `disk replaced: ${nodeId} joined the cluster with a different data directory. Restore that ` +
     "directory or, if it is lost, start the node with --rejoin to add it as a new member"

@@ -28,10 +28,10 @@ export const isCrossOriginWrite = (
   return !isAddress.test(host) && !(isEncrypted && certificate?.().isFor(nameIn(host)) === true)
 }
 
-const nameIn = (host: string): string => host.replace(/:\d+$/, "")
+export const nameIn = (host: string): string => host.replace(/:\d+$/, "")
 
 /** A WebSocket starts with a GET, but the same-origin policy does not keep a page from using the connection. */
-const isSafe = ({ headers, method }: HttpServerRequest.HttpServerRequest) =>
+export const isSafe = ({ headers, method }: HttpServerRequest.HttpServerRequest) =>
   (method === "GET" || method === "HEAD") && headers["upgrade"]?.toLowerCase() !== "websocket"
 
-const isAddress = /^(localhost|\d+\.\d+\.\d+\.\d+|\[[\da-f:.]+\])(:\d+)?$/
+export const isAddress = /^(localhost|\d+\.\d+\.\d+\.\d+|\[[\da-f:.]+\])(:\d+)?$/

@@ -133,7 +133,8 @@ const pages: Record<Slug, Page> = {
   },
   "forbidden-origin": {
     meaning: "A browser sent this write request from a page of another origin. A page of this node also counts as " +
-      "cross-origin if it was opened under a host name, because the owner of any domain can point it at this node.",
+      "cross-origin if it was opened under a host name, because the owner of any domain can point it at this node. " +
+      "For the same reason, a node without authentication can reject a read under a host name that it does not know.",
     remedy: "If the name is yours, add it to the `ownOrigins` setting of all nodes, as the browser shows it: " +
       "`holdfast start --own-origins=https://locks.example.com`, or `HOLDFAST_OWN_ORIGINS`. Otherwise open the " +
       "page under an IP address or localhost, or send the request from a server."

@@ -1,6 +1,6 @@
 /**
- * The middleware around all routes. It normalizes the request target, rejects cross-origin writes, records metrics and
- * spans, and returns an error response for a request that matches no route.
+ * The middleware around all routes. It normalizes the request target, rejects cross-origin writes and foreign host
+ * names, records metrics and spans, and returns an error response for a request that matches no route.
  *
  * A request that is interrupted by a shutdown gets `OutcomeUnknown`. A client that has disconnected gets no response.
  */
@@ -15,11 +15,13 @@ import { OwnCertificate } from "../../transport/keys/OperatorCertificate.ts"
 import type { Paths } from "./AllowedMethods.ts"
 import { apiVersion } from "./ApiVersion.ts"
 import { isCrossOriginWrite, OwnOrigins } from "./CrossOriginCheck.ts"
+import { HostCheck, isForeignRead } from "./HostCheck.ts"
 
 export const layer = (paths: Paths) =>
   HttpRouter.middleware(
     Effect.gen(function*() {
       const ownOrigins = yield* OwnOrigins
+      const hostCheck = yield* HostCheck
       const certificate = yield* OwnCertificate
       const traffic = yield* Traffic
       const clock = yield* Clock.Clock
@@ -44,8 +46,10 @@ export const layer = (paths: Paths) =>
           const handled = Effect.catchCause(routed, (cause) => respondToFailure(cause, paths, request.method, url))
           const aged = isStale.test(url) ? Effect.flatMap(handled, withAge) : handled
           const traced = tracing === null ? aged : aroundHttp(tracing, request, path, aged)
-          const isRejected = origin !== undefined && isCrossOriginWrite(origin, request, ownOrigins, certificate)
-          const served = isRejected ? HttpServerRespondable.toResponse(new ForbiddenOrigin()) : traced
+          const rejection = origin !== undefined && isCrossOriginWrite(origin, request, ownOrigins, certificate)
+            ? new ForbiddenOrigin()
+            : isForeignRead(request, hostCheck) && new ForbiddenOrigin({ detail: foreignHostDetail })
+          const served = rejection ? HttpServerRespondable.toResponse(rejection) : traced
           return Effect.flatMap(measure(served, traffic, request.method, path, clock), (bare) => {
             const response = HttpServerResponse.setHeaders(
               bare,
@@ -57,6 +61,9 @@ export const layer = (paths: Paths) =>
     }),
     { global: true }
   )
+
+const foreignHostDetail = "Without authentication, this node is read only under its own host names. Use an IP " +
+  "address, or add this name to the `ownOrigins` setting."
 
 // Responses may contain session IDs, and become outdated quickly.
 const headers = { ...apiVersion, "cache-control": "no-store", "x-content-type-options": "nosniff" }

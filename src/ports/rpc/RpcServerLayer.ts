@@ -60,6 +60,7 @@ const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
     status: () => Effect.zipWith(status, hints.read, (common, extra) => ({ ...common, ...extra })),
     goesBackTo: () => downgradeTarget,
     members: () => admin.members,
+    init: ({ waitMs }) => admin.init(waitMs),
     addMember: (member) => admin.addMember(member),
     removeMember: ({ nodeId }) => admin.removeMember(nodeId),
     transferLeadership: (transfer) => admin.transferLeadership(transfer),

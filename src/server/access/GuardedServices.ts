@@ -77,6 +77,7 @@ const guardAdmin = (
   admin: ClusterAdmin["Service"]
 ): ClusterAdmin["Service"] => ({
   members: protect("members", admin.members),
+  init: (waitMillis) => protect("init", admin.init(waitMillis), (result) => ({ ...result })),
   addMember: (member) => protect("addMember", admin.addMember(member), () => ({ ...member })),
   removeMember: (id) => protect("removeMember", admin.removeMember(id), () => ({ nodeId: id })),
   transferLeadership: (transfer) =>

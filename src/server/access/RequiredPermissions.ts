@@ -62,6 +62,8 @@ export const required = {
   viewLosses: "look",
   // A report counts only if the caller may acquire its lock.
   reportLosses: "own",
+  // A node without data has no accounts, so only the cluster key gives this permission there.
+  init: "operate",
   addMember: "operate",
   removeMember: "operate",
   transferLeadership: "operate",

@@ -17,6 +17,7 @@ import {
   SnapshotFailed,
   type Unavailable
 } from "../../api/Problems.ts"
+import type { InitResult } from "../../node/ClusterInit.ts"
 import { SnapshotRefused } from "../../node/NodeErrors.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { NodeId } from "../../raft/Membership.ts"
@@ -28,6 +29,8 @@ import { ClusterStatus } from "./ClusterStatus.ts"
 
 export class ClusterAdmin extends Context.Service<ClusterAdmin, {
   readonly members: Effect.Effect<Members>
+  /** Creates a cluster if this node and all its peers have no data. Waits at most this long for their votes. */
+  readonly init: (waitMillis: number) => Effect.Effect<InitResult>
   /**
    * Adds a node as a learner, which is later promoted to voter automatically. Succeeds without effect if the node is
    * already a member at this address. Fails with `already-member` if the node is a member at another address, and with
@@ -74,6 +77,7 @@ const make = Effect.gen(function*() {
   )
   return ClusterAdmin.of({
     members: Effect.map(status, ({ leaderId, members }) => ({ leaderId, members })),
+    init: node.init,
     addMember: ({ nodeId, raft }) =>
       Effect.asVoid(administer({ _tag: "Change", change: { _tag: "AddLearner", nodeId: NodeId.make(nodeId), raft } }))
         .pipe(orDieOfNotFound),

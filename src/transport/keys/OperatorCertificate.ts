@@ -81,7 +81,7 @@ export const parse = (
 }
 
 /** Whether the certificate covers the host. A malformed name, on which Node.js throws, counts as not covered. */
-const coversHost = (certificate: X509Certificate, host: string): boolean => {
+export const coversHost = (certificate: X509Certificate, host: string): boolean => {
   try {
     return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
   } catch {

@@ -37,6 +37,7 @@ describe("The plan of a local cluster", () => {
         "--http-port=8082",
         "--raft-port=9082",
         "--rpc-port=7082",
+        "--bootstrap=auto",
         "--data-dir=/d/node2",
         "--peers=node1@127.0.0.1:9081,node2@127.0.0.1:9082,node3@127.0.0.1:9083"
       ])
@@ -63,7 +64,7 @@ describe("The plan of a local cluster", () => {
     ["::1", "[::1]:9081"]
   ])("nodes that listen on %s use the peer address %s", ([host, address]) =>
     Effect.gen(function*() {
-      const [first] = yield* plan({ ...defaults, nodes: 1 }, { HOLDFAST_HOST: host })
+      const [first] = yield* plan({ ...defaults, nodes: 1 }, { HOLDFAST_HOST: host, HOLDFAST_INSECURE: "true" })
       assert.strictEqual(first.config.host, host)
       assert.strictEqual(first.args.at(-1), `--peers=node1@${address}`)
     }))

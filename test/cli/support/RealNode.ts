@@ -29,7 +29,8 @@ export const start = Effect.fnUntraced(
     const peers = `solo@127.0.0.1:${raft}`
     const compatPorts = { redisPort: `${redis}`, etcdPort: `${etcd}` }
     const ports = { httpPort: `${http}`, raftPort: `${raft}`, rpcPort: `${rpc}`, ...compatPorts }
-    const { config } = yield* NodeConfig.load([flags({ nodeId: "solo", dataDir, peers, ...ports, ...more })])
+    const settings = { nodeId: "solo", bootstrap: "auto", dataDir, peers, ...ports, ...more }
+    const { config } = yield* NodeConfig.load([flags(settings)])
     const node = yield* Layer.build(ProductionNode.layer).pipe(
       Effect.provide(processDefaults),
       Effect.provideService(NodeConfig, config),

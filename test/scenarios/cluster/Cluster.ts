@@ -192,6 +192,8 @@ const nodeLayer = (
 /** Test options. A node that `joins` knows the existing nodes and is not one of them. */
 export interface Settings {
   readonly joins?: boolean
+  /** Default: auto. */
+  readonly bootstrap?: "auto" | "manual"
   /** Whether a node is reachable only at its own entry in `peers`, instead of at every address. */
   readonly hasFixedAddresses?: true
   readonly leaderPlacement?: "auto" | "off"
@@ -221,6 +223,7 @@ export const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], 
     dataDir: "",
     peers,
     joins: settings.joins ?? false,
+    bootstrap: settings.bootstrap ?? "auto",
     leaderPlacement: settings.leaderPlacement ?? "auto",
     compareIntervalMillis: settings.compareIntervalMillis ?? 0,
     timings: { ...timings, ...settings.timings },

@@ -180,7 +180,7 @@ describe("deploy/helm", () => {
 
   it("the values schema lists every node setting that the chart does not set itself", () => {
     const ports = ["httpPort", "rpcPort", "raftPort", "redisPort", "etcdPort"]
-    const setByChart = ["nodeId", "host", "peers", "dataDir", "clusterKeyFile", ...ports]
+    const setByChart = ["nodeId", "host", "peers", "dataDir", "clusterKeyFile", "bootstrap", "insecure", ...ports]
     const { properties: { settings } } = JSON.parse(project("deploy/helm/holdfast/values.schema.json"))
     assert.sameMembers([...settings.propertyNames.enum, ...setByChart], [...keys])
   })

@@ -54,7 +54,6 @@ describe("The systemd unit", () => {
       const given = Object.fromEntries(lines.filter((line) => /^\w/.test(line)).map((line) => line.split("=")))
       const { config, warnings } = yield* NodeConfig.load([environment(given)])
       assert.deepStrictEqual<unknown>([config.nodeId, config.host], ["node1", "::"])
-      // Nodes always warn that anyone who can reach their ports can use the locks.
-      assert.deepStrictEqual(warnings.filter((warning) => !warning.startsWith("host is")), [])
+      assert.deepStrictEqual(warnings, [])
     }))
 })

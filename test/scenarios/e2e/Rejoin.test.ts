@@ -10,7 +10,7 @@ import { join } from "node:path"
 import { runToEnd } from "../../support/Holdfast.ts"
 import { acquire, show, tokensOf } from "../../support/Locks.ts"
 import { makeNodes, settled, TestCluster } from "../../support/TestCluster.ts"
-import { argsOf, make } from "../../support/TestNode.ts"
+import { argsOf, disposable, make } from "../../support/TestNode.ts"
 import { until } from "../../support/Until.ts"
 
 layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000 })(
@@ -32,7 +32,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         yield* damaged.kill("SIGKILL")
         rmSync(damaged.dataDir, { recursive: true })
         cpSync(copy, damaged.dataDir, { recursive: true })
-        const putBack = yield* runToEnd(argsOf(damaged))
+        const putBack = yield* runToEnd(argsOf(damaged), { env: disposable })
         assert.strictEqual(putBack.code, 1)
         assert.match(
           putBack.stderr,
@@ -40,7 +40,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         )
 
         writeFileSync(join(damaged.dataDir, "log.sqlite"), "no log at all")
-        const rejected = yield* runToEnd(argsOf(damaged))
+        const rejected = yield* runToEnd(argsOf(damaged), { env: disposable })
         assert.strictEqual(rejected.code, 1)
         assert.match(rejected.stderr, /is corrupt[^]*--join/)
 
@@ -65,7 +65,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         const held = yield* acquire(leader, "kept too", { ttlMs: 600_000 })
         yield* wiped.kill("SIGKILL")
         rmSync(wiped.dataDir, { recursive: true })
-        const { code, stderr } = yield* runToEnd(argsOf(wiped))
+        const { code, stderr } = yield* runToEnd(argsOf(wiped), { env: disposable })
         assert.strictEqual(code, 1)
         assert.match(
           stderr,
@@ -95,7 +95,9 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         // A sole voter leads before its first entry is durable.
         yield* acquire(foreignNode, "durable", { ttlMs: 1_000 })
         yield* foreignNode.kill("SIGKILL")
-        const { code, stderr } = yield* runToEnd(argsOf({ ...ended, dataDir: foreignNode.dataDir }))
+        const { code, stderr } = yield* runToEnd(argsOf({ ...ended, dataDir: foreignNode.dataDir }), {
+          env: disposable
+        })
         assert.strictEqual(code, 1)
         assert.match(
           stderr,

@@ -62,6 +62,7 @@ it.effect.each([
 
 it.effect.each([
   { name: "addMember", args: [{ nodeId: "n4" }], to: { nodeId: "n4" } },
+  { name: "init", args: [0], result: { outcome: "created" }, to: { outcome: "created" } },
   { name: "removeMember", args: ["n4"], to: { nodeId: "n4" } },
   { name: "transferLeadership", args: [{}], result: { leaderId: "n2" }, to: { nodeId: "n2" } },
   { name: "transferLeadership", args: [{ to: "n3" }], to: { nodeId: "n3" } },

@@ -17,6 +17,7 @@ const page = { limit: 10, consistency: "linearizable" } as const
 const calls: Readonly<Record<Call, Case>> = {
   status: ["status", (node) => node.status()],
   goesBackTo: ["downgradeTarget", (node) => node.goesBackTo()],
+  init: ["init", (node) => node.init({ waitMs: 0 })],
   members: ["members", (node) => node.members()],
   addMember: ["addMember", (node) => node.addMember({ nodeId: "solo" as never, raft: "127.0.0.1:1" as never })],
   removeMember: ["removeMember", (node) => node.removeMember(absent)],

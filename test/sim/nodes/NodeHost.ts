@@ -331,6 +331,7 @@ export class NodeHost implements ObservedNode {
         ).toSorted(([a], [b]) => this.peerOrder.indexOf(a) - this.peerOrder.indexOf(b))
       ),
       joins: this.joins,
+      bootstrap: "auto",
       timings: { ...timings, clockStepMillisMax: timings.electionMillisMin, leaderWaitMillis: 2000 },
       snapshots: { entries, bytesMin: 1, retainedEntries },
       compareIntervalMillis: isQuiet ? 600_000 : 100 + 200 * (this.#context.scenario.seed % 3),

@@ -31,7 +31,7 @@ export const startCluster = Effect.fnUntraced(function*(settings: Readonly<Recor
   const now = () => Date.now() + offsetMillis
   const startNode = Effect.fnUntraced(function*(own: typeof nodes[number], at: number) {
     const dataDir = join(directory, `n${at}`)
-    const values = { ...own, nodeId: `n${at}`, peers, dataDir, ...patientTimings, ...settings }
+    const values = { ...own, nodeId: `n${at}`, peers, bootstrap: "auto", dataDir, ...patientTimings, ...settings }
     const { config } = yield* NodeConfig.load([
       flags(Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)])))
     ])

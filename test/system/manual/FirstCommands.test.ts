@@ -63,7 +63,7 @@ const scenarios: ReadonlyArray<Scenario> = [
     ]]
   },
   {
-    cluster: blockOf("operate/tls").replace("…", "--host 0.0.0.0 --peers a@10.0.0.1:9081"),
+    cluster: blockOf("operate/tls").replace(/…(.*)#.*/, "--host 0.0.0.0 --peers a@10.0.0.1:9081$1 &") + "wait",
     steps: [
       step("operate/tls", /LEADER/, "", 1),
       step("operate/accounts", /^reported$/m),

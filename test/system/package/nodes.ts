@@ -30,6 +30,7 @@ export const assertStartsFromEnvironment = Effect.fnUntraced(function*(project: 
   const env = {
     HOLDFAST_NODE_ID: "from-environment",
     HOLDFAST_PEERS: `from-environment@127.0.0.1:${raft}`,
+    HOLDFAST_BOOTSTRAP: "auto",
     HOLDFAST_HTTP_PORT: `${http}`,
     HOLDFAST_RAFT_PORT: `${raft}`,
     HOLDFAST_RPC_PORT: `${rpc}`,

@@ -23,16 +23,17 @@ const followGuide = Effect.gen(function*() {
   const hosts = yield* makeHosts(4)
   const [operator, client] = [hosts[0]!, hosts[3]!]
   const net = operator.address.replace(/1$/, "")
-  const blocks = section.replaceAll("10.0.0.", net).matchAll(/```sh\n([^]*?)```/g)
+  const blocks = section.replaceAll(/host(\d)\.internal/g, `${net}$1`).matchAll(/```sh\n([^]*?)```/g)
   const [makeClusterKey, startNode, makeKey, runReport] = Array.from(blocks, ([, commands]) => commands)
   assert(makeClusterKey && startNode && makeKey && runReport, "the section of the guide has four shell blocks")
   const { code, output } = yield* operator.run(makeClusterKey)
   assert.strictEqual(code, 0, output)
   for (const [at, host] of hosts.slice(0, 3).entries()) {
     if (host !== operator) copyFileSync(join(operator.folder, "cluster.pem"), join(host.folder, "cluster.pem"))
-    yield* host.start(startNode.replace("node1 ", `node${at + 1} `).replace(`--host ${net}1`, `--host ${host.address}`))
+    yield* host.start(startNode.replace("node1 ", `node${at + 1} `))
   }
-  yield* untilSucceeds("an access key is created", operator, `set -e\n${makeKey}`)
+  const created = yield* operator.run(`set -e\n${makeKey}`)
+  assert.strictEqual(created.code, 0, created.output)
   copyFileSync(join(operator.folder, "worker.key"), join(client.folder, "worker.key"))
   writeFileSync(join(client.folder, "report.sh"), "#!/bin/sh\necho reported\n", { mode: 0o755 })
   return { client, net, operator, operatorSettings: makeKey.split("\n")[0], runReport }

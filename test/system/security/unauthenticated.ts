@@ -27,7 +27,7 @@ export const probeUnauthenticated = Effect.fnUntraced(function*(client: Host, no
     yield* probe(`holdfast ${command}`, `HOLDFAST_NODES=${node}:7081 timeout 10 holdfast ${command} 2>&1`)
   }
   const flags = `--node-id stranger --host ${client.address} --peers stranger@${client.address}:9081,node1@${node}:9081`
-  yield* probe("join", `timeout 5 holdfast start ${flags} 2>&1; cat .holdfast/stranger/* | tr -d '\\0'`)
+  yield* probe("join", `timeout 5 holdfast start --insecure ${flags} 2>&1; cat .holdfast/stranger/* | tr -d '\\0'`)
   return probes
 })
 

@@ -12,10 +12,13 @@ ln -s /opt/holdfast/node_modules/node/bin/node /opt/holdfast/bin/holdfast.js /us
 mv /usr/local/bin/holdfast.js /usr/local/bin/holdfast
 cp /opt/holdfast/deploy/systemd/holdfast.service /etc/systemd/system
 mkdir /etc/holdfast
-sed 's/^HOLDFAST_PEERS=.*/HOLDFAST_PEERS=node1@127.0.0.1:9081/' /opt/holdfast/deploy/systemd/holdfast.env \
+# The node gets its key in a later step.
+sed -e 's/^HOLDFAST_PEERS=.*/HOLDFAST_PEERS=node1@127.0.0.1:9081/' \
+  -e 's/^HOLDFAST_CLUSTER_KEY_FILE=.*/HOLDFAST_INSECURE=true/' /opt/holdfast/deploy/systemd/holdfast.env \
   >/etc/holdfast/holdfast.env
 
 systemctl start holdfast
+holdfast init >/dev/null
 acquire='{"method":"POST","headers":{"content-type":"application/json"},"body":"{\"ttlMs\":600000}"}'
 until ask "$lock/acquire" "$acquire" | grep '"token":1,' >/dev/null; do sleep 0.1; done
 echo "started and granted a lock"
