@@ -94,20 +94,3 @@ describe("The manual", () => {
     assert.deepStrictEqual([...named].filter((page) => !pages.includes(page)), [])
   })
 })
-
-describe("A page address that a release prints", () => {
-  const alerts = captures(read("deploy/prometheus/alerts.yml"), /- alert: (\w+)/g)
-
-  // The chart appends the name of each alert to `alerts.runbookUrl`, which may still be the old address.
-  it.each([
-    ["docs/runbook.md", alerts],
-    ["docs/operate.md", ["A majority is lost"]],
-    ["docs/deploy.md", ["Deployment", "Restore a backup"]],
-    ["docs/kubernetes.md", ["Kubernetes"]],
-    ["docs/settings.md", ["Settings"]],
-    ["docs/fencing.md", ["Fencing tokens"]]
-  ])("%s has a heading that links to the new location", (page, headings) => {
-    assert.isNotEmpty(headings)
-    assert.includeMembers(captures(read(page), /^#.*\[(.+)\]\(.+\)$/gm), headings)
-  })
-})

@@ -29,7 +29,7 @@ const KeyView = Schema.Struct({
   madeAt: Schema.NullOr(Schema.String),
   endsAt: Schema.NullOr(Schema.String),
   pin: Schema.NullOr(Schema.String),
-  /** When the key was last used on this node, or null if unused since the node started. Absent in earlier releases. */
+  /** When the key was last used on this node, or null if unused since the node started. */
   lastUsedAt: Schema.optionalKey(Schema.NullOr(Schema.String))
 }).annotate({ identifier: "Key" })
 
@@ -126,9 +126,8 @@ export const AccessView = Schema.Struct({
   nodeId: Schema.String,
   since: Schema.NullOr(Schema.String),
   callers: Schema.Array(UnauthenticatedCaller),
-  /** The public key hashes of this node's cluster keys, starting with the current key. Absent in earlier releases. */
+  /** The public key hashes of this node's cluster keys, starting with the current key. */
   pins: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** Absent in earlier releases. */
   issuers: Schema.optionalKey(Schema.Array(Schema.Struct({ issuer: Schema.String, hasKeys: Schema.Boolean })))
 }).annotate({ identifier: "Access" })
 export type AccessView = typeof AccessView.Type

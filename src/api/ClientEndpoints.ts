@@ -100,7 +100,6 @@ const LossCoverage = Schema.Struct({
 }).annotate({ identifier: "LossCoverage" })
 export type LossCoverage = typeof LossCoverage.Type
 
-/** Nodes before release 0.6.0 send only `losses`, and nodes before 0.7.0 send no `coverage`. */
 export const NodeLosses = Schema.Struct({
   losses: Schema.Array(Loss),
   expiries: Schema.optionalKey(Schema.Array(Loss)),

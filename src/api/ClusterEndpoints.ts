@@ -38,9 +38,9 @@ export const Status = Schema.Struct({
   members: Schema.Array(Member),
   uptimeMs: Schema.Natural,
   version: Schema.String,
-  /** Absent until the node has bootstrapped or joined a cluster, and before release 0.6.0. */
+  /** Absent until the node has bootstrapped or joined a cluster. */
   clusterId: Schema.optionalKey(Schema.String),
-  /** Memory usage and quota. Absent if no node has a memory limit, and in earlier releases. */
+  /** Memory usage and quota. Absent if no node has a memory limit. */
   memory: Schema.optionalKey(Memory),
   /** Why the node cannot make progress (no leader, or a full disk), and what to do. */
   waitsFor: Schema.optionalKey(Schema.String),

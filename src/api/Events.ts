@@ -16,7 +16,7 @@ const lockFields = {
   mode: LockMode,
   label: Schema.String,
   owner: Schema.String,
-  // The time of the event. Absent in earlier releases.
+  // The time of the event, if its log entry has one.
   at: Schema.optionalKey(Schema.String),
   account: optionalAccount
 }

@@ -33,7 +33,7 @@ export type SessionId = typeof SessionId.Type
 export const Consistency = Schema.Literals(["linearizable", "stale"])
 export type Consistency = typeof Consistency.Type
 
-/** The account of the client. Absent if the client has no access key, and in earlier releases. */
+/** The account of the client. Absent if the client has no access key. */
 export const optionalAccount = Schema.optionalKey(Schema.String)
 
 /**
@@ -42,7 +42,7 @@ export const optionalAccount = Schema.optionalKey(Schema.String)
  */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
-/** Set if the client has finished and the lock is held only for its minimum hold. Absent in earlier releases. */
+/** Set if the client has finished and the lock is held only for its minimum hold. */
 export const kept = Schema.optionalKey(Schema.Literal(true))
 
 const nodeName = "a node name: 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"

@@ -45,8 +45,6 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
     example: { sessions: [{ session }] }
   },
   "sessions.endGiven": { about: end, example: { session } },
-  "sessions.renew": { about: renew },
-  "sessions.end": { about: end },
   "sessions.list": { about: "Session IDs are credentials, so the list shows labels instead." },
 
   "locks.acquire": { about: acquire, example: { ttlMs: 60_000, label: "somebody" } },

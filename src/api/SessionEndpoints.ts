@@ -120,16 +120,17 @@ export const makeSessionsGroup = (fields: Fields) => {
         success: HttpApiSchema.NoContent,
         error: [...unavailable, ...bodyErrors]
       }).annotate(OpenApi.Summary, "End a session, which releases its locks and cancels its waits"),
+      // Proxies log URLs, so these two routes are undocumented. They serve the programs of release 0.8.0.
       HttpApiEndpoint.post("renew", "/v1/sessions/:session/renew", {
         params,
         success: SessionRenewed,
         error: [SessionExpired, ...unavailable, ...writeErrors]
-      }).annotate(OpenApi.Summary, "Renew a session with its ID in the URL, where proxies may log it"),
+      }).annotate(OpenApi.Exclude, true),
       HttpApiEndpoint.delete("end", "/v1/sessions/:session", {
         params,
         success: HttpApiSchema.NoContent,
         error: [...unavailable, ...writeErrors]
-      }).annotate(OpenApi.Summary, "End a session with its ID in the URL, where proxies may log it"),
+      }).annotate(OpenApi.Exclude, true),
       HttpApiEndpoint.get("list", "/v1/sessions", {
         query: makeSessionPageOptions(fields),
         success: SessionPage,

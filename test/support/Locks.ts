@@ -10,7 +10,7 @@ const path = (name: string) => `/v1/locks/${encodeURIComponent(name)}`
 export const openSession = (node: TestNode, ttlMs: number, label = "test") =>
   Effect.map(node.request("POST", "/v1/sessions", { ttlMs, label }), ({ body }) => String(body["session"]))
 
-export const renew = (node: TestNode, session: string) => node.request("POST", `/v1/sessions/${session}/renew`, {})
+export const renew = (node: TestNode, session: string) => node.request("POST", "/v1/sessions/renew", { session })
 
 export const acquire = (node: TestNode, name: string, options: object) =>
   node.request("POST", `${path(name)}/acquire`, options)

@@ -29,11 +29,11 @@ const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown,
 
 const RpcStatus = Schema.Struct({
   ...Status.fields,
-  /** Selects the notices of `holdfast status`. Absent before release 0.4.0. */
+  /** Selects the notices of `holdfast status`. */
   hints: Schema.optionalKey(Schema.Struct({
     wasUpgraded: Schema.Boolean,
     isAuthenticationDisabled: Schema.Boolean,
-    /** The used fraction of each limit on clients. `what` is a plural noun. Absent before release 0.5.0. */
+    /** The used fraction of each limit on clients. `what` is a plural noun. */
     usage: Schema.optionalKey(Schema.Array(Schema.Struct({ what: Schema.String, share: Schema.Finite })))
   }))
 })
@@ -51,7 +51,7 @@ export type InitResult = typeof InitResult.Type
 /** The cluster administration RPCs. Most are equivalent to an HTTP endpoint under `/cluster`. */
 export class AdminRpcs extends RpcGroup.make(
   Rpc.make("status", { success: RpcStatus }),
-  // The oldest release to which the cluster can be downgraded, or null. Nodes of the first release lack this request.
+  // The oldest release to which the cluster can be downgraded, or null.
   Rpc.make("goesBackTo", { success: Schema.NullOr(Schema.String) }),
   Rpc.make("init", {
     payload: { waitMs: Schema.Natural },
@@ -97,13 +97,11 @@ export class ReadRpcs extends RpcGroup.make(
     success: SessionPage,
     error
   }),
-  // Nodes before release 0.5.0 lack these two requests.
   Rpc.make("listClients", {
     payload: { ...ClientFilter.fields, limit, cursor: Schema.optionalKey(Schema.String) },
     success: ClientPage
   }),
   Rpc.make("lockLosses", { payload: { name: Schema.String }, success: Losses }),
-  // Nodes before release 0.6.0 lack this request.
   Rpc.make("listLosses", { payload: { prefix: Schema.String, periodMs, limit }, success: Losses })
 ) {}
 

@@ -111,9 +111,9 @@ const makeListLosses = Effect.fnUntraced(function*(viewLosses: (filter: LossFilt
     // Without a period, a member would send only its latest records, but `causes` counts all of them.
     const filter = { periodMs: Number.MAX_SAFE_INTEGER, ...query }
     const views: Array<NodeLosses> = []
-    const missingNodes = yield* forEachMember((get) =>
-      Effect.map(get === null ? viewLosses(filter) : lossesOfPeer(get, filter), (view) => void views.push(view))
-    )
+    const missingNodes = yield* forEachMember(Effect.fnUntraced(function*(get) {
+      views.push(yield* get?.("/cluster/view/losses", filter, NodeLosses, lossesTimeoutMillis) ?? viewLosses(filter))
+    }))
     const list = { ...mergeLosses(views, filter, limit), missingNodes }
     const records = views.reduce((sum, { expiries = [], losses }) => sum + losses.length + expiries.length, 0)
     if (query.periodMs !== undefined && records >= reusedRecordsMin && reused.size < reusedLossListsMax) {
@@ -137,15 +137,6 @@ type Get = <A>(
   timeoutMillis: number
 ) => Effect.Effect<A, MissingNode["reason"]>
 
-/** An older node responds with 404 to an unknown route, and with 400 to an unknown parameter. */
-const isUnsupported = (status: number): boolean => status === 404 || status === 400
-
-/** A node of release 0.5.0 accepts only `name`. */
-const lossesOfPeer = (get: Get, filter: LossFilter) => {
-  const query = (params: Parameters<Get>[1]) => get("/cluster/view/losses", params, NodeLosses, lossesTimeoutMillis)
-  return Effect.catchIf(query({ ...filter }), (reason) => reason === "too-old", () => query({ name: filter.name }))
-}
-
 /** Creates a function that queries all members concurrently, and returns those that failed. */
 const makeForEachMember = Effect.gen(function*() {
   const { status } = yield* RaftNode
@@ -153,10 +144,8 @@ const makeForEachMember = Effect.gen(function*() {
   const getFrom = (http: string | null): Get => (path, urlParams, schema, timeoutMillis) =>
     Effect.gen(function*() {
       const response = yield* peers.send(yield* Effect.fromNullishOr(http), HttpClientRequest.get(path, { urlParams }))
-      // Reading the body frees the connection.
-      if (isUnsupported(response.status)) return yield* Effect.andThen(response.text, Effect.fail("too-old" as const))
       return yield* HttpClientResponse.schemaBodyJson(schema)(response)
-    }).pipe(Effect.timeout(timeoutMillis), Effect.mapError((error) => error === "too-old" ? error : "no-response"))
+    }).pipe(Effect.timeout(timeoutMillis), Effect.mapError(() => "no-response" as const))
   // `get` is null for this node.
   return Effect.fnUntraced(function*(query: (get: Get | null) => Effect.Effect<void, MissingNode["reason"]>) {
     const { members, nodeId: self } = yield* status

@@ -66,14 +66,13 @@ export const selectLosses = (
   }
 }
 
-/** Merges the selections of all nodes. A node of release 0.5.0 sends its latest 32 reports, whatever the filter. */
+/** Merges the selections of all nodes. */
 export const mergeLosses = (
   views: ReadonlyArray<NodeLosses>,
   filter: LossFilter,
   limit: number
 ): Required<Omit<Losses, "missingNodes">> => {
-  const byKey = (all: ReadonlyArray<Loss>, key: typeof keyOf) =>
-    new Map(all.filter(hasName(filter)).map((loss) => [key(loss), loss]))
+  const byKey = (all: ReadonlyArray<Loss>, key: typeof keyOf) => new Map(all.map((loss) => [key(loss), loss]))
   const reports = byKey(views.flatMap(({ losses }) => losses), keyOf)
   const unreported = byKey(views.flatMap(({ expiries = [] }) => expiries), expiryKeyOf)
   for (const key of [...reports.values()].flatMap(expiryKeysMatching)) unreported.delete(key)
@@ -83,7 +82,7 @@ export const mergeLosses = (
     causes: [...groupByCause(losses, true), ...groupByCause(expiries, false)],
     losses: losses.slice(0, limit),
     expiries: expiries.slice(0, limit),
-    truncated: views.some((view) => view.truncated ?? isTruncated(view.losses, lossesListedDefault, filter)),
+    truncated: views.some((view) => view.truncated),
     coverage: mergeCoverage(views)
   }
 }

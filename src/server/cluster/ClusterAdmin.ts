@@ -45,8 +45,7 @@ export class ClusterAdmin extends Context.Service<ClusterAdmin, {
    * Transfers leadership and returns the new leader. Succeeds without effect if the target is already the leader.
    *
    * Fails with `not-a-voter` if the target is a learner. Fails with `unreachable` if the target cannot take over, or if
-   * no target is given and no other voter can. Nodes of the first release do not support transfers, and count as
-   * `unreachable`.
+   * no target is given and no other voter can.
    */
   readonly transferLeadership: (
     transfer: Transfer
@@ -133,9 +132,7 @@ const details: Record<RefusalReason, (target: string) => string> = {
   "already-member": (target) => `${target} is already a member, at another address. Remove it before you add it again.`,
   "address-in-use": () => "Another member has this address.",
   "not-a-voter": (target) => `${target} is a learner, and a learner cannot become leader.`,
-  unreachable: (target) =>
-    `${target} cannot take over: it is not connected, has not caught up in time, or runs an older release that ` +
-    "does not support leadership transfer."
+  unreachable: (target) => `${target} cannot take over: it is not connected, or has not caught up in time.`
 }
 
 const snapshotFailed = ({ message }: SnapshotStoreError | SnapshotRefused) => new SnapshotFailed({ detail: message })

@@ -43,7 +43,6 @@ const make = Effect.gen(function*() {
   const samplesOf = ({ http, nodeId }: MemberStatus, self: string): Effect.Effect<NodePast> => {
     if (nodeId === self) return viewPast
     if (http === null) return Effect.succeed({ nodeId, samples: [] })
-    // Nodes of older releases keep no samples.
     return Effect.orElseSucceed(get(http, "/cluster/view/past", NodePast), () => ({ nodeId, samples: [] }))
   }
   const overviewOf = (member: MemberStatus, self: string): Effect.Effect<NodeInOverview> => {

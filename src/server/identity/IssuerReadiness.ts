@@ -11,17 +11,10 @@ import { ClusterStatus } from "../cluster/ClusterStatus.ts"
 import { PeerHttp } from "../cluster/PeerHttp.ts"
 import { type IssuerState, TokenVerifier } from "./TokenVerifier.ts"
 
-/** A ready peer. Release 0.2.0 does not report its issuers. */
 export type ReadyPeer = Pick<AccessView, "issuers">
 
 const pollMillis = 2_000
 const peerTimeoutMillis = 5_000
-
-/**
- * How long after its start a node assumes that a peer of release 0.2.0 has the keys. That covers three downloads. A
- * longer wait would let a dead issuer, whose keys no node has, stop a rolling upgrade.
- */
-const assumptionMillis = 30_000
 
 const isBetter = (issuers: NonNullable<ReadyPeer["issuers"]>, missing: ReadonlyArray<string>): boolean =>
   issuers.some(({ hasKeys, issuer }) => hasKeys && missing.includes(issuer)) &&
@@ -36,15 +29,12 @@ export const make = Effect.fnUntraced(function*(
   const missing = () => issuers.filter(({ isFresh }) => !isFresh).map(({ name }) => name)
   // One successful probe would let a rolling update continue, so a new node is unready until it has queried its peers.
   let cause: string | null = "has not yet queried its peers"
-  const assumption = yield* Effect.forkScoped(Effect.sleep(assumptionMillis))
   const poll = Effect.gen(function*() {
     if (missing().length === 0) cause = null
     else if ((yield* unready) === null) {
-      const peer = (yield* readyPeers).find((one) =>
-        one.issuers === undefined ? assumption.pollUnsafe() === undefined : isBetter(one.issuers, missing())
-      )
+      const hasBetterPeer = (yield* readyPeers).some(({ issuers = [] }) => isBetter(issuers, missing()))
       // Readiness probes need no key, so the reason names neither the peer nor the issuer.
-      cause = peer === undefined ? null : `a peer ${peer.issuers === undefined ? "may have" : "has"} them`
+      cause = hasBetterPeer ? "a peer has them" : null
     }
   })
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(poll, Effect.sleep(pollMillis))))

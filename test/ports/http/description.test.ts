@@ -68,8 +68,6 @@ layer(server, live)("The OpenAPI description", (it) => {
         "POST /v1/sessions/renew 200 400 401 403 404 409 413 415 429 500 503 504",
         "POST /v1/sessions/renew-many 200 400 401 403 413 415 429 500 503",
         "POST /v1/sessions/end 204 400 401 403 413 415 429 500 503 504",
-        "POST /v1/sessions/{session}/renew 200 400 401 403 404 429 500 503 504",
-        "DELETE /v1/sessions/{session} 204 400 401 403 429 500 503 504",
         "POST /v1/locks/{name}/acquire 200 202 400 401 403 404 409 413 415 429 500 503 504",
         "POST /v1/locks/{name}/release 200 400 401 403 409 413 415 429 500 503 504",
         "POST /v1/locks/{name}/free 200 400 401 403 409 413 415 429 500 503 504",

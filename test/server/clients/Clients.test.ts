@@ -13,14 +13,11 @@ import { stub } from "../../support/Stub.ts"
 
 const report = { name: "jobs/a", token: 1, cause: "paused", detail: "", agoMs: 5, label: "web" }
 
-/** The peer `old` responds with 404, `0.5.0` and `0.6.0` as those releases do, and any other peer never. */
+/** The peer `up` has one loss, the peer `broken` responds with 500, and any other peer never responds. */
 const send = (http: string, request: HttpClientRequest.HttpClientRequest) => {
   const respond = (status: number, body = {}) =>
     Effect.succeed(HttpClientResponse.fromWeb(request, Response.json(body, { status })))
-  if (http !== "0.5.0") return http === "old" ? respond(404) : Effect.never
-  return [...request.urlParams].every(([key]) => key === "name")
-    ? respond(200, { losses: [report, { ...report, name: "other" }] })
-    : respond(400)
+  return http === "up" ? respond(200, { losses: [report] }) : http === "broken" ? respond(500) : Effect.never
 }
 
 const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
@@ -46,12 +43,6 @@ const setUp = Effect.fnUntraced(function*(...peers: ReadonlyArray<string>) {
   }
 })
 
-it.effect("the list names a member of an older release", () =>
-  Effect.gen(function*() {
-    const { list } = yield* setUp("old")
-    assert.deepStrictEqual((yield* list).missingNodes, [{ nodeId: "old", reason: "too-old" }])
-  }))
-
 it.effect("the list names a silent member after two seconds, even if the first request was canceled", () =>
   Effect.gen(function*() {
     const { list } = yield* setUp("frozen")
@@ -63,14 +54,14 @@ it.effect("the list names a silent member after two seconds, even if the first r
     assert.deepStrictEqual((yield* Fiber.join(listing)).missingNodes, [{ nodeId: "frozen", reason: "no-response" }])
   }))
 
-it.effect("the losses include those of a member of release 0.5.0, and name the members that are missing", () =>
+it.effect("the losses include those of another member, and name the members that are missing", () =>
   Effect.gen(function*() {
-    const { losses } = yield* setUp("0.5.0", "old", "frozen")
+    const { losses } = yield* setUp("up", "broken", "frozen")
     const listing = yield* Effect.forkChild(losses({ prefix: "jobs/", periodMs: 1_000 }))
     yield* TestClock.adjust(800)
     assert.deepInclude(yield* Fiber.join(listing), {
       losses: [report],
-      missingNodes: [{ nodeId: "old", reason: "too-old" }, { nodeId: "frozen", reason: "no-response" }]
+      missingNodes: [{ nodeId: "broken", reason: "no-response" }, { nodeId: "frozen", reason: "no-response" }]
     })
   }))
 

@@ -97,14 +97,7 @@ it("the list is truncated only if a node's full log lies within the period", () 
   ].map(({ truncated }) => truncated)).toEqual([true, true, false, false])
 })
 
-it("the 32 unfiltered reports of a node of release 0.5.0 are filtered, and may be truncated", () => {
-  const views = [{ losses: numbered(32, report) }]
-  const list = mergeLosses(views, { prefix: "jobs/3", periodMs: 31 }, 10)
-  expect([tokensOf(list.losses), list.truncated]).toEqual([[3, 30, 31], false])
-  expect(mergeLosses(views, period, 10).truncated).toBe(true)
-})
-
-it("without a period, a node selects its 32 latest reports, as a node of release 0.5.0 expects", () => {
+it("without a period, a node selects its 32 latest reports", () => {
   expect(tokensOf(selectLosses(numbered(40, report).toReversed(), [], {}).losses)).toEqual(numbered(32, Number))
 })
 

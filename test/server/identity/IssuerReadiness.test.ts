@@ -8,12 +8,11 @@ import { make, type ReadyPeer } from "../../../src/server/identity/IssuerReadine
 const issuersOf = (letters: string) =>
   letters.split("").map((letter) => ({ name: letter.toLowerCase(), ageMillis: 0, isFresh: letter < "a" }))
 
-const peerWith = (letters: string | undefined): ReadyPeer =>
-  letters === undefined
-    ? {}
-    : { issuers: issuersOf(letters).map(({ isFresh, name }) => ({ issuer: name, hasKeys: isFresh })) }
+const peerWith = (letters: string): ReadyPeer => ({
+  issuers: issuersOf(letters).map(({ isFresh, name }) => ({ issuer: name, hasKeys: isFresh }))
+})
 
-it.effect.each<readonly [string, string, ReadonlyArray<string | undefined>, boolean]>([
+it.effect.each<readonly [string, string, ReadonlyArray<string>, boolean]>([
   ["is unready while a peer has them", "a", ["a", "A"], false],
   ["is ready if no peer has them", "a", ["a", "a"], true],
   ["is ready if no peer is ready", "a", [], true],
@@ -23,18 +22,6 @@ it.effect.each<readonly [string, string, ReadonlyArray<string | undefined>, bool
   Effect.gen(function*() {
     const unready = yield* make(issuersOf(own), Effect.succeed(null), Effect.succeed(peers.map(peerWith)))
     yield* TestClock.adjust("1 second")
-    assert.strictEqual((yield* unready) === null, isReady)
-  }))
-
-it.effect.each<readonly [string, ReadonlyArray<string | undefined>, boolean]>([
-  ["becomes ready after 30 seconds if its peers do not report their keys", [undefined, "aB"], true],
-  ["stays unready if another peer reports that it has them", [undefined, "AB"], false]
-])("During an upgrade, a node without an issuer's keys %s", ([, peers, isReady]) =>
-  Effect.gen(function*() {
-    const unready = yield* make(issuersOf("aB"), Effect.succeed(null), Effect.succeed(peers.map(peerWith)))
-    yield* TestClock.adjust("29999 millis")
-    assert.include(yield* unready, "a peer may have them")
-    yield* TestClock.adjust("1 milli")
     assert.strictEqual((yield* unready) === null, isReady)
   }))
 

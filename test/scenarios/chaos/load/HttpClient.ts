@@ -41,7 +41,7 @@ export const open = Effect.fnUntraced(function*(context: ChaosContext, client: s
 /** Renews the session. The renewal is recorded in the history only if the client holds a lock. */
 export const renew = (context: ChaosContext, session: Session, held?: Grant) =>
   Effect.map(
-    send(context, "POST", `/v1/sessions/${session.id}/renew`, {}),
+    send(context, "POST", "/v1/sessions/renew", { session: session.id }),
     (exchange) => recordResponse(context.recorder, session, { op: "renew", held }, exchange)
   )
 
@@ -68,7 +68,7 @@ export const disconnect = Effect.fnUntraced(
     const fields = { client: session.client, name, owner, token: null, start, end: recorder.now() }
     recorder.note({ ...fields, op: "acquire", result: "unknown" })
     session.isLost = true
-    yield* send(context, "DELETE", `/v1/sessions/${session.id}`)
+    yield* send(context, "POST", "/v1/sessions/end", { session: session.id })
   }
 )
 
