@@ -3,9 +3,9 @@
  * fibers to save CPU, because the benchmark often shares a machine with the cluster.
  */
 import { Effect } from "effect"
+import { createHistogram, type Histogram } from "node:perf_hooks"
 import type { AcquireError } from "../../client/ClientErrors.ts"
 import type { Client } from "../../client/engine/Client.ts"
-import { LatencyHistogram } from "./LatencyHistogram.ts"
 
 export interface LoadOptions {
   readonly workers: number
@@ -20,7 +20,8 @@ export interface Measured {
   readonly errors: number
   /** The error of the last failed acquire. */
   readonly lastError: AcquireError | null
-  readonly acquires: LatencyHistogram
+  /** The latencies of the acquires, in microseconds. */
+  readonly acquires: Histogram
 }
 
 /** The unmeasured start of a run, during which connections open and the JIT compiler warms up. */
@@ -41,7 +42,7 @@ export const run = Effect.fnUntraced(function*(
   let cycles = 0
   let errors = 0
   let lastError: AcquireError | null = null
-  const acquires = new LatencyHistogram()
+  const acquires = createHistogram()
   const work = (client: Client["Service"], name: string, ended: () => void) => {
     const request = requestOf(name, client.ttlMillis)
     const cycle = (): void => {
@@ -50,7 +51,7 @@ export const run = Effect.fnUntraced(function*(
       client.begin(request, {
         granted: (lock) => {
           // Acquires that outlast the measurement count too. Without them, the longest waits would be missing.
-          if (phase !== "warm-up") acquires.add(performance.now() - from)
+          if (phase !== "warm-up") acquires.record(Math.ceil(1000 * (performance.now() - from)) || 1)
           lock.release(() => {
             if (phase === "measured") cycles++
             cycle()

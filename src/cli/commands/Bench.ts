@@ -111,9 +111,9 @@ interface Settings {
 
 const reportOf = ({ acquires, cycles, errors, seconds }: Measured, settings: Settings) => ({
   cyclesPerSecond: rounded(cycles / seconds, 1),
-  p50Ms: rounded(acquires.percentile(0.5), 3),
-  p99Ms: rounded(acquires.percentile(0.99), 3),
-  p999Ms: rounded(acquires.percentile(0.999), 3),
+  p50Ms: rounded(acquires.percentile(50) / 1000, 3),
+  p99Ms: rounded(acquires.percentile(99) / 1000, 3),
+  p999Ms: rounded(acquires.percentile(99.9) / 1000, 3),
   errors,
   ...settings
 })
@@ -122,7 +122,7 @@ const textOf = (
   { acquires, cycles, errors, seconds }: Measured,
   { connections, hot, http, workers }: Settings
 ): string => {
-  const millis = (share: number) => `${acquires.percentile(share).toFixed(2)} ms`
+  const millis = (percent: number) => `${(acquires.percentile(percent) / 1000).toFixed(2)} ms`
   const workload = `${workers} ${workers === 1 ? "worker" : "workers"} on ${hot ? "one lock" : "a lock each"}`
   // An HTTP client opens a connection for each concurrent request.
   const clients = `${connections} ${http ? "HTTP client" : "connection"}${connections === 1 ? "" : "s"}`
@@ -130,7 +130,7 @@ const textOf = (
     `${Math.round(cycles / seconds).toLocaleString("en-US")} cycles/s, ${workload}, ${clients}, in ${
       seconds.toFixed(1)
     } s`,
-    `acquire latency: ${millis(0.5)} (p50), ${millis(0.99)} (p99), ${millis(0.999)} (p99.9)`,
+    `acquire latency: ${millis(50)} (p50), ${millis(99)} (p99), ${millis(99.9)} (p99.9)`,
     `${errors === 0 ? "no" : errors} acquires failed`
   ].join("\n")
 }

@@ -20,7 +20,7 @@ import { InternalError, InvalidRequest, TooLarge, type Unreadable, UnsupportedMe
 import { allowed, Guard } from "../../server/access/AuthorizationGuard.ts"
 import { unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import { Authenticate } from "./AuthMiddleware.ts"
-import { describeEncodingError, describeSyntaxError, removeUnsetFromJson } from "./RequestBody.ts"
+import { describeSyntaxError, removeUnsetFromJson } from "./RequestBody.ts"
 import { type UnsetValues, unsetValuesByField, withoutUnset } from "./UnsetFields.ts"
 import { type Sentences, toInvalidRequest, unknownField } from "./ValidationErrors.ts"
 
@@ -78,7 +78,8 @@ const withBodyText = <A, E, R>(handle: Effect.Effect<A, E, R>, text: string) =>
     (request) => Object.create(request, { text: { value: Effect.succeed(text) } })
   )
 
-const utf8 = new TextDecoder()
+// JSON must be UTF-8 (RFC 8259 §8.1). Replacing invalid bytes could make two different owners equal.
+const utf8 = new TextDecoder("utf-8", { fatal: true })
 
 /** Reads the body. Returns its text without the unset fields, or null if it has none. */
 const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sentences: Sentences) {
@@ -101,9 +102,7 @@ const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sente
         Effect.provideService(HttpIncomingMessage.MaxBodySize, maxBytes),
         Effect.mapError(toProblem)
       )
-      const fault = describeEncodingError(new Uint8Array(bytes))
-      if (fault !== null) return yield* notUtf8(fault)
-      const sent = utf8.decode(bytes)
+      const sent = yield* Effect.try({ try: () => utf8.decode(bytes), catch: () => notUtf8("is not valid UTF-8") })
       const text = removeUnsetFromJson(sent, unsetValues)
       return text === sent ? null : text
     })

@@ -1,20 +1,7 @@
 /**
- * Preprocesses a request body: removes unset fields, and diagnoses invalid encodings and JSON syntax errors.
- *
- * UTF-16 is rejected explicitly. JSON must be UTF-8 (RFC 8259 §8.1), and a decoder that replaced invalid bytes could
- * make two different owners equal.
+ * Preprocesses a request body: removes unset fields, and diagnoses JSON syntax errors.
  */
-import { isUtf8 } from "node:buffer"
 import { type UnsetValues, withoutUnset } from "./UnsetFields.ts"
-
-/** Describes a request body's encoding error, such as "is UTF-16". Returns null if the bytes are valid UTF-8. */
-export const describeEncodingError = (bytes: Uint8Array): string | null => {
-  const [first, second] = bytes
-  const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) ||
-    (bytes.length > 1 && (first === 0) !== (second === 0))
-  if (isUtf16) return "is UTF-16"
-  return isUtf8(bytes) ? null : "is not valid UTF-8"
-}
 
 /** Removes unset fields from a JSON request body. Invalid JSON is returned unchanged. */
 export const removeUnsetFromJson = (text: string, unsetValues: UnsetValues): string => {

@@ -36,18 +36,18 @@ layer(server, live)("A body in another encoding", (it) => {
   const text = `{"ttlMs":5000,"owner":"é"}`
   const marked = Buffer.from(`\ufeff${text}`, "utf16le")
 
-  it.effect.each<readonly [encoding: string, body: Buffer, fault: string]>([
-    ["UTF-16, as PowerShell writes files", marked, "is UTF-16"],
-    ["big-endian UTF-16", Buffer.from(marked).swap16(), "is UTF-16"],
-    ["UTF-16 without a byte order mark", Buffer.from(text, "utf16le"), "is UTF-16"],
-    ["Latin-1", Buffer.from(text, "latin1"), "is not valid UTF-8"]
+  it.effect.each<readonly [encoding: string, body: Buffer]>([
+    ["UTF-16, as PowerShell writes files", marked],
+    ["big-endian UTF-16", Buffer.from(marked).swap16()],
+    ["UTF-16 without a byte order mark", Buffer.from(text, "utf16le")],
+    ["Latin-1", Buffer.from(text, "latin1")]
   ])(
-    "a body is rejected with a message that names its encoding error: %s",
-    ([, body, fault]) =>
+    "a body is rejected with a message that asks for UTF-8: %s",
+    ([, body]) =>
       Effect.gen(function*() {
         const response = yield* send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
         assert.strictEqual(response.status, 400)
-        assert.strictEqual(json(response)["detail"], `\`body\` ${fault}, and must be a JSON object, in UTF-8.`)
+        assert.include(json(response)["detail"], "is not valid UTF-8, and must be a JSON object, in UTF-8.")
       })
   )
 
