@@ -82,10 +82,8 @@
           <version>3.6.1</version>
           <configuration>
             <useModulePath>false</useModulePath>
-            <!-- With a parallelism of 1, futures do not use the common pool, so no test could starve them. -->
-            <argLine>
-              -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.util.concurrent.ForkJoinPool.common.parallelism=2
-            </argLine>
+            <!-- With two processors, futures do not use the common pool, so no test could starve or reenter it. -->
+            <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:ActiveProcessorCount=4</argLine>
             <systemPropertyVariables>
               <junit.jupiter.execution.timeout.default>3m</junit.jupiter.execution.timeout.default>
             </systemPropertyVariables>

@@ -176,8 +176,8 @@ public interface HoldfastClient extends AutoCloseable {
 
     /**
      * Ends all current and later calls of {@code lead} with {@link ClosedException}, and does not wait for them. The
-     * task of a leader is interrupted as after a loss, but its lock is renewed until the task ends or the client is
-     * closed. With {@link LockOptions.Builder#progress}, the task must keep calling {@link HoldfastLock#beat}.
+     * task of a leader is interrupted as after a loss, but its lock is renewed until the task ends. With {@link
+     * LockOptions.Builder#progress}, the task must keep calling {@link HoldfastLock#beat}.
      *
      * <p>Other locks are not affected, so a shutdown can call this method before it waits for its executors.
      */
@@ -236,15 +236,15 @@ public interface HoldfastClient extends AutoCloseable {
     Statistics statistics();
 
     /**
-     * Ends all waits and watches, marks all locks as lost, and stops renewing them, except for those with {@link
-     * LockOptions.Builder#renewUntilReleased}.
+     * Ends all waits and watches, and signals all work as a loss would.
      *
-     * <p>A lock is released only when its work has ended, and is otherwise left to expire. This method waits up to a TTL
-     * for the work of other threads, and then up to 5 seconds for the releases. If the thread is interrupted, it stops
-     * waiting. Work that ends later still releases its lock.
+     * <p>The lock of a block, such as that of {@code withLock}, {@code withLockAsync} or {@code lead}, is renewed until
+     * the block ends, and keeps its minimum hold if the block returns normally. The renewals do not keep the JVM alive.
+     * Any other lock is no longer renewed, unless it has {@link LockOptions.Builder#renewUntilReleased}, so close such
+     * a lock before the client.
      *
-     * <p>If a lease ends under running work, another client can get the lock, and this client logs a warning. In a
-     * shutdown, therefore, stop the work and wait for it first.
+     * <p>This method waits up to a TTL for the work of other threads, and then up to 5 seconds for the releases. If the
+     * thread is interrupted, it stops waiting. Work that ends later still releases its lock.
      */
     @Override
     void close();
@@ -362,7 +362,8 @@ public interface HoldfastClient extends AutoCloseable {
 
         /**
          * Sets an access key or identity token. It is sent only over TLS, and only to a node that was verified. The
-         * default is {@code HOLDFAST_KEY}, or the file that {@code HOLDFAST_KEY_FILE} names.
+         * default is {@code HOLDFAST_KEY}, or the file that {@code HOLDFAST_KEY_FILE} names. With an access key from any
+         * of these sources, the client rejects {@code http://} nodes.
          */
         public Builder key(String key) {
             Objects.requireNonNull(key, "key");

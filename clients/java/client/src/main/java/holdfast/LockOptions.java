@@ -133,7 +133,7 @@ public final class LockOptions {
             return this;
         }
 
-        /** Limits the wait. Zero tries the lock once. By default, {@code acquire} waits without a limit. */
+        /** Limits the wait. Zero tries the lock once. By default, there is no limit, except with {@link #atLeast}. */
         public Builder maxWait(Duration maxWait) {
             this.maxWait = requireNonNegative("maxWait", maxWait);
             return this;
@@ -172,6 +172,9 @@ public final class LockOptions {
         /**
          * Keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner. With it,
          * a job that is scheduled on several hosts runs only once. See also {@link HoldfastLock#reserve}.
+         *
+         * <p>The default wait is then zero, because a host that waited would repeat the job. Elections and semaphores
+         * still wait. A hold above the cluster's maximum TTL is rejected before the lock is requested.
          *
          * <p>A shorter {@link #maxHold} takes precedence, and the acquire then logs a warning.
          */

@@ -2,7 +2,6 @@ package holdfast;
 
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /** The cluster rejected a request, which had no effect. */
 public final class RejectedException extends HoldfastException {
@@ -20,7 +19,7 @@ public final class RejectedException extends HoldfastException {
         MODE_CONFLICT,
         /** The name or an option is outside the cluster's limits. */
         INVALID_REQUEST,
-        /** A node runs a release that does not support an option. */
+        /** A node runs a release that this client does not support, or that lacks an option. */
         NODE_TOO_OLD,
         /** A limit of the account or the node was still reached after retries. */
         OVERLOADED,
@@ -34,8 +33,7 @@ public final class RejectedException extends HoldfastException {
 
     private final String type;
     private final String field;
-    /** Null in an exception that an earlier release has serialized. */
-    private final @Nullable String limit;
+    private final String limit;
 
     @SuppressWarnings("serial") // The client's holders are serializable.
     private final Holder[] holders;
@@ -76,10 +74,10 @@ public final class RejectedException extends HoldfastException {
 
     /**
      * Returns the limit that was reached if the reason is {@link Reason#OVERLOADED}, such as {@code load} or {@code
-     * account}. Later releases may add values, and for a node before 0.8.0, only {@code load} is known.
+     * account}. Later releases may add values.
      */
     public Optional<String> limit() {
-        return Optional.ofNullable(limit).filter(name -> !name.isEmpty());
+        return limit.isEmpty() ? Optional.empty() : Optional.of(limit);
     }
 
     /** Returns the current holders if the reason is {@link Reason#LOCK_HELD}. */

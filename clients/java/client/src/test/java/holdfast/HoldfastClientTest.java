@@ -25,6 +25,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledForJreRange;
@@ -315,6 +316,36 @@ class HoldfastClientTest {
         client.acquire("x", job).releaseNow();
         client.tryAcquire("x", job).orElseThrow().close();
         assertThat(rival.tryAcquire("x")).isEmpty();
+    }
+
+    @Test
+    void callWithAMinimumHoldDoesNotWaitByDefault() throws InterruptedException {
+        var job = LONG.toBuilder().atLeast(ofHours(1)).build();
+        rival.runWithLock("x", job, lock -> {});
+        assertThat(List.<ThrowingCallable>of(
+                        () -> client.acquire("x", job),
+                        () -> client.acquireAsync("x", job).get(),
+                        () -> client.runWithLock("x", job, lock -> {}),
+                        () -> client.withLocks(List.of("x"), job, List::size),
+                        () -> client.withLockAsync("x", job, CompletableFuture::completedFuture)
+                                .get()))
+                .allSatisfy(call -> assertThatThrownBy(call).hasMessageContaining("lock-held"));
+    }
+
+    @Test
+    void electionSemaphoreAndExplicitWaitStillWaitWithAMinimumHold() throws Exception {
+        var job = LONG.toBuilder().atLeast(ofHours(1)).build();
+        var pool = job.toBuilder().permits(2).take(2).build();
+        rival.acquire("x", LONG);
+        rival.acquire("pool", pool);
+        client.acquireAsync("pool", pool);
+        client.acquireAsync("x", job.toBuilder().maxWait(ofHours(1)).build());
+        var campaign = threads.submit(() -> {
+            client.lead("x", job, lock -> {});
+            return true;
+        });
+        await(() -> cluster.waiters("x") == 2 && cluster.waiters("pool") == 1);
+        assertThat(campaign).isNotDone();
     }
 
     @Test

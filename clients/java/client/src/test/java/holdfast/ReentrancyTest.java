@@ -79,6 +79,15 @@ class ReentrancyTest {
     }
 
     @Test
+    void lockIsReenteredThroughTheBlockOfAnotherLock() throws InterruptedException {
+        client.runWithLock(
+                "x",
+                OUTER,
+                outer -> client.runWithLock(
+                        "y", OUTER, other -> assertThat(innerToken(INNER)).isEqualTo(outer.token())));
+    }
+
+    @Test
     void sharedLockIsReenteredOnlyAsShared() throws InterruptedException {
         var shared = INNER.toBuilder().shared().build();
         client.runWithLock("x", shared, outer -> {

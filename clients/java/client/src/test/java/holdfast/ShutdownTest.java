@@ -8,9 +8,27 @@ import holdfast.testing.FakeCluster;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests the shutdown that the README recommends. */
+/** Tests how blocks end in a shutdown. */
 class ShutdownTest {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void blockUnderAClosedClientKeepsItsMinimumHoldOnlyIfItReturns(boolean returns) throws InterruptedException {
+        var cluster = new FakeCluster();
+        var client = cluster.client("test", ofHours(1));
+        assertThatThrownBy(() -> client.runWithLock(
+                        "x", LockOptions.builder().atLeast(ofHours(1)).build(), lock -> {
+                            client.close();
+                            if (!returns) {
+                                lock.check();
+                            }
+                        }))
+                .isInstanceOf(LockLostException.class);
+        assertThat(cluster.client("rival").holders("x")).hasSize(returns ? 1 : 0);
+    }
+
     @Test
     void interruptedJobKeepsItsLockUntilItEndsAndCanDropItsMinimumHold() throws InterruptedException {
         var cluster = new FakeCluster();

@@ -14,6 +14,7 @@ final class Cluster {
     final Transport transport;
     final Driver driver;
     final Dispatcher dispatcher;
+    final ClusterCheck clusterCheck;
     final Outage outage;
     final Pauses pauses = new Pauses();
     final LossReports lossReports = new LossReports(this);
@@ -36,6 +37,7 @@ final class Cluster {
         this.transport = transport;
         driver = new Driver(this, urls);
         dispatcher = new Dispatcher(this);
+        clusterCheck = new ClusterCheck(this);
         outage = new Outage(scheduler);
         renewer = new Renewer(this);
         optionWarnings = new OptionWarnings(scheduler);
@@ -67,17 +69,17 @@ final class Cluster {
     void warnOfRunningWork(String name) {
         if (!hasWarnedOfRunningWork) {
             hasWarnedOfRunningWork = true;
-            scheduler.warn("the lease of lock \"" + name + "\" has ended under running work, because the client was"
-                    + " closed: another client can get the lock. Stop the work, and wait for it, before you close the"
-                    + " client");
+            scheduler.warn("the lease of lock \"" + name + "\" has ended under running work, because closing the"
+                    + " client stops renewing a lock from acquire: another client can get the lock. Use withLock, or"
+                    + " close the lock before the client");
         }
     }
 
-    /** Work that outlasts the client still sends requests, so a closed client disconnects whenever it is idle. */
+    /** Work that outlasts the client still sends requests, so a closed client disconnects whenever it has no work. */
     void disconnectIfDone() {
         if (isClosed) {
             scheduler.execute(() -> {
-                if (dispatcher.isEmpty() && cleanups.drained().isDone()) {
+                if (dispatcher.isEmpty() && cleanups.drained().isDone() && !renewer.isRenewing()) {
                     driver.stop();
                 }
             });

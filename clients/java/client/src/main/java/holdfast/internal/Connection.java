@@ -27,7 +27,6 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     NodeState state = NodeState.UNKNOWN;
     boolean hasOpened;
     boolean isClosed;
-    boolean acceptsReports;
     /** Whether a call has had a definite response. */
     boolean hasServed;
     /** The status of the latest report of lost locks. */
@@ -58,8 +57,6 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
     abstract void dispose();
 
     void tick() {}
-
-    void onApiVersion(int api) {}
 
     /** Called when a request gets a 401. Unless that is conclusive, it ends the connection and returns true. */
     boolean leaveAfterRejection(Response response) {
@@ -153,9 +150,6 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
             }
             if (error == null) {
                 cluster.driver.onMessage(this);
-            }
-            if (error == null && response.api() > 0) {
-                onApiVersion(response.api());
             }
             onResult.accept(response, error);
         });

@@ -32,7 +32,7 @@ final class CredentialCache {
     private CompletableFuture<Credentials> latest;
     private boolean hasWarned;
 
-    /** With {@code alwaysReloads}, the cache notices when an identity token replaces an access key. */
+    /** With {@code alwaysReloads}, the cache notices when an empty key file gets a key. */
     CredentialCache(Scheduler scheduler, Credentials initial, Callable<Credentials> load, boolean alwaysReloads) {
         this.scheduler = scheduler;
         this.load = load;

@@ -1,6 +1,6 @@
 package holdfast.internal;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayInputStream;
 import java.io.FileInputStream;
@@ -33,14 +33,14 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
 
     private record Key(String text, String origin) {}
 
-    /** Reads the current key and CA file. */
-    static Credentials load(Settings settings) throws IOException {
+    /** Reads the current key, and for a client with {@code https://} nodes, the CA file. */
+    static Credentials load(Settings settings, boolean usesTls) throws IOException {
         Key key = readKey(settings);
         boolean isToken = key != null && isIdentityToken(key.text);
         if (key != null && isToken && key.text.length() > MAX_TOKEN_BYTES) {
             throw new IOException(key.origin + " is an identity token of over " + MAX_TOKEN_BYTES + " bytes");
         }
-        String caFile = settings.caFileOrDefault();
+        String caFile = usesTls ? settings.caFileOrDefault() : "";
         List<X509Certificate> cas =
                 caFile.isEmpty() || caFile.equals(Settings.DEFAULT_CAS) ? List.of() : readCas(caFile);
         var trusts = new ArrayList<Trust>();
@@ -60,41 +60,35 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
         return new Credentials(key == null ? "" : key.text, isToken, List.copyOf(trusts));
     }
 
-    /** Replaces {@link #load} if all nodes are {@code http://}. No key is sent to them, so only its kind matters. */
-    static Credentials loadForPlaintext(Settings settings) throws IOException {
-        Key key = readKey(settings);
-        return new Credentials("", key != null && isIdentityToken(key.text), List.of());
+    /** An access key pins its cluster, so the client must not use a node that it cannot verify. */
+    boolean isAccessKey() {
+        return !key.isEmpty() && !isToken;
     }
 
     private static @Nullable Key readKey(Settings settings) throws IOException {
         Callable<String> function = settings.key();
         if (function != null) {
             try {
-                return new Key(Objects.requireNonNullElse(function.call(), "").strip(), "the configured key");
+                return new Key(Settings.trim(Objects.requireNonNullElse(function.call(), "")), "the configured key");
             } catch (Exception e) {
                 throw new IOException("the key function has failed: " + e, e);
             }
         }
         if (settings.keyFile() == null && !settings.variable("HOLDFAST_KEY").isEmpty()) {
-            return new Key(settings.variable("HOLDFAST_KEY").strip(), "HOLDFAST_KEY");
+            return new Key(settings.variable("HOLDFAST_KEY"), "HOLDFAST_KEY");
         }
         String file = Objects.toString(settings.keyFile(), settings.variable("HOLDFAST_KEY_FILE"));
         if (file.isEmpty()) {
             return null;
         }
-        try (var input = new FileInputStream(file)) {
-            return new Key(decodeAscii(input.readAllBytes()).strip(), file);
-        } catch (IOException e) {
-            throw new IOException("cannot read the key file: " + e.getMessage(), e);
-        }
+        String text = readText("key", file);
+        // A deployment may mount the file before the cluster has keys.
+        return text.isEmpty() && settings.keyFile() == null ? null : new Key(text, file);
     }
 
     private static List<X509Certificate> readCas(String file) throws IOException {
-        try (var input = new FileInputStream(file)) {
-            byte[] bytes = input.readAllBytes();
-            String text = decodeAscii(bytes);
-            // The JDK also reads DER, which is binary.
-            var content = new ByteArrayInputStream(text.contains("-----BEGIN") ? text.getBytes(ISO_8859_1) : bytes);
+        var content = new ByteArrayInputStream(readText("CA", file).getBytes(UTF_8));
+        try {
             var certificates = CertificateFactory.getInstance("X.509").generateCertificates(content);
             if (certificates.isEmpty()) {
                 throw new CertificateException("the file is empty");
@@ -102,16 +96,21 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
             return certificates.stream().map(X509Certificate.class::cast).toList();
         } catch (CertificateException e) {
             throw new IOException(file + " is not a file of PEM certificates", e);
-        } catch (IOException e) {
-            throw new IOException("cannot read the CA file: " + e.getMessage(), e);
         }
     }
 
-    /** Accepts UTF-16, any line ending, and byte order marks, of which concatenated files have several. */
-    private static String decodeAscii(byte[] bytes) {
-        return new String(bytes, ISO_8859_1)
-                .replaceAll("\\xEF\\xBB\\xBF|[\\xFE\\xFF\\x00]", "")
-                .replaceAll("\r\n?", "\n");
+    private static String readText(String kind, String file) throws IOException {
+        String text;
+        try (var input = new FileInputStream(file)) {
+            text = new String(input.readAllBytes(), UTF_8);
+        } catch (IOException e) {
+            throw new IOException("cannot read the " + kind + " file: " + e.getMessage(), e);
+        }
+        // The decoder replaces invalid bytes. UTF-16 without a byte order mark decodes, but has zeros.
+        if (text.contains("\ufffd") || text.contains("\0")) {
+            throw new IOException(file + " is not UTF-8 text: save it as UTF-8");
+        }
+        return Settings.trim(text);
     }
 
     /** Returns whether the text has the form of a JWT, whose first segment is a JSON object. */
@@ -119,7 +118,7 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
         var match = JWT.matcher(text);
         return match.matches()
                 && match.group(1).length() % 4 != 1
-                && new String(Base64.getUrlDecoder().decode(match.group(1)), ISO_8859_1)
+                && new String(Base64.getUrlDecoder().decode(match.group(1)), UTF_8)
                         .strip()
                         .startsWith("{");
     }

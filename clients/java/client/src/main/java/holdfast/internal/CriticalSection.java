@@ -49,6 +49,7 @@ final class CriticalSection {
             INNERMOST.set(this);
             for (DefaultLock lock : locks) {
                 if (!lock.isInner) {
+                    lock.session.onBlockStarted();
                     lock.beat(); // Progress timeouts start only now, because a waiting caller cannot report progress.
                     lock.onLost(loss -> interrupt());
                 }
@@ -57,6 +58,9 @@ final class CriticalSection {
             result = work.call(argument);
             rejection = LazyResults.rejection(result); // A future must have finished before the release.
         } catch (Throwable failure) {
+            for (int i = 0; i < locks.size() && !locks.get(i).isInner; i++) { // This loop needs no memory.
+                locks.get(i).session.onBlockFailed();
+            }
             LockLostException loss = exit();
             if (loss == null || failure instanceof Error) {
                 throw failure;

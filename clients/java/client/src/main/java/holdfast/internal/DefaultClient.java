@@ -56,7 +56,7 @@ public final class DefaultClient implements HoldfastClient {
     @Override
     public HoldfastLock acquire(String name, LockOptions options) throws InterruptedException {
         rejectReentrant(options);
-        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER));
+        DefaultLock lock = acquireBlocking(name, options, maxWait(options));
         lock.beat();
         return lock;
     }
@@ -97,7 +97,7 @@ public final class DefaultClient implements HoldfastClient {
         try {
             threadLocks.add(lock.session);
             return lock;
-        } catch (OutOfMemoryError e) {
+        } catch (RuntimeException | Error e) {
             lock.release(true);
             throw e;
         }
@@ -107,7 +107,7 @@ public final class DefaultClient implements HoldfastClient {
     public CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options) {
         rejectReentrant(options);
         var result = new GrantFuture<HoldfastLock>();
-        var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
+        var claim = claim(name, options, maxWait(options), List.of());
         acquireUntil(result, claim, lock -> result.deliver(lock, lock), result::completeExceptionally);
         return result;
     }
@@ -133,15 +133,21 @@ public final class DefaultClient implements HoldfastClient {
         Objects.requireNonNull(work, "work");
         rejectReentrant(options);
         var result = new AcquireFuture<T>();
-        var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
+        var claim = claim(name, options, maxWait(options), List.of());
         Consumer<DefaultLock> onGrant = lock -> {
             if (result.isDone()) {
                 lock.release(true);
             } else {
+                lock.session.onBlockStarted();
                 CompletableFuture.completedFuture(lock)
                         .thenCompose(held -> {
                             held.check();
                             return work.apply(held);
+                        })
+                        .whenComplete((value, failure) -> {
+                            if (failure != null) {
+                                lock.session.onBlockFailed();
+                            }
                         })
                         .thenApply(DefaultClient::requireFinished)
                         .whenComplete((value, failure) ->
@@ -210,7 +216,7 @@ public final class DefaultClient implements HoldfastClient {
             String name, LockOptions options, Work<HoldfastLock, T, E> work) throws E, InterruptedException {
         DefaultLock lock = options.isReentrant() ? reenter(name, options) : null;
         if (lock == null) {
-            lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER));
+            lock = acquireBlocking(name, options, maxWait(options));
         }
         try {
             return new CriticalSection(List.of(lock)).run(lock, work);
@@ -246,7 +252,7 @@ public final class DefaultClient implements HoldfastClient {
         if (requested.isEmpty()) {
             throw new IllegalArgumentException("at least one lock name is required");
         }
-        long maxWait = maxWait(options, Millis.FOREVER);
+        long maxWait = maxWait(options);
         long waitUntil = scheduler.now() + maxWait;
         // All clients sort by UTF-16 code units, which is the natural order of strings.
         List<String> sorted = List.copyOf(new TreeSet<>(requested));
@@ -409,6 +415,11 @@ public final class DefaultClient implements HoldfastClient {
 
     CompletableFuture<Void> refresh() {
         return engine.refresh();
+    }
+
+    /** With a minimum hold, a host that waited would repeat the job. On a semaphore, the hold limits a rate instead. */
+    private static long maxWait(LockOptions options) {
+        return maxWait(options, options.atLeast().isZero() || options.permits() > 1 ? Millis.FOREVER : 0);
     }
 
     private static long maxWait(LockOptions options, long otherwise) {

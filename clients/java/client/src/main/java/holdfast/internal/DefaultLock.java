@@ -232,7 +232,7 @@ final class DefaultLock implements HoldfastLock {
             return;
         }
         try {
-            Futures.getUninterruptibly(session.ended, Release.TIMEOUT + Operation.GRACE);
+            new Waiter<>(session.ended).getUninterruptibly(Release.TIMEOUT + Operation.GRACE);
         } catch (ExecutionException | TimeoutException e) {
             warnUnreleased(e);
         }

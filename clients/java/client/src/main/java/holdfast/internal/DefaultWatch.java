@@ -1,7 +1,5 @@
 package holdfast.internal;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
 import holdfast.ClosedException;
 import holdfast.Watch;
 import java.time.Duration;
@@ -16,7 +14,7 @@ final class DefaultWatch<T> implements Watch<T> {
     private final Supplier<CompletableFuture<T>> read;
     private final Runnable stop;
     /** A read outlives a timeout or an interrupt, so that its value is not lost. */
-    private volatile @Nullable CompletableFuture<T> pending;
+    private volatile @Nullable Waiter<T> pending;
 
     private volatile boolean isClosed;
 
@@ -43,13 +41,13 @@ final class DefaultWatch<T> implements Watch<T> {
         if (isClosed) {
             throw closed();
         }
-        CompletableFuture<T> current = pending;
+        Waiter<T> current = pending;
         if (current == null) {
-            current = read.get();
+            current = new Waiter<>(read.get());
             pending = current;
         }
         try {
-            T value = current.get(Millis.of(timeout), MILLISECONDS);
+            T value = current.get(Millis.of(timeout));
             pending = null;
             return value;
         } catch (ExecutionException e) {

@@ -49,7 +49,6 @@ final class Driver {
     /** Whether the client has left {@link #serving} without a fault. */
     private boolean hasLeftFreely;
 
-    private boolean hasWarnedOfClusters;
     private long received;
     private Timer timer = Timer.NONE;
     private long tickAt = NEVER;
@@ -71,6 +70,17 @@ final class Driver {
     @Nullable
     StreamConnection stream() {
         return active instanceof StreamConnection stream ? stream : null;
+    }
+
+    /** Returns the open streams that are in use. */
+    Stream<StreamConnection> streams() {
+        return connections.values().stream()
+                .filter(each -> each instanceof StreamConnection && each.hasOpened && each.isManaged())
+                .map(StreamConnection.class::cast);
+    }
+
+    List<Node> addresses() {
+        return nodes.all();
     }
 
     /** Returns whether the active connection is plain HTTP, or the transport has no streams. */
@@ -203,18 +213,6 @@ final class Driver {
         }
     }
 
-    /** Warns once if another open stream reaches a different cluster. A restore changes the ID, and is no error. */
-    void compareClusters(StreamConnection stream) {
-        for (Connection connection : connections.values()) {
-            if (!hasWarnedOfClusters && connection instanceof StreamConnection other && other.conflictsWith(stream)) {
-                hasWarnedOfClusters = true;
-                scheduler.warn("the addresses reach different clusters, which grant the same lock independently: "
-                        + "%s is in cluster %s, and %s is in cluster %s"
-                                .formatted(other.node, other.clusterId, stream.node, stream.clusterId));
-            }
-        }
-    }
-
     void onProgress(Connection connection) {
         if (serving != connection && serving != null && !serving.hasSameNodeAs(connection)) {
             failovers.addAndGet(hasLeftFreely ? 0 : 1);
@@ -238,7 +236,7 @@ final class Driver {
         boolean isKeyKnown = problem.isTrue("keyKnown");
         if (failure == Failure.UNAUTHENTICATED && isKeyKnown && active == null) {
             // Over HTTP, a backlog would need many TLS handshakes to get the same rejection.
-            var rejection = new Response(connection.node, connection.dialedAt, 401, 0, 0, problem, null);
+            var rejection = new Response(connection.node, connection.dialedAt, 401, 0, problem, null);
             cluster.accessFailures.record(Request.WHO_AM_I, rejection);
             cluster.dispatcher.rejectBacklog(rejection);
         }

@@ -1,7 +1,5 @@
 package holdfast.internal;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
 import holdfast.LockLostException.Reason;
 import holdfast.RejectedException;
 import holdfast.Statistics;
@@ -140,14 +138,14 @@ final class Engine {
     /** Waits for the work of all sessions except the given ones, which cannot end while the caller waits. */
     void close(Collection<Session> ownSessions) {
         try {
-            for (Session session : Futures.getUninterruptibly(stop(), Acquisition.REQUEST_TIMEOUT)) {
+            for (Session session : new Waiter<>(stop()).getUninterruptibly(Acquisition.REQUEST_TIMEOUT)) {
                 if (!ownSessions.contains(session)) {
                     awaitWork(session);
                 }
             }
-            CompletableFuture.supplyAsync(cluster.cleanups::drained, scheduler::execute)
-                    .thenCompose(drained -> drained)
-                    .get(Release.TIMEOUT + Operation.GRACE, MILLISECONDS);
+            var drained = CompletableFuture.supplyAsync(cluster.cleanups::drained, scheduler::execute)
+                    .thenCompose(cleanups -> cleanups);
+            new Waiter<>(drained).get(Release.TIMEOUT + Operation.GRACE);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (ExecutionException | TimeoutException e) {
@@ -157,7 +155,7 @@ final class Engine {
         }
     }
 
-    /** Ends all operations and leases, and returns the sessions. */
+    /** Ends all operations and leases, and returns the sessions. Those of running blocks are still renewed. */
     CompletableFuture<List<Session>> stop() {
         return CompletableFuture.supplyAsync(this::stopOnLoop, scheduler::execute);
     }
@@ -181,7 +179,7 @@ final class Engine {
 
     private boolean hasEndedBy(Session session, long time) throws InterruptedException, ExecutionException {
         try {
-            return session.ending.get(time - scheduler.now(), MILLISECONDS);
+            return new Waiter<>(session.ending).get(time - scheduler.now());
         } catch (TimeoutException e) {
             return false;
         }
@@ -194,6 +192,7 @@ final class Engine {
     private void recover(Throwable cause) {
         cluster.driver.stop();
         cluster.window.clear();
+        cluster.clusterCheck.recover();
         cluster.dispatcher.failAll(internalError(cause));
         cluster.idleSessions.endAll();
         renewer.recover();

@@ -4,8 +4,6 @@ import holdfast.HoldfastException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
 /** Utilities for futures. */
@@ -17,26 +15,6 @@ final class Futures {
         CompletableFuture<T> result = source.thenApply(convert);
         result.whenComplete((value, error) -> source.cancel(false));
         return result;
-    }
-
-    /** Waits even if the thread is interrupted, and keeps the interrupt status. */
-    static <T> T getUninterruptibly(CompletableFuture<T> future, long timeout)
-            throws ExecutionException, TimeoutException {
-        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeout);
-        boolean wasInterrupted = false;
-        try {
-            while (true) {
-                try {
-                    return future.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
-                } catch (InterruptedException e) {
-                    wasInterrupted = true;
-                }
-            }
-        } finally {
-            if (wasInterrupted) {
-                Thread.currentThread().interrupt();
-            }
-        }
     }
 
     /** Returns the cause with the caller's stack trace, which says more than that of the event loop. */

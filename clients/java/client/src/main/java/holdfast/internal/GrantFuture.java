@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class GrantFuture<T> extends AcquireFuture<T> {
     private volatile @Nullable Session granted;
+    private volatile @Nullable Waiter<T> waiter;
 
     /** Completes the future with a value that contains the lock, or releases the lock if the wait has ended. */
     void deliver(T value, DefaultLock lock) {
@@ -46,18 +47,31 @@ final class GrantFuture<T> extends AcquireFuture<T> {
         return value;
     }
 
+    /** Repeated waits share one waiter, because each remains in memory until this future completes. */
+    private Waiter<T> waiter() {
+        Waiter<T> current = waiter;
+        if (current == null) {
+            current = new Waiter<>(this);
+            waiter = current;
+        }
+        return current;
+    }
+
     @Override
     public T get() throws InterruptedException, ExecutionException {
+        waiter().await(Long.MAX_VALUE);
         return received(super.get());
     }
 
     @Override
     public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
-        return received(super.get(timeout, unit));
+        waiter().await(unit.toNanos(timeout));
+        return received(super.get(0, unit));
     }
 
     @Override
     public T join() {
+        waiter().awaitUninterruptibly(Long.MAX_VALUE);
         return received(super.join());
     }
 

@@ -116,14 +116,6 @@ final class HttpConnection extends Connection {
     }
 
     @Override
-    void onApiVersion(int api) {
-        acceptsReports = api >= Response.REPORT_API;
-        if (api < Response.BATCH_API) {
-            batchSize = 1; // The node runs release 0.2.0 or earlier.
-        }
-    }
-
-    @Override
     boolean leaveAfterRejection(Response response) {
         boolean isKeyKnown = response.body().isTrue("keyKnown");
         if (!hasServed && isManaged() && !cluster.driver.recordRejection(this, isKeyKnown)) {

@@ -38,6 +38,7 @@ final class HttpTransport implements Transport {
     private static final long WARM_UP = 1_000;
 
     private static final String VERSION = "0.9.0";
+    private static final int OLDEST_API = 6;
     private static final int MAX_IDENTITY_LENGTH = 1_024;
     private static final int MAX_RETRY_AFTER_SECONDS = 60;
     private static final String UNVERIFIED =
@@ -67,20 +68,27 @@ final class HttpTransport implements Transport {
         keepsSpare = settings.spareOrDefault(scheduler);
         isOrdered = settings.nodesOrderedOrDefault(scheduler);
         expectsTls = !settings.caFileOrDefault().isEmpty();
-        if (settings.urls().stream().anyMatch(url -> new Node(url, null).isEncrypted())) {
-            try {
-                credentials = new CredentialCache(
-                        scheduler, Credentials.load(settings), () -> Credentials.load(settings), false);
-            } catch (IOException e) {
-                throw new IllegalArgumentException(e.getMessage(), e);
-            }
-        } else {
-            credentials = new CredentialCache(
-                    scheduler, Credentials.NONE, () -> Credentials.loadForPlaintext(settings), true);
-            if (expectsTls && hasToken(settings)) {
-                throw new IllegalArgumentException(UNVERIFIED + ": node URLs must start with https://");
-            }
+        credentials = loadCredentials(settings);
+    }
+
+    private CredentialCache loadCredentials(Settings settings) {
+        var nodes = settings.urls().stream().map(url -> new Node(url, null)).toList();
+        boolean usesTls = nodes.stream().anyMatch(Node::isEncrypted);
+        Credentials initial;
+        try {
+            initial = Credentials.load(settings, usesTls);
+        } catch (IOException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
         }
+        if (initial.isAccessKey() && !nodes.stream().allMatch(Node::isEncrypted)) {
+            throw new IllegalArgumentException(Settings.REQUIRES_TLS);
+        }
+        if (initial.isToken() && expectsTls && !usesTls) {
+            throw new IllegalArgumentException(UNVERIFIED + ": node URLs must start with https://");
+        }
+        boolean awaitsKey = initial.key().isEmpty()
+                && !settings.variable("HOLDFAST_KEY_FILE").isEmpty();
+        return new CredentialCache(scheduler, initial, () -> Credentials.load(settings, usesTls), awaitsKey);
     }
 
     /** Returns a new value for the header by which nodes list their clients. */
@@ -89,14 +97,6 @@ final class HttpTransport implements Transport {
         String unlabeled = "id=" + id + "&library=holdfast-java&version=" + VERSION;
         String labeled = unlabeled + "&label=" + URLEncoder.encode(label, UTF_8);
         return labeled.length() <= MAX_IDENTITY_LENGTH ? labeled : unlabeled;
-    }
-
-    private static boolean hasToken(Settings settings) {
-        try {
-            return Credentials.loadForPlaintext(settings).isToken();
-        } catch (IOException e) {
-            return false; // The key is not needed. The cache reports the failure, and notices a later token.
-        }
     }
 
     @Override
@@ -156,11 +156,15 @@ final class HttpTransport implements Transport {
 
     /** Returns the credentials that may be sent to a node. It blocks briefly. */
     Credentials credentialsFor(Node node) throws IOException {
+        Credentials current = credentials.get();
         if (node.isEncrypted()) {
-            return credentials.get();
+            return current;
+        }
+        if (current.isAccessKey()) {
+            throw new IOException(Settings.REQUIRES_TLS); // The key file was empty when the client was created.
         }
         // With a token, the CA file identifies the cluster, and a lock from any other would exclude nobody.
-        if (expectsTls && credentials.get().isToken()) {
+        if (expectsTls && current.isToken()) {
             throw new IOException(UNVERIFIED);
         }
         if (expectsTls && !hasWarned.getAndSet(true)) {
@@ -342,14 +346,13 @@ final class HttpTransport implements Transport {
 
         private Response decode(ResponseInfo head, String body, @Nullable EventSource events) {
             long retryAfter = 1_000L * Math.min(number(head, "Retry-After"), MAX_RETRY_AFTER_SECONDS);
-            return new Response(
-                    node,
-                    sentAt,
-                    head.statusCode(),
-                    number(head, "Holdfast-Api"),
-                    retryAfter,
-                    Json.parse(body),
-                    events);
+            var response = new Response(node, sentAt, head.statusCode(), retryAfter, Json.parse(body), events);
+            int api = number(head, "Holdfast-Api"); // A proxy may drop the header.
+            if (api > 0 && api < OLDEST_API) {
+                response.discard();
+                return Response.nodeTooOld(node, sentAt);
+            }
+            return response;
         }
     }
 

@@ -65,12 +65,6 @@ final class LossReports {
         if (queue.isEmpty() || active == null || !active.report.isDone()) {
             return;
         }
-        if (!active.acceptsReports) {
-            if (wasServed) { // Before its first response, the version of a node is unknown.
-                queue.clear();
-            }
-            return;
-        }
         List<Loss> batch = queue.stream().limit(BATCH_SIZE).toList();
         var losses = batch.stream().map(loss -> loss.encode(cluster.scheduler.now()));
         active.report = active.sendReport(new Request(Op.REPORT, new Json().with("losses", losses.toList())));

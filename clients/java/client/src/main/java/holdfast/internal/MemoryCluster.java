@@ -37,10 +37,15 @@ public final class MemoryCluster {
             throw new IllegalStateException("lock \"" + name + "\" is not held");
         }
         // The wait is uninterruptible, because the loss interrupts a caller that runs under the lock.
-        clients.forEach(client -> client.refresh().join());
+        clients.forEach(client -> join(client.refresh()));
     }
 
     private <T> T onLoop(Supplier<T> task) {
-        return CompletableFuture.supplyAsync(task, scheduler::execute).join();
+        return join(CompletableFuture.supplyAsync(task, scheduler::execute));
+    }
+
+    private static <T> T join(CompletableFuture<T> future) {
+        new Waiter<>(future).awaitUninterruptibly(Long.MAX_VALUE);
+        return future.join();
     }
 }

@@ -137,8 +137,8 @@ final class MemoryServer implements Transport {
         var reply = invalid == null && request.op() == Op.ACQUIRE
                 ? acquire(fields).thenApplyAsync(result -> result, scheduler::execute)
                 : CompletableFuture.completedFuture(invalid != null ? invalid : serve(request.op(), fields));
-        reply.thenAccept(result -> response.complete(
-                new Response(node, sentAt, result.status, Response.BATCH_API, 0, result.body, stream)));
+        reply.thenAccept(
+                result -> response.complete(new Response(node, sentAt, result.status, 0, result.body, stream)));
         return response;
     }
 

@@ -1,7 +1,5 @@
 package holdfast.internal;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
 import holdfast.ClosedException;
 import holdfast.LockLostException;
 import holdfast.UnavailableException;
@@ -84,24 +82,24 @@ final class Operation<T> {
             }
             submit();
             return result;
-        } catch (OutOfMemoryError e) {
+        } catch (RuntimeException | Error e) {
             abandon(e);
             throw e;
         }
     }
 
-    /** Starts the operation and waits for its result. An interrupt cancels the operation. */
+    /** Starts the operation and waits for its result. An interrupt, like any other failure, cancels it. */
     T run() throws InterruptedException {
         isBlocking = true;
         try {
             submit();
             try {
-                return result.get(timeout, MILLISECONDS);
+                return new Waiter<>(result).get(timeout);
             } catch (TimeoutException e) {
                 expire();
                 return result.get();
             }
-        } catch (OutOfMemoryError e) {
+        } catch (RuntimeException | Error e) {
             abandon(e);
             throw e;
         } catch (InterruptedException e) {
@@ -119,7 +117,7 @@ final class Operation<T> {
 
     private void awaitCleanup() {
         try {
-            Futures.getUninterruptibly(cleanUp(), CLEANUP_TIMEOUT);
+            new Waiter<>(cleanUp()).getUninterruptibly(CLEANUP_TIMEOUT);
         } catch (ExecutionException | TimeoutException e) {
             // The cleanup continues in the background, and closing the client waits for it.
         }

@@ -32,6 +32,10 @@ final class Renewer {
         return sessions.size();
     }
 
+    boolean isRenewing() {
+        return sessions.stream().anyMatch(Session::needsRenewals);
+    }
+
     /** The result may include sessions that have ended since the last scan. */
     long shortestTtl() {
         return shortestTtl;
@@ -130,5 +134,6 @@ final class Renewer {
             UnusedGrants.reportOverdue(scheduler, batch);
             batch.forEach(Session::renewOnSchedule);
         }
+        cluster.disconnectIfDone();
     }
 }

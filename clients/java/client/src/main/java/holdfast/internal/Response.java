@@ -10,27 +10,29 @@ import org.jspecify.annotations.Nullable;
  * A response from a node or a proxy.
  *
  * @param sentAt a time before the request was sent; a renewed lease starts then
- * @param api the {@code Holdfast-Api} header, or 0
  * @param events the body, if it consists of server-sent events
  */
 record Response(
         Node node,
         long sentAt,
         int status,
-        int api,
         long retryAfter,
         Json body,
         @Nullable EventSource events) {
-    static final int BATCH_API = 4;
-    static final int STREAM_API = 5;
-    static final int REPORT_API = 6;
-
     /** The limit of an overloaded node. */
     static final String LOAD = "load";
 
     private static final String PROBLEMS = "/problems/";
 
     private record ReportedHolder(String label, long token, String value) implements Holder, Serializable {}
+
+    /** Replaces the response of a node that this client does not support. */
+    static Response nodeTooOld(Node node, long sentAt) {
+        String detail = "The node at " + node.url()
+                + " runs a release before 0.8.0, the oldest that this client supports. Upgrade the node.";
+        var problem = new Json().with("type", PROBLEMS + "node-too-old").with("detail", detail);
+        return new Response(node, sentAt, 409, 0, problem, null);
+    }
 
     static boolean isTransient(int status) {
         return status == 408 || status == 429 || status >= 500;
@@ -39,7 +41,7 @@ record Response(
     /** Returns one result of a batch renewal as a response. Of its errors, only an expired session is final. */
     Response item(Json result) {
         int error = result.string("type").equals(PROBLEMS + "session-expired") ? 404 : 503;
-        return new Response(node, sentAt, result.has("type") ? error : status, api, retryAfter, result, null);
+        return new Response(node, sentAt, result.has("type") ? error : status, retryAfter, result, null);
     }
 
     /** Returns whether a node, and not a proxy, has rejected the request, and a retry would not change that. */
@@ -61,12 +63,7 @@ record Response(
 
     /** Returns the limit that an {@code overloaded} problem has reached, or an empty string. */
     String limit() {
-        if (!is("overloaded")) {
-            return "";
-        }
-        // Release 0.7.0 names no limit. Remove this test when its nodes are no longer supported.
-        boolean isLoad = !body.has("limit") && body.string("detail").startsWith("There is more to do");
-        return isLoad ? LOAD : body.string("limit");
+        return is("overloaded") ? body.string("limit") : "";
     }
 
     boolean deniesAccess() {

@@ -29,9 +29,17 @@ public record Settings(
     /** The value of {@link #caFile} that selects the JVM's trust store. */
     public static final String DEFAULT_CAS = "default";
 
+    static final String REQUIRES_TLS =
+            "keys and identity tokens are sent only over TLS: node URLs must start with https://";
+
+    /** Removes surrounding white space, and byte order marks, of which concatenated files have several. */
+    static String trim(String text) {
+        return text.replace("\ufeff", "").strip();
+    }
+
     /** Returns an empty string if the variable is not set. */
     String variable(String name) {
-        return Objects.requireNonNullElse(environment.apply(name), "");
+        return trim(Objects.requireNonNullElse(environment.apply(name), ""));
     }
 
     /** Returns an empty string if no CA is configured. */
@@ -52,7 +60,7 @@ public record Settings(
     }
 
     private boolean isOn(String name, boolean byDefault, Scheduler log) {
-        String value = variable(name).strip().toLowerCase(Locale.ROOT);
+        String value = variable(name).toLowerCase(Locale.ROOT);
         if (List.of("true", "1", "false", "0").contains(value)) {
             return value.equals("true") || value.equals("1");
         }
@@ -94,8 +102,7 @@ public record Settings(
             throw new IllegalArgumentException(problem + (text.contains("_") ? ": Java rejects _ in a host name" : ""));
         }
         if (isPlain && (key != null || keyFile != null)) {
-            throw new IllegalArgumentException(
-                    "keys and identity tokens are sent only over TLS: node URLs must start with https://");
+            throw new IllegalArgumentException(REQUIRES_TLS);
         }
         return url;
     }

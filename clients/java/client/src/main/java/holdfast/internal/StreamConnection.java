@@ -17,7 +17,6 @@ import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** One connection to the streaming API. It batches requests, matches their responses, and keeps its key current. */
@@ -38,7 +37,7 @@ final class StreamConnection extends Connection {
     /** An operation that belongs to this stream, and is never retried. */
     private record Control(String op, Json fields, Consumer<Json> onReply) {}
 
-    /** Empty if the node has not confirmed it, or runs a release before 0.6.0. */
+    /** Empty unless the node is in a cluster that has a leader. */
     String clusterId = "";
 
     boolean acceptsBacklogReports;
@@ -76,12 +75,6 @@ final class StreamConnection extends Connection {
 
     boolean hasSessionLimit() {
         return limits.has("sessions");
-    }
-
-    /** Returns whether both streams are in use, and are known to reach different clusters. */
-    boolean conflictsWith(StreamConnection other) {
-        return Stream.of(this, other).noneMatch(each -> each.clusterId.isEmpty() || !each.isManaged())
-                && !clusterId.equals(other.clusterId);
     }
 
     @Override
@@ -185,8 +178,10 @@ final class StreamConnection extends Connection {
             Request request = attempt.call.request.get();
             String op = request.op().streamName;
             String fields = request.fields().toString();
+            // Only an unsupported node lacks this limit. The JDK hides the version header of a handshake.
+            boolean isUnsupported = !limits.has("losses");
             // A character takes up to three bytes.
-            if (op.isEmpty() || 3L * fields.length() + OVERHEAD > limits.number("messageBytes")) {
+            if (op.isEmpty() || isUnsupported || 3L * fields.length() + OVERHEAD > limits.number("messageBytes")) {
                 sendOverHttp(attempt, request);
             } else if (message.offer(op, fields, reply -> onReply(attempt, request, reply))) {
                 attempt.markSent(scheduler.now());
@@ -246,11 +241,10 @@ final class StreamConnection extends Connection {
         limits = event.object("limits");
         long idleLimit = limits.number("idleMs") > 0 ? limits.number("idleMs") : NEVER;
         state = new NodeState(event.string("nodeId"), leader, event.isTrue("ready"), idleLimit);
-        acceptsReports = limits.has("losses");
         acceptsBacklogReports = event.isTrue("backlogReports");
-        clusterId = event.string("clusterId");
+        clusterId = ClusterCheck.clusterOf(event);
         cluster.outage.onState(this);
-        cluster.driver.compareClusters(this);
+        cluster.clusterCheck.record(node, clusterId);
         cluster.driver.report(isFirst ? new Event.Opened(id, state) : new Event.NodeChanged(id, state));
         if (hasNewLeader && this == cluster.driver.stream()) {
             cluster.dispatcher.forEachRunning(Call::endBackoff);
@@ -265,7 +259,7 @@ final class StreamConnection extends Connection {
         } else if (status == 401) {
             attempt.fail(new Credentials.UnusableException("unauthenticated", null));
         } else {
-            var response = new Response(node, attempt.sentAt, status, Response.STREAM_API, RETRY_AFTER, reply, null);
+            var response = new Response(node, attempt.sentAt, status, RETRY_AFTER, reply, null);
             attempt.respond(request, response);
         }
     }

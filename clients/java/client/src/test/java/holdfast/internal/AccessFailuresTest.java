@@ -12,7 +12,7 @@ class AccessFailuresTest {
     private final DefaultClient client = sim.client("a");
 
     private void rejectAcquire(int status, String type) {
-        sim.faults.put("a", sim.responding(Op.ACQUIRE, status, 4, 0, "{\"type\": \"/problems/" + type + "\"}"));
+        sim.faults.put("a", sim.responding(Op.ACQUIRE, status, 0, "{\"type\": \"/problems/" + type + "\"}"));
         sim.failure(client.acquireAsync("x"));
         sim.faults.clear();
     }
@@ -38,7 +38,7 @@ class AccessFailuresTest {
     @Test
     void rejectedRenewalIsLoggedAndReportedUntilTheCredentialsAreAccepted() {
         sim.hold(client, "x");
-        sim.faults.put("a", sim.responding(null, 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}"));
+        sim.faults.put("a", sim.responding(null, 401, 0, "{\"type\": \"/problems/unauthenticated\"}"));
         sim.advance(5_000);
         assertThat(client.accessFailure()).map(RejectedException::type).contains("unauthenticated");
         assertThat(sim.warnings).singleElement().asString().contains("unauthenticated");
@@ -49,7 +49,7 @@ class AccessFailuresTest {
 
     @Test
     void pingSucceedsWithARevokedKeyAndReportsIt() throws InterruptedException {
-        var rejecting = sim.responding(Op.WHO_AM_I, 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}");
+        var rejecting = sim.responding(Op.WHO_AM_I, 401, 0, "{\"type\": \"/problems/unauthenticated\"}");
         try (var idle = new DefaultClient(
                 Simulation.urls("a"), Duration.ofHours(1), "test", new ThreadScheduler(), rejecting)) {
             assertThat(idle.ping(Duration.ofHours(1))).isEqualTo("http://a");

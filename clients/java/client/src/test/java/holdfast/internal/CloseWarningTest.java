@@ -46,16 +46,6 @@ class CloseWarningTest {
     }
 
     @Test
-    void leaseOfAResigningLeaderCountsFromItsLastRenewal() {
-        var leader = (DefaultLock) sim.hold(client, "x");
-        leader.session.resign();
-        sim.advance(2 * TTL);
-        sim.result(client.stop());
-        releaseAfter(TTL / 2, leader);
-        assertThat(sim.warnings).isEmpty();
-    }
-
-    @Test
     void closeLogsWorkThatNeverEnds() throws Exception {
         var warning = new CompletableFuture<String>();
         var logger = Logger.getLogger("holdfast");

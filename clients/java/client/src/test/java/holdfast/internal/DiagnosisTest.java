@@ -157,22 +157,19 @@ class DiagnosisTest {
         sim.advance(1_000);
     }
 
-    @ParameterizedTest
-    @CsvSource({"true, 1000", "false, 0"})
-    void upTo1000LossesAreReportedAtOnceInBatchesIfTheNodeAcceptsThem(boolean accepts, int reported) {
-        nodes.acceptsReports = accepts;
+    @Test
+    void upTo1000LossesAreReportedAtOnceInBatches() {
         loseLocks(1_001);
         assertThat(nodes.received("report"))
                 .map(each -> each.fields().objects("losses"))
                 .allMatch(batch -> batch.size() <= 16)
                 .flatMap(batch -> batch)
                 .allMatch(loss -> loss.string("cause").equals("paused"))
-                .hasSize(reported);
+                .hasSize(1_000);
     }
 
     @Test
     void unansweredReportIsRepeatedOnlyOnAnotherConnectionAndDoesNotDelayTheClose() {
-        nodes.acceptsReports = true;
         nodes.withheld.add("report");
         loseLocks(1);
         sim.result(client.holdersAsync("x"));
@@ -187,7 +184,6 @@ class DiagnosisTest {
     @ParameterizedTest
     @CsvSource({"401, 2", "429, 2", "502, 2", "400, 1"})
     void reportThatMeetsAFaultIsRepeatedOnceAfterTheNextResponse(int status, int reports) {
-        nodes.acceptsReports = true;
         nodes.nextReply.put("report", new Json().with("status", status));
         loseLocks(1);
         assertThat(nodes.received("report")).hasSize(1);
@@ -199,14 +195,16 @@ class DiagnosisTest {
     }
 
     @Test
-    void lossStaysQueuedWhileTheVersionOfAnHttpConnectionIsUnknown() {
+    void lossDuringAnOutageIsReportedOverHttpAfterTheNextResponse() {
         var owner = sim.client("a");
         sim.hold(owner, "x");
-        sim.freeze("a");
+        sim.faults.put("a", sim.responding(null, 503, 0, ""));
         sim.advance(Simulation.TTL);
-        sim.faults.put("a", sim.responding(null, 200, Response.REPORT_API, 0, "{holders: []}"));
-        sim.result(owner.holdersAsync("x"));
-        assertThat(sim.sent(Op.REPORT)).hasSize(1);
+        sim.faults.clear();
+        sim.reports.clear();
+        owner.holdersAsync("x");
+        sim.advance(Simulation.TTL);
+        assertThat(sim.reports).hasSize(1);
     }
 
     @Test

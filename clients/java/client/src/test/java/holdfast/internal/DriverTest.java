@@ -11,8 +11,6 @@ import holdfast.LockOptions;
 import holdfast.internal.ScriptedStreams.Received;
 import java.net.ConnectException;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -46,6 +44,24 @@ class DriverTest {
     }
 
     @Test
+    void streamOfAnUnsupportedNodeCarriesNoRequest() {
+        nodes.acceptsReports = false;
+        nodes.forwardingTo((node, request) -> CompletableFuture.completedFuture(Response.nodeTooOld(node, sim.now())));
+        assertThat(sim.failure(client.acquireAsync("x"))).hasMessageStartingWith("node-too-old");
+        assertThat(nodes.received("open")).isEmpty();
+    }
+
+    @Test
+    void tokenOfARestoredClusterIsReceivedAndSentExactly() {
+        long token = 1_799_155_065_123_457L;
+        nodes.nextReply.put("acquire", Json.parse("{status: 200, expiresInMs: 6000, token: " + token + "}"));
+        var lock = sim.hold(client, "x");
+        assertThat(lock.token()).isEqualTo(token);
+        sim.result(lock.releaseAsync());
+        assertThat(nodes.last("release").fields().string("token")).isEqualTo("1799155065123457");
+    }
+
+    @Test
     void holderWithoutASpareHasOneConnectionAndStillFailsOver() {
         nodes.keepsSpare = false;
         var lock = sim.hold(client, "x");
@@ -55,30 +71,6 @@ class DriverTest {
         sim.advance(60_000);
         assertThat(lock.isHeld()).isTrue();
         assertThat(nodes.connectedNodes()).containsExactly("b");
-    }
-
-    @ParameterizedTest
-    @CsvSource({"one, two, 1", "one, one, 0", ", two, 0", "one, , 0"})
-    void clientWarnsOnceIfItsActiveAndSpareConnectionsReachDifferentClusters(String a, String b, int warnings) {
-        Optional.ofNullable(a).ifPresent(id -> nodes.clusterIds.put("a", id));
-        Optional.ofNullable(b).ifPresent(id -> nodes.clusterIds.put("b", id));
-        var lock = holdWithSpare();
-        nodes.dials.forEach(dial -> dial.pushState(true));
-        sim.advance(0);
-        assertThat(sim.warnings)
-                .hasSize(warnings)
-                .allMatch(text -> text.endsWith("http://a is in cluster one, and http://b is in cluster two"));
-        assertThat(lock.isHeld()).isTrue();
-    }
-
-    @Test
-    void changedClusterIdAloneCausesNoWarning() {
-        nodes.clusterIds.putAll(Map.of("a", "one", "b", "two", "c", "two"));
-        sim.hold(client, "x");
-        nodes.dials.get(0).close();
-        sim.advance(60_000);
-        assertThat(nodes.connectedNodes()).containsExactly("b", "c");
-        assertThat(sim.warnings).isEmpty();
     }
 
     @ParameterizedTest

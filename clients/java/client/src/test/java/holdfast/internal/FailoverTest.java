@@ -75,7 +75,7 @@ class FailoverTest {
         sim.freeze("a");
         sim.advance(10_000);
         assertThat(sim.sent(Op.ACQUIRE)).hasSize(40);
-        var gateway = sim.responding(null, 404, 0, 0, "{}");
+        var gateway = sim.responding(null, 404, 0, "{}");
         sim.faults.put(
                 "a",
                 (node, request) -> request.op() == Op.READY ? gateway.send(node, request) : new CompletableFuture<>());
@@ -143,7 +143,7 @@ class FailoverTest {
     void outageNamesEachNodeAndIsLoggedOnce() {
         sim.freeze("a");
         sim.faults.put("b", (node, request) -> CompletableFuture.failedFuture(new IOException("refused")));
-        sim.faults.put("c", sim.responding(null, 200, 0, 0, "<html>Log in</html>"));
+        sim.faults.put("c", sim.responding(null, 200, 0, "<html>Log in</html>"));
         var attempt = client.tryAcquireAsync("x", ONCE);
         sim.advance(9_999);
         assertThat(attempt).isNotDone();
@@ -158,7 +158,7 @@ class FailoverTest {
 
     @Test
     void accountLimitIsOverloadedAndHonorsRetryAfter() {
-        var limited = sim.responding(Op.ACQUIRE, 429, 4, 1_000, "{\"type\": \"/problems/overloaded\"}");
+        var limited = sim.responding(Op.ACQUIRE, 429, 1_000, "{\"type\": \"/problems/overloaded\"}");
         List.of("a", "b", "c").forEach(host -> sim.faults.put(host, limited));
         var attempt = client.tryAcquireAsync("x", ONCE);
         sim.advance(10_000);

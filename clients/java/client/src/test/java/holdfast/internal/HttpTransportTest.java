@@ -500,8 +500,9 @@ class HttpTransportTest {
     @Test
     void identityTokenIsRejectedOnlyAbove16384Bytes() throws IOException {
         String token = TOKEN + "a".repeat(16_384 - TOKEN.length());
-        assertThat(Credentials.load(settings("https://a", () -> token)).key()).isEqualTo(token);
-        assertThatThrownBy(() -> Credentials.load(settings("https://a", () -> token + "a")))
+        assertThat(Credentials.load(settings("https://a", () -> token), true).key())
+                .isEqualTo(token);
+        assertThatThrownBy(() -> Credentials.load(settings("https://a", () -> token + "a"), true))
                 .hasMessage("the configured key is an identity token of over 16384 bytes");
     }
 
@@ -512,11 +513,10 @@ class HttpTransportTest {
                 .matches(".{100} pid " + ProcessHandle.current().pid());
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
-    void keyAndCaFilesAreReadWithAnyByteOrderMarkAndLineEnding(String encoding) throws Exception {
+    @Test
+    void keyAndCaFilesAreReadWithAByteOrderMarkAndCrlf() throws Exception {
         for (String mark : List.of("", "\ufeff")) {
-            for (String newline : List.of("\n", "\r\n", "\r")) {
+            for (String newline : List.of("\n", "\r\n")) {
                 String bundle = mark
                         + Files.readString(Path.of(pemFile("named")))
                         + mark
@@ -524,10 +524,10 @@ class HttpTransportTest {
                 var files = Map.of("HOLDFAST_CA_FILE", bundle, "HOLDFAST_KEY_FILE", mark + TOKEN + "\n");
                 for (var file : files.entrySet()) {
                     Path path = directory.resolve(file.getKey());
-                    Files.write(path, file.getValue().replaceAll("\\R", newline).getBytes(Charset.forName(encoding)));
+                    Files.writeString(path, file.getValue().replaceAll("\\R", newline));
                     environment.put(file.getKey(), path.toString());
                 }
-                var credentials = Credentials.load(settings("https://a", null));
+                var credentials = Credentials.load(settings("https://a", null), true);
                 assertThat(credentials.key()).isEqualTo(TOKEN);
                 assertThat(credentials.trusts())
                         .contains(new Trust.Authorities(List.of(certificate("named"), certificate("addressed"))));
@@ -535,13 +535,67 @@ class HttpTransportTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"HOLDFAST_KEY_FILE, UTF-16", "HOLDFAST_KEY_FILE, UTF-16LE", "HOLDFAST_CA_FILE, UTF-16"})
+    void fileInAnotherEncodingIsRejectedWithTheRemedy(String variable, String encoding) throws IOException {
+        Path file = Files.writeString(directory.resolve("encoded"), TOKEN, Charset.forName(encoding));
+        environment.put(variable, file.toString());
+        assertThatThrownBy(() -> Credentials.load(settings("https://a", null), true))
+                .hasMessage(file + " is not UTF-8 text: save it as UTF-8");
+    }
+
     @Test
-    void caFileMayBeInDerFormat() throws Exception {
-        Path file =
-                Files.write(directory.resolve("named.der"), certificate("named").getEncoded());
-        environment.put("HOLDFAST_CA_FILE", file.toString());
-        assertThat(Credentials.load(settings("https://a", null)).trusts())
-                .containsExactly(new Trust.Authorities(List.of(certificate("named"))));
+    void variablesAreReadWithAByteOrderMarkAndCrlf() throws IOException {
+        environment.put("HOLDFAST_KEY", "\ufeff" + TOKEN + "\r\n");
+        environment.put("HOLDFAST_HTTP", "\ufeffhttps://a\r\n");
+        var settings =
+                new Settings(List.of(), ofSeconds(1), null, null, null, null, null, null, null, environment::get);
+        assertThat(Credentials.load(settings, true).key()).isEqualTo(TOKEN);
+        assertThat(settings.urls()).containsExactly(URI.create("https://a"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"HOLDFAST_KEY", "HOLDFAST_KEY_FILE"})
+    void accessKeyFromTheEnvironmentRejectsAnyPlaintextNode(String variable) throws IOException {
+        String key = accessKey(1, "ab".repeat(16));
+        Path file = Files.writeString(directory.resolve("pinning"), key);
+        environment.put(variable, variable.endsWith("FILE") ? file.toString() : key);
+        for (var urls : List.of(List.of("http://a"), List.of("https://a", "http://b"))) {
+            var settings = new Settings(urls, ofSeconds(1), null, null, null, null, null, null, null, environment::get);
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> new HttpTransport(settings, scheduler))
+                    .withMessageContaining("must start with https://");
+        }
+    }
+
+    @Test
+    void emptyKeyFileAllowsAPlaintextNodeUntilItGetsAnAccessKey() throws IOException {
+        Path file = Files.writeString(directory.resolve("mounted"), "\n");
+        environment.put("HOLDFAST_KEY", "");
+        environment.put("HOLDFAST_KEY_FILE", file.toString());
+        Node node = plain();
+        var transport = transport(node);
+        assertThat(transport.send(node, Request.READY).join().status()).isEqualTo(200);
+        Files.writeString(file, accessKey(1, "ab".repeat(16)));
+        transport.credentials.reload();
+        assertThatThrownBy(transport.send(node, Request.READY)::join).hasMessageContaining("must start with https://");
+        assertThat(authorizations).containsExactly("null");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"5, true", "6, false", "7, false", ", false"})
+    void nodeIsRejectedOnlyIfItStatesAnUnsupportedVersion(@Nullable String api, boolean isRejected) throws IOException {
+        Node node = plain();
+        servers.get(0).createContext(Op.END.path, exchange -> {
+            if (api != null) {
+                exchange.getResponseHeaders().add("Holdfast-Api", api);
+            }
+            exchange.sendResponseHeaders(204, -1);
+            exchange.close();
+        });
+        Response response = transport(node).send(node, Request.end("s")).join();
+        assertThat(response.isFinalRejection() && response.is("node-too-old")).isEqualTo(isRejected);
+        assertThat(response.body().string("detail").contains("before 0.8.0")).isEqualTo(isRejected);
     }
 
     @Test

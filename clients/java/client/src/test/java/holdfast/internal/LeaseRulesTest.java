@@ -198,7 +198,7 @@ class LeaseRulesTest {
     @ParameterizedTest
     @MethodSource("variations")
     void minimumHoldKeepsAReleasedLockBeyondItsTtlAndThenEnds(Variation variation) {
-        options.atLeast(ofSeconds(20));
+        options.atLeast(ofSeconds(20)).maxWait(ofSeconds(3_600));
         acquire(variation);
         long lastEnd = sim.now() + 20_000;
         locks.forEach(HoldfastLock::releaseAsync);

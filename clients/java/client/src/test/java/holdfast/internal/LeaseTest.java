@@ -283,19 +283,22 @@ class LeaseTest {
     }
 
     @Test
-    void leaderThatResignsIsRenewedUntilTheClientIsClosed() {
+    void leaderThatResignsIsRenewedUntilItsBlockEnds() {
         var lock = (DefaultLock) sim.hold(client, "x");
         lock.session.resign();
         assertLost(lock, Reason.CLOSED);
         sim.advance(4 * Simulation.TTL);
         client.stop();
-        assertFreedIn(Simulation.TTL);
+        sim.advance(4 * Simulation.TTL);
+        assertThat(sim.isTaken("x")).isTrue();
+        sim.result(lock.releaseAsync());
+        assertThat(sim.isTaken("x")).isFalse();
     }
 
     @Test
     void releaseWithRejectedCredentialsFailsAndIsStillRetried() {
         var lock = sim.hold(client, "x");
-        sim.faults.put("a", sim.responding(null, 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}"));
+        sim.faults.put("a", sim.responding(null, 401, 0, "{\"type\": \"/problems/unauthenticated\"}"));
         assertThat(sim.failure(lock.releaseAsync())).isInstanceOf(RejectedException.class);
         sim.advance(500);
         sim.faults.clear();

@@ -30,7 +30,7 @@ class RejectedKeyTest {
     private void reject(Json problem, String... hosts) {
         for (String host : hosts) {
             nodes.rejecting.put(host, problem);
-            sim.faults.put(host, sim.responding(null, 401, Response.STREAM_API, 0, problem.toString()));
+            sim.faults.put(host, sim.responding(null, 401, 0, problem.toString()));
         }
     }
 

@@ -112,8 +112,8 @@ class ReleaseTest {
     void minimumHoldIsKeptIfTheClusterHasAHigherMinimumTtl() {
         options.atLeast(ofSeconds(2));
         var lock = hold();
-        var invalid = sim.responding(
-                Op.RENEW, 400, 4, 0, problem(400, "invalid-request").toString());
+        var invalid =
+                sim.responding(Op.RENEW, 400, 0, problem(400, "invalid-request").toString());
         sim.faults.put(
                 "a",
                 (node, request) ->

@@ -48,19 +48,6 @@ class RenewerTest {
     }
 
     @Test
-    void nodeOfAnEarlierReleaseGetsSingleRenewals() {
-        var locks = hold(100);
-        Transport old = sim.responding(Op.RENEW_MANY, 404, 3, 0, "{\"type\": \"/problems/not-found\"}");
-        sim.faults.put(
-                "a",
-                (node, request) -> old.send(node, request)
-                        .thenApply(r -> new Response(node, r.sentAt(), r.status(), 3, 0, r.body(), null)));
-        sim.advance(20_000);
-        assertThat(sim.sent(Op.RENEW_MANY)).hasSize(1);
-        assertThat(locks).allMatch(HoldfastLock::isHeld);
-    }
-
-    @Test
     void batchesResumeAfterAnOutage() {
         var locks = hold(2);
         sim.freeze("a");
@@ -84,7 +71,7 @@ class RenewerTest {
     @Test
     void batchThatIsTooLargeIsSplit() {
         var locks = hold(5);
-        sim.faults.put("a", sim.responding(Op.RENEW_MANY, 413, 0, 0, ""));
+        sim.faults.put("a", sim.responding(Op.RENEW_MANY, 413, 0, ""));
         sim.advance(5_000);
         assertThat(batchSizes()).containsExactly(5, 3, 2, 2);
         assertThat(sim.sent(Op.RENEW)).hasSize(5);
@@ -120,7 +107,7 @@ class RenewerTest {
     @Test
     void rejectedRenewalIsRetriedAndLoggedOnce() {
         var lock = sim.hold(client, "x");
-        sim.faults.put("a", sim.responding(null, 403, 4, 0, "{\"type\": \"/problems/forbidden\"}"));
+        sim.faults.put("a", sim.responding(null, 403, 0, "{\"type\": \"/problems/forbidden\"}"));
         sim.advance(10_000);
         sim.faults.clear();
         sim.advance(10_000);
@@ -132,7 +119,7 @@ class RenewerTest {
     @ValueSource(ints = {200, 302, 401, 403, 429, 503})
     void locksAreRenewedSinglyIfAProxyRespondsToBatches(int status) {
         var locks = hold(510);
-        sim.faults.put("a", sim.responding(Op.RENEW_MANY, status, 0, 0, "{}"));
+        sim.faults.put("a", sim.responding(Op.RENEW_MANY, status, 0, "{}"));
         sim.advance(30_000);
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
@@ -190,7 +177,7 @@ class RenewerTest {
             })
     void batchExtendsOnlyTheLeasesWithADefiniteSuccessAndIsRetried(String results, long firstRemaining) {
         var locks = hold(2);
-        var batches = sim.responding(Op.RENEW_MANY, 200, 4, 0, "{results: [" + results + "]}");
+        var batches = sim.responding(Op.RENEW_MANY, 200, 0, "{results: [" + results + "]}");
         sim.faults.put("a", (node, request) -> (request.op() == Op.RENEW ? sim.slow(10) : batches).send(node, request));
         sim.advance(5_000);
         assertThat(locks).extracting(lock -> lock.remaining().toMillis()).containsExactly(firstRemaining, 8_500L);
@@ -290,7 +277,7 @@ class RenewerTest {
     @Test
     void batchIsRetriedAsABatchDuringABriefOutageOfAProxy() {
         hold(100);
-        sim.faults.put("a", sim.responding(null, 502, 0, 0, ""));
+        sim.faults.put("a", sim.responding(null, 502, 0, ""));
         sim.advance(8_000);
         assertThat(batchSizes()).hasSizeGreaterThan(1);
         assertThat(sim.sent(Op.RENEW)).hasSizeLessThan(100);

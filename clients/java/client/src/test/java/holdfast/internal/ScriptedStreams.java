@@ -45,13 +45,13 @@ final class ScriptedStreams implements Transport, Dialer {
     IOException dialError;
 
     boolean isHttpDown;
-    boolean acceptsReports;
+    boolean acceptsReports = true;
     boolean acceptsBacklogReports;
     boolean keepsSpare = true;
     String leader = "a";
     String sessionLimit = "null";
     String newKey = "";
-    /** The queue length in the responses to pings. They omit 0, like nodes before 0.7.0. */
+    /** The queue length in the responses to pings. They omit 0. */
     int queued;
 
     private final Simulation sim;
@@ -152,7 +152,7 @@ final class ScriptedStreams implements Transport, Dialer {
         var results = request.fields().objects("sessions").stream().map(session -> success("renew"));
         Json reply = success(request.op().streamName).with("results", results.toList());
         return CompletableFuture.completedFuture(
-                new Response(node, sim.now(), (int) reply.number("status"), Response.STREAM_API, 0, reply, null));
+                new Response(node, sim.now(), (int) reply.number("status"), 0, reply, null));
     }
 
     Json success(String op) {

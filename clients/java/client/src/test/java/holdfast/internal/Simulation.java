@@ -31,8 +31,10 @@ final class Simulation implements Scheduler {
 
     final MemoryServer server = new MemoryServer(this);
     final List<String> warnings = new ArrayList<>();
-    /** The requests of all clients except {@link #rival}. */
+    /** The requests of all clients except {@link #rival}. Reports of losses are not calls, and are listed apart. */
     final List<Sent> sent = new ArrayList<>();
+
+    final List<Sent> reports = new ArrayList<>();
     /** The behavior of each node, by host name or address. The default is healthy. */
     final Map<String, Transport> faults = new HashMap<>();
 
@@ -58,7 +60,7 @@ final class Simulation implements Scheduler {
                     : node.address().getHostAddress();
             isConnected = true;
             var response = faults.getOrDefault(host, server).send(node, request);
-            sent.add(new Sent(now(), host, request, response));
+            (request.op() == Op.REPORT ? reports : sent).add(new Sent(now(), host, request, response));
             return response;
         }
 
@@ -197,10 +199,7 @@ final class Simulation implements Scheduler {
 
     /** Makes node "a" reject the requests of this operation. */
     void reject(Op op, int status, String type) {
-        faults.put(
-                "a",
-                responding(
-                        op, status, Response.BATCH_API, 0, problem(status, type).toString()));
+        faults.put("a", responding(op, status, 0, problem(status, type).toString()));
     }
 
     /** Reports an internal error, and lets the clients recover. */
@@ -233,10 +232,10 @@ final class Simulation implements Scheduler {
     }
 
     /** Returns a node that responds to requests of this operation, or to all if it is null, and serves the others. */
-    Transport responding(@Nullable Op op, int status, int api, long retryAfter, String body) {
+    Transport responding(@Nullable Op op, int status, long retryAfter, String body) {
         return (node, request) -> op == null || request.op() == op
                 ? CompletableFuture.completedFuture(
-                        new Response(node, now(), status, api, retryAfter, Json.parse(body), null))
+                        new Response(node, now(), status, retryAfter, Json.parse(body), null))
                 : server.send(node, request);
     }
 

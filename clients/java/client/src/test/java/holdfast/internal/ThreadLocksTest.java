@@ -27,7 +27,9 @@ class ThreadLocksTest {
         client.runWithLock("outer", outer -> {
             assertThat(locksHeld(outer)).isZero();
             client.runWithLock(
-                    "blocking", UNDECLARED, inner -> assertThat(locksHeld(inner)).isOne());
+                    "blocking",
+                    UNDECLARED,
+                    inner -> assertThat(locksHeld(inner)).isOne());
             assertThat(locksHeld(client.acquireAsync("asynchronous").join())).isOne();
         });
         assertThat(locksHeld(client.acquire("later"))).isZero();

@@ -88,6 +88,6 @@ final class UnreliableServer implements Transport {
     }
 
     private Response response(Node node, int status, Json body) {
-        return new Response(node, sim.now(), status, Response.BATCH_API, 0, body, null);
+        return new Response(node, sim.now(), status, 0, body, null);
     }
 }

@@ -146,7 +146,7 @@ class WindowDriverTest {
     @ParameterizedTest
     @CsvSource({
         "load, Reworded., true",
-        "'', There is more to do than the limits allow., true",
+        "'', There is more to do than the limits allow., false",
         "account, There is more to do than the limits allow., false",
         "'', The account has too many sessions., false"
     })
@@ -325,7 +325,7 @@ class WindowDriverTest {
         nodes.withheld.add("open");
         var calls = burst("x", 1_000);
         Json problem = problem(401, "unauthenticated");
-        nodes.forwardingTo(sim.responding(null, 401, Response.STREAM_API, 0, problem.toString()));
+        nodes.forwardingTo(sim.responding(null, 401, 0, problem.toString()));
         int opens = nodes.received("open").size();
         nodes.last("open").reply(problem);
         assertThat(calls).allSatisfy(call -> assertThat(sim.failure(call)).hasMessageStartingWith("unauthenticated"));
@@ -337,7 +337,7 @@ class WindowDriverTest {
     void oneHttpRequestConfirmsTheRejectionOfAllWaitsOnAStream() {
         var calls = burst("busy", 1_000);
         Json problem = problem(401, "unauthenticated");
-        nodes.forwardingTo(sim.responding(null, 401, Response.STREAM_API, 0, problem.toString()));
+        nodes.forwardingTo(sim.responding(null, 401, 0, problem.toString()));
         nodes.received("acquire").forEach(acquire -> acquire.reply(problem(401, "unauthenticated")));
         assertThat(calls).allSatisfy(call -> assertThat(sim.failure(call)).hasMessageStartingWith("unauthenticated"));
         assertThat(nodes.httpRequests).extracting(Request::op).containsOnlyOnce(Op.ACQUIRE);
@@ -349,7 +349,7 @@ class WindowDriverTest {
         var calls = burst("busy", 1_000);
         Json problem = problem(401, "unauthenticated").with("keyKnown", isKeyKnown);
         List.of("a", "b").forEach(node -> nodes.rejecting.put(node, problem));
-        nodes.forwardingTo(sim.responding(null, 401, Response.STREAM_API, 0, problem.toString()));
+        nodes.forwardingTo(sim.responding(null, 401, 0, problem.toString()));
         List.copyOf(nodes.dials).forEach(ScriptedStreams.Connection::close);
         sim.advance(500);
         assertThat(calls).allSatisfy(call -> assertThat(sim.failure(call)).hasMessageStartingWith("unauthenticated"));
