@@ -62,7 +62,7 @@ describe.runIf(has(java))("Java", () => {
 
     // This test replaces the unit tests of the project.
     it.effect.runIf(has(previousRelease))(
-      "the tests of each release pass with the current packages",
+      "the tests of the previous release pass with the current packages",
       () => Effect.flatMap(Project, assertReleasedTestsPass)
     )
 

@@ -52,6 +52,7 @@ const startInstance = (directory: string, env: Record<string, string>, isFirst: 
   Boot.start(directory, "billing.Billing", [
     "--holdfast.urls=", // Overrides the README's value, so that HOLDFAST_HTTP applies.
     "--holdfast.ttl=2500ms",
+    "--holdfast.shedlock.mode=renew", // Another instance must take over from the one that is killed.
     "--spring.task.scheduling.pool.size=2",
     `--billing.invoices=${isFirst ? 0 : 1}/${periodMillis / 1_000} * * * * *`,
     `--billing.archive=${isFirst ? "* * * * * *" : "-"}`,

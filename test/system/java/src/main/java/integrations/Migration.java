@@ -2,7 +2,6 @@ package integrations;
 
 import holdfast.HoldfastClient;
 import holdfast.spring.HoldfastLockProvider;
-import holdfast.spring.ShedLockMode;
 import java.util.Optional;
 import javax.sql.DataSource;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -16,7 +15,7 @@ class Migration {
     @Bean
     LockProvider lockProvider(DataSource dataSource, HoldfastClient client) {
         var oldProvider = new JdbcTemplateLockProvider(dataSource);
-        var newProvider = new HoldfastLockProvider(client, "", true, ShedLockMode.RESERVE);
+        var newProvider = new HoldfastLockProvider(client, "", true);
         return job -> oldProvider.lock(job).flatMap(oldLock -> {
             Optional<SimpleLock> newLock = Optional.empty();
             try {

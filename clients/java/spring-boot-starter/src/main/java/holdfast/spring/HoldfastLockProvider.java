@@ -1,5 +1,7 @@
 package holdfast.spring;
 
+import static holdfast.spring.Reservations.DEFAULT_MAX;
+
 import holdfast.HoldfastClient;
 import holdfast.HoldfastException;
 import holdfast.HoldfastLock;
@@ -30,17 +32,21 @@ public final class HoldfastLockProvider implements LockProvider {
     private static final System.Logger LOGGER = System.getLogger(HoldfastLockProvider.class.getName());
     private static final ThreadLocal<@Nullable JobLock> INNERMOST = new ThreadLocal<>();
 
-    // A cluster's default limits for a TTL and for a maximum hold.
+    /** A cluster's default minimum for a TTL and for a maximum hold. */
     private static final Duration DEFAULT_MIN = Duration.ofSeconds(1);
-    private static final Duration DEFAULT_MAX = Duration.ofDays(1);
 
     private final HoldfastClient client;
     private final String prefix;
     private final boolean enforceLockAtMostFor;
     private final ShedLockMode mode;
     private final Warnings warnings = new Warnings(LOGGER);
+    private final Reservations reservations = new Reservations();
 
-    private record Grant(HoldfastLock lock, Instant atMostUntil, Timer expiry) {
+    private record Grant(HoldfastLock lock, Instant atMostUntil, Timer expiry, Timer reservation) {
+        Grant(HoldfastLock lock, Instant atMostUntil) {
+            this(lock, atMostUntil, new Timer(), new Timer());
+        }
+
         /** Releases the lock at {@code atMostUntil}, but not before the job has been notified of the loss. */
         void startExpiry() {
             if (atMostUntil.isBefore(Instant.MAX)) {
@@ -62,9 +68,9 @@ public final class HoldfastLockProvider implements LockProvider {
         this(client, "", true);
     }
 
-    /** Creates a provider in the mode {@link ShedLockMode#RENEW}. */
+    /** Creates a provider in the mode {@link ShedLockMode#RESERVE}. */
     public HoldfastLockProvider(HoldfastClient client, String prefix, boolean enforceLockAtMostFor) {
-        this(client, prefix, enforceLockAtMostFor, ShedLockMode.RENEW);
+        this(client, prefix, enforceLockAtMostFor, ShedLockMode.RESERVE);
     }
 
     /**
@@ -124,9 +130,10 @@ public final class HoldfastLockProvider implements LockProvider {
             }
             boolean isReserved = false;
             try {
-                isReserved = reserveIfOnTime(grant.lock, configuration);
+                isReserved = reserveIfOnTime(grant, configuration);
             } finally {
                 if (!isReserved) {
+                    grant.reservation.cancel();
                     grant.lock.releaseNow(); // The job does not run here, so another host may run it.
                 }
             }
@@ -165,7 +172,7 @@ public final class HoldfastLockProvider implements LockProvider {
                 return client.tryAcquire(
                                 name,
                                 options.toBuilder().maxHold(maxHoldFor(limit)).build())
-                        .map(lock -> new Grant(lock, configuration.getLockAtMostUntil(), new Timer()));
+                        .map(lock -> new Grant(lock, configuration.getLockAtMostUntil()));
             } catch (RejectedException e) {
                 if (!e.field().equals(Optional.of("maxHoldMs"))) {
                     throw e;
@@ -174,7 +181,7 @@ public final class HoldfastLockProvider implements LockProvider {
                         + "\" lasts as long as its job. " + e.getMessage());
             }
         }
-        return client.tryAcquire(name, options).map(lock -> new Grant(lock, Instant.MAX, new Timer()));
+        return client.tryAcquire(name, options).map(lock -> new Grant(lock, Instant.MAX));
     }
 
     /**
@@ -189,7 +196,7 @@ public final class HoldfastLockProvider implements LockProvider {
         return Duration.ofMillis(Math.max(DEFAULT_MIN.toMillis(), Math.min(millis, DEFAULT_MAX.toMillis())));
     }
 
-    private boolean reserveIfOnTime(HoldfastLock lock, LockConfiguration configuration) throws InterruptedException {
+    private boolean reserveIfOnTime(Grant grant, LockConfiguration configuration) throws InterruptedException {
         Duration atLeast = configuration.getLockAtLeastFor();
         Duration rest = Duration.between(ClockProvider.now(), configuration.getLockAtLeastUntil());
         Duration delay = atLeast.minus(rest);
@@ -197,41 +204,61 @@ public final class HoldfastLockProvider implements LockProvider {
         if (!atLeast.isZero() && rest.isNegative() && delay.compareTo(DEFAULT_MIN) > 0) {
             LOGGER.log(
                     Level.WARNING,
-                    "Skipping a job, because lock \"" + lock.name() + "\" was granted after " + delay
+                    "Skipping a job, because lock \"" + grant.lock.name() + "\" was granted after " + delay
                             + ", which exceeds lockAtLeastFor");
             return false;
         }
-        reserve(lock, configuration);
+        reserve(grant, configuration);
         return true;
     }
 
-    private void reserve(HoldfastLock lock, LockConfiguration configuration) throws InterruptedException {
+    private void reserve(Grant grant, LockConfiguration configuration) throws InterruptedException {
         switch (mode) {
-            case RENEW -> reserveAtLeast(lock, configuration);
-            case RESERVE -> lock.reserve(until(configuration.getLockAtMostUntil()));
+            case RENEW -> reserveAtLeast(grant.lock, configuration);
+            case RESERVE -> reserveAtMost(grant, configuration);
         }
     }
 
-    /** The cluster's limit is unknown, so after a rejection this method tries the default limit, and then halves it. */
     private void reserveAtLeast(HoldfastLock lock, LockConfiguration configuration) throws InterruptedException {
         Duration wanted = until(configuration.getLockAtLeastUntil());
-        Duration duration = wanted;
-        while (duration.compareTo(Duration.ZERO) > 0) {
-            try {
-                lock.reserve(duration);
-                break;
-            } catch (RejectedException e) {
-                if (!e.field().equals(Optional.of("ttlMs"))) {
-                    throw e;
-                }
-                duration = duration.compareTo(DEFAULT_MAX) > 0 ? DEFAULT_MAX : duration.dividedBy(2);
-            }
-        }
-        if (!duration.equals(wanted)) {
+        Duration reserved = wanted.isZero() ? wanted : reservations.reserveUpToLimit(lock, wanted);
+        if (!reserved.equals(wanted)) {
             warnings.log("lockAtLeastFor = " + configuration.getLockAtLeastFor()
                     + " exceeds the cluster's ttlMillisMax, so lock \"" + lock.name() + "\" is kept only for "
-                    + duration.truncatedTo(ChronoUnit.MINUTES));
+                    + reserved.truncatedTo(ChronoUnit.SECONDS));
         }
+    }
+
+    private void reserveAtMost(Grant grant, LockConfiguration configuration) throws InterruptedException {
+        Duration wanted = until(configuration.getLockAtMostUntil());
+        Duration reserved = reservations.reserveUpToLimit(grant.lock, wanted);
+        if (!reserved.equals(wanted)) {
+            // Fails before the job if the cluster would not keep the lock for lockAtLeastFor.
+            grant.lock.reserve(until(configuration.getLockAtLeastUntil()));
+            warnings.log("lockAtMostFor = " + configuration.getLockAtMostFor()
+                    + " exceeds the cluster's ttlMillisMax, so lock \"" + grant.lock.name() + "\" is reserved for "
+                    + reserved.truncatedTo(ChronoUnit.SECONDS) + " at a time");
+            renewReservationLater(grant, configuration.getLockAtMostUntil(), reserved);
+        }
+    }
+
+    /** Keeps at least nine tenths of the limit reserved, until the reservation reaches its end or the job ends. */
+    private static void renewReservationLater(Grant grant, Instant end, Duration limit) {
+        grant.reservation.setBlocking(DEFAULT_MIN.plus(limit).dividedBy(11), () -> {
+            Duration rest = until(end);
+            boolean isLast = rest.compareTo(limit) <= 0;
+            try {
+                grant.lock.reserve(isLast ? rest : limit);
+                if (isLast) {
+                    return;
+                }
+            } catch (HoldfastException | InterruptedException e) {
+                // The client still renews the lock, and has reported any loss.
+            }
+            if (!rest.isZero()) {
+                renewReservationLater(grant, end, limit);
+            }
+        });
     }
 
     /** Returns zero for a time that has passed. ShedLock's clock has whole milliseconds, unlike a caller's time. */
@@ -265,6 +292,7 @@ public final class HoldfastLockProvider implements LockProvider {
             isOver = true;
             innermost();
             grant.expiry.cancel();
+            grant.reservation.cancel();
             switch (mode) {
                 case RENEW -> grant.lock.close();
                 case RESERVE -> grant.lock.releaseAfter(until(configuration.getLockAtLeastUntil()));
@@ -284,7 +312,7 @@ public final class HoldfastLockProvider implements LockProvider {
                             + " holdfast.shedlock.enforce-lock-at-most-for to false, so that a lock lasts as long as"
                             + " its job.");
                 }
-                reserve(grant.lock, extended);
+                reserve(grant, extended);
             } catch (LockLostException e) {
                 return Optional.empty();
             } catch (InterruptedException e) {

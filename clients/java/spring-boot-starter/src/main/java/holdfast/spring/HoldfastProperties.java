@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
@@ -39,41 +38,11 @@ public record HoldfastProperties(
         @DefaultValue Integration integration) {
 
     /** Rejects a TTL that was probably meant as seconds, because Spring reads a plain number as milliseconds. */
-    @ConstructorBinding
     public HoldfastProperties {
         if (ttl.compareTo(Duration.ofSeconds(1)) < 0) {
             throw new IllegalArgumentException(
                     "holdfast.ttl must be at least 1 second; write it with a unit, as in 15s");
         }
-    }
-
-    /** The constructor of release 0.6.0, which does not order the nodes. */
-    public HoldfastProperties(
-            List<String> urls,
-            Duration ttl,
-            @Nullable String label,
-            @Nullable String key,
-            @Nullable String keyFile,
-            @Nullable String caFile,
-            boolean streaming,
-            boolean spare,
-            Shedlock shedlock,
-            Integration integration) {
-        this(urls, ttl, label, key, keyFile, caFile, streaming, spare, false, shedlock, integration);
-    }
-
-    /** The constructor of release 0.5.0, which always keeps a spare connection. */
-    public HoldfastProperties(
-            List<String> urls,
-            Duration ttl,
-            @Nullable String label,
-            @Nullable String key,
-            @Nullable String keyFile,
-            @Nullable String caFile,
-            boolean streaming,
-            Shedlock shedlock,
-            Integration integration) {
-        this(urls, ttl, label, key, keyFile, caFile, streaming, true, shedlock, integration);
     }
 
     /** Omits the key. */
@@ -88,13 +57,13 @@ public record HoldfastProperties(
      * @param prefix Prefix of the lock names in the cluster, such as billing/.
      * @param enforceLockAtMostFor Whether lockAtMostFor ends the lock of a job that is still running. If false, the
      *     lock lasts as long as the job.
-     * @param mode How long a crashed or partitioned host keeps its lock: for the TTL (renew), or until lockAtMostFor
-     *     as with ShedLock's own providers (reserve).
+     * @param mode How long a crashed or partitioned host keeps its lock: until lockAtMostFor as with ShedLock's own
+     *     providers (reserve), or for the TTL (renew).
      */
     public record Shedlock(
             @DefaultValue("") String prefix,
             @DefaultValue("true") boolean enforceLockAtMostFor,
-            @DefaultValue("renew") ShedLockMode mode) {}
+            @DefaultValue("reserve") ShedLockMode mode) {}
 
     /**
      * Settings of the Spring Integration lock registry.

@@ -14,6 +14,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Function;
 
 /**
  * A reentrant lock of a Spring Integration registry. If the cluster rejects a request, its methods throw a {@link
@@ -61,7 +62,7 @@ public class HoldfastReentrantLock implements Lock {
 
     final void lock(LockOptions.Builder options) {
         if (!reenter()) {
-            holds.add(join(client.acquireAsync(name, withHolding(options))));
+            holds.add(join(client.acquireAsync(name, withHolding(options)), Optional::of));
         }
     }
 
@@ -75,7 +76,8 @@ public class HoldfastReentrantLock implements Lock {
 
     @Override
     public boolean tryLock() {
-        return !reportLoss() && (reenter() || enter(join(client.tryAcquireAsync(name, LockOptions.defaults()))));
+        return !reportLoss()
+                && (reenter() || enter(join(client.tryAcquireAsync(name, LockOptions.defaults()), grant -> grant)));
     }
 
     @Override
@@ -176,8 +178,11 @@ public class HoldfastReentrantLock implements Lock {
         }
     }
 
-    /** Waits without reacting to an interrupt, as {@code Lock} specifies, and so keeps the place in the queue. */
-    private static <T> T join(CompletableFuture<T> future) {
+    /**
+     * Waits without reacting to an interrupt, as {@code Lock} specifies, and so keeps the place in the queue. Unlike other
+     * futures, those of an acquire run no tasks of a {@code ForkJoinPool} while they wait.
+     */
+    private static <T> T join(CompletableFuture<T> future, Function<T, Optional<HoldfastLock>> grantOf) {
         try {
             return future.join();
         } catch (CompletionException e) {
@@ -185,6 +190,10 @@ public class HoldfastReentrantLock implements Lock {
                 cause.fillInStackTrace();
                 throw cause;
             }
+            throw e;
+        } catch (RuntimeException | Error e) {
+            future.cancel(false);
+            future.thenAccept(late -> grantOf.apply(late).ifPresent(HoldfastLock::releaseAsync));
             throw e;
         }
     }

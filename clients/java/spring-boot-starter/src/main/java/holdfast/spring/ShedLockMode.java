@@ -9,8 +9,8 @@ public enum ShedLockMode {
     RENEW,
 
     /**
-     * The lock stays taken until {@code lockAtMostFor}, as with ShedLock's own providers. A job starts only after the
-     * cluster has confirmed the whole reservation.
+     * The lock stays taken until {@code lockAtMostFor}, as with ShedLock's own providers. This is the default. A job
+     * starts only after the cluster has confirmed the reservation. One above the cluster's limit is made in steps.
      */
     RESERVE
 }

@@ -13,11 +13,7 @@ import org.jspecify.annotations.Nullable;
  * timers share a daemon thread, which ends after a second without timers, so their tasks must not block.
  */
 final class Timer {
-    private static final ScheduledThreadPoolExecutor EXECUTOR = new ScheduledThreadPoolExecutor(1, task -> {
-        var thread = new Thread(null, task, "holdfast-spring-timer", 0, false);
-        thread.setDaemon(true);
-        return thread;
-    });
+    private static final ScheduledThreadPoolExecutor EXECUTOR = new ScheduledThreadPoolExecutor(1, Timer::daemon);
 
     static {
         EXECUTOR.setRemoveOnCancelPolicy(true);
@@ -36,9 +32,20 @@ final class Timer {
         }
     }
 
+    /** Like {@link #set}, for a task that may block. */
+    void setBlocking(Duration delay, Runnable task) {
+        set(delay, () -> daemon(task).start());
+    }
+
     synchronized void cancel() {
         isCanceled = true;
         clear();
+    }
+
+    private static Thread daemon(Runnable task) {
+        var thread = new Thread(null, task, "holdfast-spring-timer", 0, false);
+        thread.setDaemon(true);
+        return thread;
     }
 
     private void clear() {

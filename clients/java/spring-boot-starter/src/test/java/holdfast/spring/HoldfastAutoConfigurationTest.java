@@ -12,7 +12,6 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -82,15 +81,6 @@ class HoldfastAutoConfigurationTest {
                         context -> context.getEnvironment().getPropertySources().addLast(variables))
                 .withBean(HoldfastClientCustomizer.class, () -> check)
                 .run(context -> assertThat(context).hasSingleBean(HoldfastClient.class));
-    }
-
-    @Test
-    void propertiesConstructorWithoutSpareKeepsASpare() {
-        var shedlock = new HoldfastProperties.Shedlock("", true, ShedLockMode.RENEW);
-        var integration = new HoldfastProperties.Integration("", false);
-        var properties =
-                new HoldfastProperties(List.of(), ofHours(1), null, null, null, null, false, shedlock, integration);
-        assertThat(properties.spare()).isTrue();
     }
 
     @Test

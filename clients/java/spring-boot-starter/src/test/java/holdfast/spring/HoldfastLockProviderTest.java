@@ -10,18 +10,25 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.HoldfastClient;
+import holdfast.HoldfastLock;
 import holdfast.LockLostException;
 import holdfast.LockOptions;
 import holdfast.RejectedException;
 import holdfast.testing.FakeCluster;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.logging.Logger;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
@@ -31,13 +38,16 @@ import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.LockingTaskExecutor.Task;
 import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.context.properties.bind.Binder;
 
 class HoldfastLockProviderTest {
     private final FakeCluster cluster = new FakeCluster();
     private final HoldfastClient client = cluster.client("test", ofHours(1));
     private final LockProvider enforcing = new HoldfastLockProvider(client);
     private final LockProvider lenient = new HoldfastLockProvider(client, "", false);
-    private final LockProvider reserving = new HoldfastLockProvider(client, "", true, ShedLockMode.RESERVE);
+    private final LockProvider renewing = new HoldfastLockProvider(client, "", true, ShedLockMode.RENEW);
 
     private static LockConfiguration job(String name, Duration atMost, Duration atLeast) {
         return new LockConfiguration(Instant.now(), name, atMost, atLeast);
@@ -110,12 +120,12 @@ class HoldfastLockProviderTest {
     }
 
     @Test
-    void durationsAboveTheClusterLimitsAreLoggedOnceAndTheJobRuns() throws Throwable {
+    void inRenewModeDurationsAboveTheClusterLimitsAreLoggedOnceAndTheJobRuns() throws Throwable {
         var warnings = new CopyOnWriteArrayList<String>();
         Logger logger = Logger.getLogger(HoldfastLockProvider.class.getName());
         logger.setFilter(record -> !warnings.add(record.getMessage()));
-        run(enforcing, job("long", ofDays(7), ZERO), () -> {});
-        run(enforcing, job("long", ofDays(7), ofDays(6)), () -> {});
+        run(renewing, job("long", ofDays(7), ZERO), () -> {});
+        run(renewing, job("long", ofDays(7), ofDays(6)), () -> {});
         logger.setFilter(null);
         assertThat(String.join("\n", warnings))
                 .containsOnlyOnce("rejects lockAtMostFor = PT168H")
@@ -190,9 +200,9 @@ class HoldfastLockProviderTest {
 
     @Test
     void unlockShortensAReservationToLockAtLeastFor() throws Throwable {
-        run(reserving, job("none", ofHours(5), ZERO), () -> {});
-        run(reserving, job("short", ofHours(5), ofSeconds(2)), () -> {});
-        run(reserving, job("long", ofHours(5), ofHours(2)), () -> {});
+        run(enforcing, job("none", ofHours(5), ZERO), () -> {});
+        run(enforcing, job("short", ofHours(5), ofSeconds(2)), () -> {});
+        run(enforcing, job("long", ofHours(5), ofHours(2)), () -> {});
         assertThat(client.holders("none")).isEmpty();
         client.acquire("short").close();
         assertThat(client.holders("long")).hasSize(1);
@@ -203,7 +213,7 @@ class HoldfastLockProviderTest {
         Instant fired = Instant.now().truncatedTo(ChronoUnit.MILLIS).plusNanos(900_000);
         ClockProvider.setClock(Clock.fixed(fired, ZoneOffset.UTC));
         try {
-            for (LockProvider provider : List.of(enforcing, reserving)) {
+            for (LockProvider provider : List.of(enforcing, renewing)) {
                 for (int i = 0; i < 20; i++) {
                     run(provider, new LockConfiguration(fired, "x", ofHours(1), ZERO), () -> {});
                 }
@@ -213,11 +223,71 @@ class HoldfastLockProviderTest {
         }
     }
 
+    /** Returns a client whose locks record their reservations, and reject those above the limit. */
+    private HoldfastClient limitedTo(Duration limit, BlockingQueue<Duration> reserved) {
+        InvocationHandler limiting = (lock, method, args) -> {
+            if (method.getName().equals("reserve") && args[0] instanceof Duration duration) {
+                if (duration.compareTo(limit) > 0) {
+                    throw new RejectedException("invalid-request", "", "ttlMs", List.of());
+                }
+                reserved.add(duration);
+            }
+            return method.invoke(lock, args);
+        };
+        return proxy(HoldfastClient.class, client, (target, tryAcquire, args) -> {
+            var grant = (Optional<?>) tryAcquire.invoke(target, args);
+            return grant.map(lock -> proxy(HoldfastLock.class, lock, limiting));
+        });
+    }
+
+    private static <T> T proxy(Class<T> type, Object target, InvocationHandler handler) {
+        return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (self, method, args) -> {
+            try {
+                return handler.invoke(target, method, args);
+            } catch (InvocationTargetException e) {
+                throw e.getTargetException();
+            }
+        }));
+    }
+
     @Test
-    void reservationAboveTheClusterLimitFailsAndFreesTheLock() throws InterruptedException {
-        assertThatThrownBy(() -> reserving.lock(job("x", ofDays(7), ofHours(1))))
+    void byDefaultAJobStartsWithLockAtMostForReserved() throws Throwable {
+        var reserved = new LinkedBlockingQueue<Duration>();
+        run(
+                new HoldfastLockProvider(limitedTo(ofDays(1), reserved)),
+                job("x", ofHours(5), ZERO),
+                () -> assertThat(reserved.remove()).isBetween(ofHours(4), ofHours(5)));
+        var bound = new Binder().bindOrCreate("holdfast", HoldfastProperties.class);
+        assertThat(bound.shedlock().mode()).isEqualTo(ShedLockMode.RESERVE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {2, 23})
+    void lockAtMostForAboveTheLimitReservesTheLimitAndSearchesForItOnce(int hours) throws Throwable {
+        var reserved = new LinkedBlockingQueue<Duration>();
+        var provider = new HoldfastLockProvider(limitedTo(ofHours(hours), reserved));
+        run(provider, job("x", ofDays(7), ZERO), reserved::clear);
+        run(provider, job("x", ofDays(7), ZERO), () -> {});
+        assertThat(reserved.remove()).isBetween(ofMinutes(59L * hours), ofHours(hours));
+        assertThat(client.holders("x")).isEmpty();
+    }
+
+    @Test
+    void reservationThatTheLimitHasShortenedIsRenewed() throws Throwable {
+        var reserved = new LinkedBlockingQueue<Duration>();
+        run(new HoldfastLockProvider(limitedTo(ofSeconds(3), reserved)), job("x", ofHours(1), ZERO), () -> {
+            reserved.clear();
+            assertThat(List.of(reserved.take(), reserved.take()))
+                    .allSatisfy(duration -> assertThat(duration).isBetween(ofSeconds(2), ofSeconds(3)));
+        });
+    }
+
+    @Test
+    void onlyLockAtLeastForAboveTheClusterLimitFailsAndFreesTheLock() throws Throwable {
+        assertThatThrownBy(() -> enforcing.lock(job("x", ofDays(7), ofDays(6))))
                 .isInstanceOf(LockException.class)
                 .hasCauseInstanceOf(RejectedException.class);
-        assertThat(client.holders("x")).isEmpty();
+        run(enforcing, job("x", ofDays(7), ofHours(1)), () -> {});
+        assertThat(client.holders("x")).hasSize(1);
     }
 }

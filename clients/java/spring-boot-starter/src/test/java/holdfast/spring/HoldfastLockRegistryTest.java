@@ -3,6 +3,7 @@ package holdfast.spring;
 import static java.time.Duration.ofHours;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.HoldfastClient;
@@ -14,11 +15,15 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
 import java.util.logging.Logger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.integration.leader.Context;
@@ -60,6 +65,31 @@ class HoldfastLockRegistryTest {
         lock.unlock();
         assertThat(client.holders("app/x")).isEmpty();
         assertThatThrownBy(lock::unlock).isInstanceOf(IllegalMonitorStateException.class);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void waitInTheCommonPoolRunsNoOtherTaskOnItsThread(boolean isInterruptible) {
+        var isInCall = ThreadLocal.withInitial(() -> false);
+        var nested = new AtomicInteger();
+        Runnable task = () -> {
+            nested.addAndGet(isInCall.get() ? 1 : 0);
+            isInCall.set(true);
+            Lock lock = registry.obtain("x");
+            if (isInterruptible) {
+                assertThatNoException().isThrownBy(lock::lockInterruptibly);
+            } else {
+                lock.lock();
+            }
+            lock.unlock();
+            isInCall.set(false);
+        };
+        CompletableFuture.completedFuture(true)
+                .thenComposeAsync(started -> CompletableFuture.allOf(IntStream.range(0, 32)
+                        .mapToObj(i -> CompletableFuture.runAsync(task))
+                        .toArray(CompletableFuture<?>[]::new)))
+                .join();
+        assertThat(nested).hasValue(0);
     }
 
     @Test
