@@ -169,8 +169,10 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     from: { path: "^src/", pathNot: "^src/ports/http/(TutorialHtmlBuilder|DashboardFiles)\\.ts$" },
     to: {
       dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"],
-      pathNot:
-        "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|jose|preact|uplot|yaml)/"
+      pathNot: [
+        "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|jose|preact|uplot|yaml)/",
+        "(^|/)node_modules/(@exodus/bytes|fastest-levenshtein|strip-json-comments)/"
+      ]
     }
   },
   {

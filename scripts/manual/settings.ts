@@ -20,7 +20,7 @@ environment variable, or a key in the JSON file that \`--config\` specifies:
 
 The order of precedence is flags, environment variables, the file, then \`--profile\`. An empty variable or a \`null\`
 in the file counts as unset. An invalid value prevents the node from starting, and the error names the setting, its
-value, its source and the allowed values. The file may be encoded in UTF-8 or UTF-16.
+value, its source and the allowed values. The file may be in UTF-8, or in UTF-16 with a byte order mark.
 
 Use the same values on all nodes of a cluster, except for names, addresses and directories. Separate environment
 variables enable [tracing](../operate/monitoring.md#traces) and

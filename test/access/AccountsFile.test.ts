@@ -26,8 +26,7 @@ const errorsIn = (text: string | Buffer): ReadonlyArray<string> =>
 const forms: ReadonlyArray<readonly [string, (text: string) => Buffer]> = [
   ["LF", (text) => Buffer.from(text)],
   ["CRLF and a byte order mark", (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`)],
-  ["CR", (text) => Buffer.from(text.replaceAll("\n", "\r"))],
-  ["UTF-16", (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le")]
+  ["CR", (text) => Buffer.from(text.replaceAll("\n", "\r"))]
 ]
 
 it.each(forms)("A file with %s has the same accounts and the same line numbers", (_, save) => {
@@ -74,6 +73,7 @@ it.each<readonly [string, string | Buffer, string]>([
   ["a numeric subject", sample.replace(/system.*/, "104729384756102938475"), "9: `subject` must be"],
   ["an identity of anonymous", sample.replace("billing", "anonymous"), "8: anonymous stands for"],
   ["an identity in two accounts", sample + sample.replace("accounts:\n  billing", "  other"), "16: the subject"],
+  ["UTF-16", Buffer.from(`\uFEFF${sample}`, "utf16le"), "1: the accounts file is not in UTF-8: save it in UTF-8"],
   ["Latin-1 text", Buffer.from(`${sample}# Büro\n`, "latin1"), "10: the accounts file is not in UTF-8"]
 ])("A file with %s is rejected with the line and the cause", (_, text, error) => {
   assert.strictEqual(errorsIn(text)[0]?.slice(0, error.length), error)

@@ -88,9 +88,7 @@ describe("A config file", () => {
       const files = [
         Buffer.from(text),
         Buffer.from(`\ufeff${text}`),
-        utf16,
         Buffer.concat([mark, utf16]),
-        Buffer.from(utf16).swap16(),
         Buffer.concat([mark, utf16]).swap16()
       ]
       for (const content of files) {
@@ -120,6 +118,7 @@ describe("A config file", () => {
       for (const [content, cause] of causes) {
         assert.strictEqual(yield* errorOf(content), `the config file x.json ${cause}`)
       }
+      assert.match(String(yield* errorOf(Buffer.from("{}", "utf16le"))), /\. Save it in UTF-8$/)
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
   it.effect.each(["{", `{"a": 1,,}`, `{"a": 1 "b": 2}`, "a: 1"])(

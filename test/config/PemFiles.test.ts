@@ -2,14 +2,17 @@
 import { assert, it } from "@effect/vitest"
 import { Result } from "effect"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
-import { pemOf } from "../../src/config/ConfigFile.ts"
+import { decodeText } from "../../src/config/TextFile.ts"
 import { parse } from "../../src/net/ClusterKeyFile.ts"
 
 const { certificate, pin, privateKey } = newKey([])
 
-for (const encoding of ["utf8", "utf16le"] as const) {
-  it.each(["\n", "\r\n", "\r"])(`a cluster key in ${encoding} with the line ending %j is read`, (ending) => {
-    const bytes = Buffer.from(`\uFEFF${privateKey}${certificate}`.replaceAll("\n", ending), encoding)
-    assert.strictEqual(Result.getOrThrow(parse(pemOf(bytes)))[0]!.pin, pin)
-  })
-}
+it.each(["\n", "\r\n"])("a cluster key with a byte order mark and the line ending %j is read", (ending) => {
+  const bytes = Buffer.from(`\uFEFF${privateKey}${certificate}`.replaceAll("\n", ending))
+  assert.strictEqual(Result.getOrThrow(Result.flatMap(decodeText(bytes), parse))[0]!.pin, pin)
+})
+
+it("a cluster key in UTF-16 is rejected with the advice to save it in UTF-8", () => {
+  const bytes = Buffer.from(`\uFEFF${privateKey}${certificate}`, "utf16le")
+  assert.deepStrictEqual(decodeText(bytes), Result.fail("is not in UTF-8: save it in UTF-8"))
+})

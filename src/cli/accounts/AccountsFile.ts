@@ -15,8 +15,8 @@ import { conflictsIn } from "../../access/AccountPlan.ts"
 import { checked, permissionsMax } from "../../access/Permissions.ts"
 import { describeConstraints, makeFields } from "../../api/FieldSchemas.ts"
 import { defaults } from "../../api/Limits.ts"
-import { textOf } from "../../config/ConfigFile.ts"
 import { nearestOf } from "../../config/SpellingSuggestion.ts"
+import { decodeText } from "../../config/TextFile.ts"
 import { doubtAbout, isAmbiguous } from "./AccountsWarnings.ts"
 
 export interface FileError {
@@ -35,13 +35,14 @@ export const parse = (
   bytes: Uint8Array,
   warn: (warning: FileError) => void = () => {}
 ): Result.Result<ReadonlyArray<DeclaredAccount>, ReadonlyArray<FileError>> => {
-  const text = textOf(bytes)
+  const text = decodeText(bytes)
   if (Result.isFailure(text)) {
     return Result.fail([{ line: undecodableLine(bytes), message: `the accounts file ${text.failure}` }])
   }
   const lineCounter = new LineCounter()
   // With `stringKeys`, the account 007 does not become 7.
   const options = { lineCounter, merge: true, prettyErrors: false, stringKeys: true }
+  // In YAML, a lone CR ends a line, but the library would continue a comment past it.
   const document = parseDocument(text.success.replace(/\r\n?/g, "\n"), options)
   const errors: Array<FileError> = []
   const lineOf = (offset: number) => Math.max(1, lineCounter.linePos(offset).line)

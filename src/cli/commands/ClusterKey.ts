@@ -6,8 +6,8 @@ import { Argument, Command, Flag } from "effect/cli"
 import { Buffer } from "node:buffer"
 import type { AccountView } from "../../api/AccessEndpoints.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
-import { pemOf } from "../../config/ConfigFile.ts"
 import { describeFileError } from "../../config/FileErrors.ts"
+import { readTextFile } from "../../config/TextFile.ts"
 import { type ClusterKey, curlPin, format, parse } from "../../net/ClusterKeyFile.ts"
 import { writeAtomically } from "../AtomicFile.ts"
 import { newKey } from "../ClusterKeyGenerator.ts"
@@ -136,11 +136,7 @@ const namedFile = (file: Option.Option<string>): Effect.Effect<string, UsageErro
 }
 
 const keysIn = Effect.fnUntraced(function*(path: string) {
-  const fs = yield* FileSystem.FileSystem
-  const text = yield* fs.readFile(path).pipe(
-    Effect.map(pemOf),
-    Effect.mapError((error) => unusable(path, `cannot be read: ${describeFileError(error)}`))
-  )
+  const text = yield* Effect.mapError(readTextFile(path), (fault) => unusable(path, fault))
   return yield* Effect.mapError(Effect.fromResult(parse(text)), (fault) => unusable(path, fault))
 })
 

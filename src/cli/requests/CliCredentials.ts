@@ -4,15 +4,13 @@
  * because other users of the machine could see them.
  */
 import { Effect, Result } from "effect"
-import type { CredentialsError } from "../../client/ClientErrors.ts"
 import {
   credentialsError,
   type CredentialsLookup,
   keyFromEnv,
-  readKeyFile
+  readKeyText
 } from "../../client/transport/AccessKeyFromEnv.ts"
 import { unverifiedWarning, withTrustRoots } from "../../client/transport/TrustRoots.ts"
-import { pemOf } from "../../config/ConfigFile.ts"
 import { parse } from "../../net/ClusterKeyFile.ts"
 import { warn } from "../output/Print.ts"
 
@@ -22,7 +20,7 @@ export const credentialsFromEnv = (variables: Readonly<Record<string, string | u
   if (key !== null) return key
   const clusterKeyFile = given("HOLDFAST_CLUSTER_KEY_FILE")
   if (clusterKeyFile !== undefined) {
-    return Effect.flatMap(textOf(clusterKeyFile), (text) => fromClusterKeys(text, clusterKeyFile))
+    return Effect.flatMap(readKeyText(clusterKeyFile), (text) => fromClusterKeys(text, clusterKeyFile))
   }
   // Without a CA file, these variables may just name a node's HTTPS certificate, which is not a client credential.
   const [certFile, ownKeyFile] = [given("HOLDFAST_TLS_CERT_FILE"), given("HOLDFAST_TLS_KEY_FILE")]
@@ -39,7 +37,7 @@ export const credentialsFromEnv = (variables: Readonly<Record<string, string | u
 
 /** Loads an operator's client certificate, for a cluster that uses a PKI instead of a cluster key. */
 const fromCertificate = (certFile: string, keyFile: string): CredentialsLookup =>
-  Effect.all([textOf(certFile), textOf(keyFile)]).pipe(
+  Effect.all([readKeyText(certFile), readKeyText(keyFile)]).pipe(
     Effect.flatMap(([cert, key]) => withTrustRoots({ pin: null, key: null, own: { key, cert } }))
   )
 
@@ -49,5 +47,3 @@ const fromClusterKeys = (text: string, source: string): CredentialsLookup =>
       keys.map(({ certificate, pin, privateKey }) => ({ pin, key: null, own: { key: privateKey, cert: certificate } })),
     onFailure: (why) => credentialsError(source, why)
   }))
-
-const textOf = (path: string): Effect.Effect<string, CredentialsError> => Effect.map(readKeyFile(path), pemOf)

@@ -6,11 +6,9 @@
  * later, the client assumes a rotation and keeps retrying.
  */
 import { Config, Effect, Layer, Option, Result, Stream } from "effect"
-import type { Buffer } from "node:buffer"
 import { readFile, stat } from "node:fs/promises"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
-import * as ConfigFile from "../../config/ConfigFile.ts"
-import { describeReadError } from "../../config/KeyFileErrors.ts"
+import { readTextFile } from "../../config/TextFile.ts"
 import { CredentialsError, NoAnswer, unreachableError } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
 import { authenticated, type Credentials, credentialsFromKey, CurrentCredentials, withRotation } from "./Credentials.ts"
@@ -41,18 +39,8 @@ const parseKey = (text: string, source: string, ca: string | undefined): Credent
     Effect.flatMap((credentials) => withTrustRoots(credentials, ca))
   )
 
-/** Reads a key file as text. UTF-16 is accepted, because some versions of PowerShell use it for redirected output. */
-const readKeyText = (path: string): Effect.Effect<string, CredentialsError> =>
-  Effect.flatMap(
-    readKeyFile(path),
-    (content) => Effect.fromResult(Result.mapError(ConfigFile.textOf(content), (why) => credentialsError(path, why)))
-  )
-
-export const readKeyFile = (path: string): Effect.Effect<Buffer, CredentialsError> =>
-  Effect.tryPromise({
-    try: () => readFile(path),
-    catch: (thrown) => credentialsError(path, `cannot be read: ${describeReadError(path, thrown)}`)
-  })
+export const readKeyText = (path: string): Effect.Effect<string, CredentialsError> =>
+  Effect.mapError(readTextFile(path), (why) => credentialsError(path, why))
 
 export const credentialsError = (source: string, why: string): CredentialsError =>
   new CredentialsError(`${source} ${why}`)

@@ -5,10 +5,9 @@
  */
 import { Config, Effect, Result } from "effect"
 import { X509Certificate } from "node:crypto"
-import { readFile } from "node:fs/promises"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
-import { pemOf } from "../../config/ConfigFile.ts"
+import { readTextFile } from "../../config/TextFile.ts"
 import { pinOf } from "../../net/Pin.ts"
 import { CredentialsError } from "../ClientErrors.ts"
 import type { Credentials } from "./Credentials.ts"
@@ -61,11 +60,8 @@ const clusterPinsIn = (pem: string): ReadonlyArray<string> =>
   })
 
 const textOf = (path: string): Effect.Effect<string, CredentialsError> =>
-  Effect.tryPromise({
-    try: () => readFile(path).then(pemOf),
-    catch: (thrown) =>
-      new CredentialsError(`${variable} cannot be read: ${thrown instanceof Error ? thrown.message : "no error"}`)
-  }).pipe(
+  readTextFile(path).pipe(
+    Effect.mapError((why) => new CredentialsError(`${variable} ${why}`)),
     // With an empty list, TLS would fall back to Node's trust store.
     Effect.filterOrFail(hasCertificate, () =>
       new CredentialsError(`${variable} names a file that contains no PEM certificate`))

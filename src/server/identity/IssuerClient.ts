@@ -5,14 +5,12 @@
 import { Data, Effect, Schema } from "effect"
 import { calculateJwkThumbprint } from "jose"
 import { Buffer } from "node:buffer"
-import { readFile } from "node:fs/promises"
 import { get, type RequestOptions as HttpsOptions } from "node:https"
 import { isIP } from "node:net"
 import { join } from "node:path"
 import { getCACertificates } from "node:tls"
-import { pemOf } from "../../config/ConfigFile.ts"
 import type { Issuer } from "../../config/IdentitySettings.ts"
-import { describeReadError } from "../../config/KeyFileErrors.ts"
+import { readTextFile } from "../../config/TextFile.ts"
 import { resolveHost } from "../../net/HostNames.ts"
 import * as Tls from "../../net/Tls.ts"
 import { agentFor, hostOf, proxyFor } from "./HttpsProxy.ts"
@@ -173,10 +171,10 @@ const getText = (url: URL, connection: HttpsOptions, bearer: string | undefined)
  * Node.js.
  */
 const readText = (path: string): Effect.Effect<string, string> =>
-  Effect.tryPromise({
-    try: () => readFile(path).then(pemOf),
-    catch: (thrown) => `${path} cannot be read: ${describeReadError(path, thrown)}`
-  }).pipe(Effect.filterOrFail((text) => text.trim() !== "", () => `${path} is empty`))
+  readTextFile(path).pipe(
+    Effect.mapError((why) => `${path} ${why}`),
+    Effect.filterOrFail((text) => text.trim() !== "", () => `${path} is empty`)
+  )
 
 const below = (base: string, path: string): string => base.replace(/\/$/, "") + path
 

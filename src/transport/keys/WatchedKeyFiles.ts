@@ -6,9 +6,7 @@
  * The files are polled because Kubernetes swaps a symbolic link above them, which a file watcher does not notice.
  */
 import { Context, Effect, type Result, type Scope } from "effect"
-import { readFile } from "node:fs/promises"
-import { pemOf } from "../../config/ConfigFile.ts"
-import { describeReadError } from "../../config/KeyFileErrors.ts"
+import { readTextFile } from "../../config/TextFile.ts"
 import { TransportError } from "../Transport.ts"
 import { makeWarningDedup } from "../WarningDedup.ts"
 import type { CertificateExpiry } from "./CertificateExpiry.ts"
@@ -103,12 +101,11 @@ const read = Effect.fnUntraced(function*<A>(
   { files, parse }: Options<A>,
   before: Content<A> | null
 ): Effect.fn.Return<Content<A>, TransportError> {
-  const texts = yield* Effect.forEach(files, ({ name, path }) =>
-    Effect.tryPromise({
-      try: () => readFile(path).then(pemOf),
-      catch: (thrown) =>
-        new TransportError({ message: `${name} ${path} cannot be read: ${describeReadError(path, thrown)}` })
-    }))
+  const texts = yield* Effect.forEach(
+    files,
+    ({ name, path }) =>
+      Effect.mapError(readTextFile(path), (why) => new TransportError({ message: `${name} ${path} ${why}` }))
+  )
   if (before !== null && texts.every((text, at) => text === before.texts[at])) return before
   return { texts, value: yield* Effect.fromResult(parse(...texts)) }
 })

@@ -73,7 +73,7 @@ describe("A PEM file", () => {
     Effect.gen(function*() {
       const [certFile, keyFile] = [join(yield* tempDir, "a.pem"), join(yield* tempDir, "a.key")]
       writeFileSync(certFile, `\uFEFF${first.certificate}`)
-      writeFileSync(keyFile, `\uFEFF${first.privateKey}`, "utf16le")
+      writeFileSync(keyFile, `\uFEFF${first.privateKey.replaceAll("\n", "\r\n")}`)
       assert.isTrue((yield* open(certificateFiles({ certFile, keyFile }))).now().isFor("10.0.0.1"))
     }).pipe(Effect.provide(processDefaults)))
 })
