@@ -11,6 +11,7 @@ import { statusOf } from "../../client/AdminClient.ts"
 import { connectionOptions } from "../../client/BooleanOption.ts"
 import type { AcquireError } from "../../client/ClientErrors.ts"
 import { processLabel } from "../../client/DefaultLabel.ts"
+import { twoClustersPrefix } from "../../client/engine/CallErrors.ts"
 import { Client } from "../../client/engine/Client.ts"
 import { LeaseClock } from "../../client/LeaseClock.ts"
 import { heldMessage } from "../../client/LockErrorMessages.ts"
@@ -118,11 +119,11 @@ export const acquireFailure = (name: string) => (error: AcquireError): AcquireEr
       return new ExitWith({ code: notInTime, message: `${lock} was not granted: ${overloadMessage(error)}` })
     case "NoLeader":
     case "OutcomeUnknown":
-    case "Unavailable":
-      return new ExitWith({
-        code: noCluster,
-        message: `${lock} was not granted: the cluster did not respond in time; see holdfast status`
-      })
+    case "Unavailable": {
+      const why = error.message.startsWith(twoClustersPrefix) ? error.message : "the cluster did not respond in time"
+      const message = escapeForTerminal(`${lock} was not granted: ${why}; see holdfast status`)
+      return new ExitWith({ code: noCluster, message })
+    }
     case "ModeConflict":
       return new ExitWith({
         code: failed,

@@ -81,8 +81,10 @@ export const unreachableMessage = (errors: NodeErrors): string =>
 export const fallbackMessage = (address: string, why = "no response to the WebSocket handshake"): string =>
   `the streaming API is not available at ${address} (${why}); the client uses plain HTTP`
 
+export const twoClustersPrefix = "the addresses reach different clusters"
+
 export const twoClustersMessage = (clusterIds: ReadonlyArray<readonly [address: string, clusterId: string]>): string =>
-  "the addresses reach different clusters, which grant the same lock independently: " +
+  `${twoClustersPrefix}, which grant the same lock independently: ` +
   [...new Set(clusterIds.map(([address, clusterId]) => `${address} is in cluster ${clusterId}`))].join(", and ")
 
 /** The warning for an unconfirmed minimum hold. The lock may be released early, so another client may redo the work. */
