@@ -68,7 +68,7 @@ const targets = ["raft", "lock", "node", "api", "client", "server", "cli", "sim"
 const cruiseWithViolations = async (): Promise<Cruise> => {
   const copy = mkdtempSync(join(tmpdir(), "holdfast-layers-"))
   try {
-    cpSync(join(root, "src"), join(copy, "src"), { recursive: true })
+    for (const folder of ["bin", "src"]) cpSync(join(root, folder), join(copy, folder), { recursive: true })
     cpSync(join(root, "package.json"), join(copy, "package.json"))
     symlinkSync(join(root, "node_modules"), join(copy, "node_modules"))
     const write = (path: string, source: string) => {

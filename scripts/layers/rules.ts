@@ -53,7 +53,7 @@ const layers: ReadonlyArray<Layer> = [
   },
   {
     name: "client",
-    may: ["^src/(data|net|api|access)/", "^src/config/(ConfigFile|SpellingSuggestion|KeyFileErrors)\\.ts$"],
+    may: ["^src/(data|net|api|access)/", "^src/config/(SpellingSuggestion|TextFile)\\.ts$"],
     why: "a client uses the API and includes no server"
   },
   { name: "fencing", may: [], why: "a fence needs neither a client nor a server" },
@@ -160,7 +160,8 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     comment: "the product imports nothing but itself and its declared dependencies",
     severity: "error",
     from: { path: "^src/" },
-    to: { pathNot: ["^src/", "(^|/)node_modules/"], dependencyTypesNot: ["core", "unknown"] }
+    // The supervisor of `holdfast run` must be JavaScript, and shares one module with the command.
+    to: { pathNot: ["^src/", "^bin/job\\.js$", "(^|/)node_modules/"], dependencyTypesNot: ["core", "unknown"] }
   },
   {
     name: "no-dev-dependency",
@@ -171,7 +172,7 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
       dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"],
       pathNot: [
         "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|jose|preact|uplot|yaml)/",
-        "(^|/)node_modules/(@exodus/bytes|fastest-levenshtein|strip-json-comments)/"
+        "(^|/)node_modules/(@exodus/bytes|fastest-levenshtein|https-proxy-agent|strip-json-comments)/"
       ]
     }
   },

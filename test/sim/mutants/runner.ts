@@ -41,7 +41,7 @@ const assertPasses = Effect.fnUntraced(function*(harness: Harness, seed: number)
   passed.add(run)
 })
 
-const copied = ["src", "test", "scripts", "package.json", "tsconfig.json", "vitest.config.ts"]
+const copied = ["bin", "src", "test", "scripts", "package.json", "tsconfig.json", "vitest.config.ts"]
 
 /** Runs a mutant's test file in a copy of the project, because Vitest bypasses the module load hook. */
 const runWithTest = Effect.fnUntraced(function*(mutant: Mutant, test: string) {
