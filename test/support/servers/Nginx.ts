@@ -48,12 +48,13 @@ http {
   uwsgi_temp_path ${directory}/uwsgi;
   scgi_temp_path ${directory}/scgi;
   map $http_upgrade $connection_upgrade { default upgrade; "" close; }
-  upstream nodes { ${upstreams.map((upstream) => `server ${upstream};`).join(" ")} }
+  # nginx sends this name as Host, and a node on loopback rejects reads under an unknown name.
+  upstream localhost { ${upstreams.map((upstream) => `server ${upstream};`).join(" ")} }
   server {
     listen 127.0.0.1:${port}${tls ? " ssl" : ""};
     ${tls ? `ssl_certificate ${directory}/tls.pem; ssl_certificate_key ${directory}/tls.pem;` : ""}
     location ${location} {
-      proxy_pass ${tls ? "https" : "http"}://nodes${location === "/" ? "" : "/"};
+      proxy_pass ${tls ? "https" : "http"}://localhost${location === "/" ? "" : "/"};
       ${upgrades ? upgradeDirectives : ""}
       ${more}
     }
