@@ -50,33 +50,8 @@ import { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
 import { type AfterRestore, afterRestore, longestTtl, type RestoreOptions } from "./StateAfterRestore.ts"
 import * as StateTextDump from "./StateTextDump.ts"
 
-export interface LockTable {
-  /**
-   * Applies one log entry. `time` is the entry's timestamp, in whole milliseconds of the replicated clock.
-   *
-   * First, everything whose deadline is before `time` expires, in deadline order, and eligible waiters get their locks.
-   * Next, if the entry revoked an account's keys, that account's waiters are removed. Then the commands run in order.
-   *
-   * A deadline equal to `time` may not have fully elapsed, so it expires with a later entry. Time never decreases: an
-   * older timestamp is replaced by the latest timestamp seen. The `note` argument affects only the history.
-   *
-   * Returns the replies to all requests that this entry completes, including waiting acquires from earlier entries. An
-   * acquire gets no reply while it waits.
-   */
-  readonly apply: (
-    time: number,
-    commands: ReadonlyArray<LockCommand>,
-    note?: Note,
-    revoked?: ReadonlyArray<Revoked>
-  ) => ReadonlyArray<Settled>
-  /** Sets the function that looks up account limits. Its results must be derived from the same replicated log. */
-  readonly limit: (limitsOf: LimitsOf) => void
-  /** Returns the events of the latest log entry in order, and clears them. */
-  readonly takeEvents: () => ReadonlyArray<LockEvent>
-  /** The sessions that have a pending revocation notice. Their clients should renew immediately to receive it. */
-  readonly takeSessionsToNotify: () => ReadonlyArray<SessionHash>
-  /** Rewrites a command into the form that the leader must append to the log. */
-  readonly prepareForLog: (command: LockCommand, requiresAuthentication: boolean) => LockCommand
+/** The members of a lock table that leave it unchanged. */
+export interface TableReads {
   /** The timestamp of the latest entry. */
   readonly time: number
   readonly hasSessions: boolean
@@ -89,7 +64,7 @@ export interface LockTable {
    * The remaining time for which grants are delayed after a restore. The leader must keep advancing the clock until the
    * delay ends.
    */
-  readonly heldBackMillis: number
+  readonly restoreDelayMillis: number
   /** Returns the number of locks, sessions, grants and waiters. */
   readonly totals: () => Totals
   /**
@@ -144,6 +119,37 @@ export interface LockTable {
   readonly waitersAhead: (name: LockName, session: SessionHash, owner: Owner) => number
   /** The approximate number of records in the result of a query. */
   readonly readSize: (query: LockQuery) => number
+  /** How long a restore of this state would delay its grants. */
+  readonly longestTtl: () => number
+}
+
+export interface LockTable extends TableReads {
+  /**
+   * Applies one log entry. `time` is the entry's timestamp, in whole milliseconds of the replicated clock.
+   *
+   * First, everything whose deadline is before `time` expires, in deadline order, and eligible waiters get their locks.
+   * Next, if the entry revoked an account's keys, that account's waiters are removed. Then the commands run in order.
+   *
+   * A deadline equal to `time` may not have fully elapsed, so it expires with a later entry. Time never decreases: an
+   * older timestamp is replaced by the latest timestamp seen. The `note` argument affects only the history.
+   *
+   * Returns the replies to all requests that this entry completes, including waiting acquires from earlier entries. An
+   * acquire gets no reply while it waits.
+   */
+  readonly apply: (
+    time: number,
+    commands: ReadonlyArray<LockCommand>,
+    note?: Note,
+    revoked?: ReadonlyArray<Revoked>
+  ) => ReadonlyArray<Settled>
+  /** Sets the function that looks up account limits. Its results must be derived from the same replicated log. */
+  readonly limit: (limitsOf: LimitsOf) => void
+  /** Returns the events of the latest log entry in order, and clears them. */
+  readonly takeEvents: () => ReadonlyArray<LockEvent>
+  /** The sessions that have a pending revocation notice. Their clients should renew immediately to receive it. */
+  readonly takeSessionsToNotify: () => ReadonlyArray<SessionHash>
+  /** Rewrites a command into the form that the leader must append to the log. */
+  readonly prepareForLog: (command: LockCommand, requiresAuthentication: boolean) => LockCommand
   /** The whole state as text. Two tables with equal digests behave identically. */
   readonly digest: () => string
   /**
@@ -163,8 +169,6 @@ export interface LockTable {
   readonly requireFormat: (format: FormatVersion) => void
   /** The token counter, and the leader's wall clock at the latest entry. */
   readonly highWaterMarks: () => { readonly lastToken: number; readonly wallMillis: number }
-  /** How long a restore of this state would delay its grants. */
-  readonly longestTtl: () => number
   /** Makes a restore of this state wait at least this long. Only for a state that applies no further entry. */
   readonly delayGrants: (millis: number) => void
   /** Prepares a state loaded from a backup for a new cluster (see `AfterRestore`). Call before applying any entry. */
@@ -226,7 +230,7 @@ const tableOf = (initial: LockState): LockTable => {
     },
     revocationOf: (session) => state.sessions.get(session)?.revocation ?? state.revokedSessions.get(session),
     hasSession: (session) => state.sessions.get(session) !== undefined,
-    get heldBackMillis() {
+    get restoreDelayMillis() {
       return Math.max(0, state.grantsAfter - state.time)
     },
     totals: () => ({

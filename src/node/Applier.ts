@@ -117,7 +117,7 @@ export class Applier {
 
   #announceCommit(term: Term): void {
     const { env, inbox, lockStore } = this.#deps
-    if (!this.#announcer.isDue(lockStore.latestKeyChanges(), env.now)) return
+    if (!this.#announcer.isDue(lockStore.table().latestKeyChanges(), env.now)) return
     Queue.offerUnsafe(inbox, Event.AnnouncementDue({ term }))
   }
 

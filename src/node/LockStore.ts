@@ -8,13 +8,18 @@ import { initialWithAuthentication } from "../access/AccessState.ts"
 import { AccessTable } from "../access/AccessTable.ts"
 import type { AccountLimits } from "../lock/AccountUsage.ts"
 import type { Note } from "../lock/EventRecorder.ts"
-import type { LockName, Owner, SessionHash } from "../lock/Identifiers.ts"
+import type { SessionHash } from "../lock/Identifiers.ts"
 import { type LockCommand, renewalsFirst } from "../lock/LockCommand.ts"
 import type { LockEvent } from "../lock/LockEvent.ts"
 import * as LockQuery from "../lock/LockQuery.ts"
 import type { Settled } from "../lock/LockReply.ts"
-import { type LockTable, makeLockTable, restoreLockTable, type SnapshotReader } from "../lock/LockTable.ts"
-import type { Place, Totals } from "../lock/LockView.ts"
+import {
+  type LockTable,
+  makeLockTable,
+  restoreLockTable,
+  type SnapshotReader,
+  type TableReads
+} from "../lock/LockTable.ts"
 import type { FormatVersion, Part } from "../lock/snapshot/Format.ts"
 import type { Entry } from "../raft/Entry.ts"
 import * as Codec from "./codec/Codec.ts"
@@ -50,33 +55,11 @@ export class LockStore extends Context.Service<LockStore, {
   /** Applies a log entry. Must be called once for each committed entry, in order. */
   readonly apply: (entry: Entry) => Applied
   readonly answer: (query: LockQuery.LockQuery, now: number) => LockQuery.LockQueryResult
-  /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
-  readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
-  readonly isAcknowledged: LockTable["isAcknowledged"]
-  readonly sessionDeadline: LockTable["sessionDeadline"]
-  readonly hasClaim: LockTable["hasClaim"]
-  readonly waitersAhead: LockTable["waitersAhead"]
-  readonly readSize: LockTable["readSize"]
-  readonly isSmallRange: LockTable["isSmallRange"]
-  readonly hasSession: (session: SessionHash) => boolean
-  readonly renewalSlack: LockTable["renewalSlack"]
-  readonly revocationOf: LockTable["revocationOf"]
-  /** The earliest expiry deadline, in replicated time. Any later log entry triggers the expiry, even an empty entry. */
-  readonly nextDeadline: () => number | undefined
-  readonly hasSessions: () => boolean
-  /** After a restore from backup, the time until locks are granted again; otherwise 0. */
-  readonly heldBackMillis: () => number
-  /** The oldest snapshot format that can represent this state. Format 2 means that every release can read the data. */
+  /** The applied lock table. Do not keep the result, because installing a snapshot replaces it. */
+  readonly table: () => TableReads
+  /** The oldest snapshot format that can represent this state. */
   readonly format: () => FormatVersion
-  readonly totals: () => Totals
-  readonly latestKeyChanges: LockTable["latestKeyChanges"]
-  readonly summaries: LockTable["summaries"]
-  readonly longestTtl: LockTable["longestTtl"]
   readonly delayGrants: LockTable["delayGrants"]
-  /** The approximate memory usage of the lock state. */
-  readonly bytes: () => number
-  /** Checks whether a command would exceed the memory limit. */
-  readonly checkQuota: LockTable["checkQuota"]
   /** The accounts and their permissions in the applied state. Installing a snapshot replaces the object. */
   readonly access: () => AccessTable
   /** Begins a snapshot of the current state. Entries may be applied meanwhile. */
@@ -119,15 +102,9 @@ export class LockStore extends Context.Service<LockStore, {
         return changed === undefined ? applied : { ...applied, access: changed.replies }
       },
       answer: (query, now) => LockQuery.answer(table, query, now),
-      place: (lock, session, owner, now) => table.place(lock, session, owner, now),
-      waitersAhead: (lock, session, owner) => table.waitersAhead(lock, session, owner),
-      revocationOf: (session) => table.revocationOf(session),
-      hasSession: (session) => table.hasSession(session),
-      ...figuresOf(() => table),
+      table: () => table,
       format: () => table.format === 2 && accessTable.needsPersisting ? 3 : table.format,
-      summaries: (after, now) => table.summaries(after, now),
       delayGrants: (millis) => table.delayGrants(millis),
-      checkQuota: (command, reservedBytes, bytesMax) => table.checkQuota(command, reservedBytes, bytesMax),
       access: () => accessTable,
       snapshot: () => table.snapshot(undefined, partsOf(accessTable)),
       restoring: () => {
@@ -142,22 +119,6 @@ export class LockStore extends Context.Service<LockStore, {
     }
   })
 }
-
-const figuresOf = (table: () => LockTable) => ({
-  nextDeadline: () => table().nextDeadline(),
-  renewalSlack: (session: SessionHash) => table().renewalSlack(session),
-  isAcknowledged: (session: SessionHash, seq: number) => table().isAcknowledged(session, seq),
-  hasClaim: (lock: LockName, session: SessionHash, owner: Owner) => table().hasClaim(lock, session, owner),
-  sessionDeadline: (session: SessionHash) => table().sessionDeadline(session),
-  hasSessions: () => table().hasSessions,
-  heldBackMillis: () => table().heldBackMillis,
-  totals: () => table().totals(),
-  latestKeyChanges: () => table().latestKeyChanges(),
-  readSize: (query: LockQuery.LockQuery) => table().readSize(query),
-  isSmallRange: (start: string, end: string) => table().isSmallRange(start, end),
-  longestTtl: () => table().longestTtl(),
-  bytes: () => table().bytes()
-})
 
 const decode = (bytes: Uint8Array, encoded: WeakMap<Uint8Array, Codec.Batch>): Codec.Batch => {
   const batch = encoded.get(bytes)

@@ -25,7 +25,7 @@ export interface MemoryUsage {
 }
 
 interface Dependencies {
-  readonly lockStore: Pick<LockStore["Service"], "bytes" | "checkQuota">
+  readonly lockStore: Pick<LockStore["Service"], "table">
   readonly memberVersions: Pick<MemberVersions, "of">
   readonly memoryLimit: number
 }
@@ -49,7 +49,7 @@ export class MemoryQuota {
   }
 
   usage(state: RaftState): MemoryUsage {
-    return { usedBytes: this.#deps.lockStore.bytes(), maxBytes: this.#limit(state) || null }
+    return { usedBytes: this.#deps.lockStore.table().bytes(), maxBytes: this.#limit(state) || null }
   }
 
   /** Reserves memory for a command, or returns the reason for rejecting the command. Called only on the leader. */
@@ -59,7 +59,7 @@ export class MemoryQuota {
     if (bytes === 0) return undefined
     const limit = this.#limit(state)
     if (limit === 0) return undefined
-    const rejection = this.#deps.lockStore.checkQuota(command, this.#reservedBytes + bytes, limit)
+    const rejection = this.#deps.lockStore.table().checkQuota(command, this.#reservedBytes + bytes, limit)
     if (rejection === undefined) {
       this.#reservedBytes += bytes
       this.#unproposedBytes += bytes

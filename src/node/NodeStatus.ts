@@ -92,7 +92,7 @@ export const statusOf = (replica: Replica): NodeStatus => {
     tooSlow: tooSlow(replica),
     stateFormat: replica.lockStore.format(),
     memory: replica.memoryQuota.usage(state),
-    heldBackMillis: replica.lockStore.heldBackMillis()
+    heldBackMillis: replica.lockStore.table().restoreDelayMillis
   }
 }
 

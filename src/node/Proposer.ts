@@ -85,8 +85,10 @@ export class Proposer {
     const { env, lockStore } = this.#deps
     if (!isLeading(state)) return null
     if (isHandingOver(state)) return null
-    const deadline = lockStore.nextDeadline()
-    if (deadline === undefined && !lockStore.hasSessions() && lockStore.heldBackMillis() <= 0) return null
+    const deadline = lockStore.table().nextDeadline()
+    if (deadline === undefined && !lockStore.table().hasSessions && lockStore.table().restoreDelayMillis <= 0) {
+      return null
+    }
     // An entry that is not applied yet may already expire everything that is due.
     if (deadline === undefined || RaftLog.lastTime(state.log) >= deadline) return this.#idleAt()
     return Math.min(this.#idleAt(), env.now() + LeaderClock.millisUntil(this.#clock, deadline))
@@ -121,7 +123,7 @@ export class Proposer {
    */
   #needsTick(): boolean {
     const { env, lockStore } = this.#deps
-    return env.now() >= this.#idleAt() || (lockStore.nextDeadline() ?? Infinity) <= this.time
+    return env.now() >= this.#idleAt() || (lockStore.table().nextDeadline() ?? Infinity) <= this.time
   }
 }
 

@@ -5,7 +5,7 @@
  * The layer recovers the node from its stores, opens the transport and forks the role state machine (`Role.ts`). The
  * node runs until the layer's scope closes. If it stops by itself, `join` fails.
  */
-import { Cause, Clock, Context, Effect, Fiber, Layer, Option, Queue, Random, type Stream, Tracer } from "effect"
+import { Cause, Clock, Context, Effect, Fiber, Layer, Queue, Random, type Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
 import type { AccessCommand, AccessQueryResult, AccessReply } from "../access/AccessCommand.ts"
@@ -33,6 +33,7 @@ import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { timeoutsFor } from "../transport/Timeouts.ts"
 import { Transport } from "../transport/Transport.ts"
 import type { Sender } from "./admission/Flow.ts"
+import { SessionRates } from "./admission/SessionRejection.ts"
 import { UnreadRequests } from "./admission/UnreadRequests.ts"
 import { WindowSize } from "./admission/Window.ts"
 import * as ClusterInit from "./ClusterInit.ts"
@@ -84,15 +85,12 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly submit: (command: Request, waitMillis?: number, sender?: Sender) => Effect.Effect<LockReply, RequestFailed>
   /**
    * Like `submit`, but with a callback instead of a fiber. The `settle` callback is called once with the outcome; if
-   * the node is overloaded, the call is synchronous. `parent` is the parent span for tracing. `isPrompt` exempts a
-   * renewal from the routine pace.
+   * the node is overloaded, the call is synchronous.
    */
   readonly propose: (
     commandOf: (request: RequestId) => Request,
     waitMillis: number,
     settle: (outcome: Outcome) => void,
-    parent?: Tracer.AnySpan,
-    isPrompt?: boolean,
     sender?: Sender
   ) => Submitter.StopWaiting
   /** The current limit on requests in progress. */
@@ -118,16 +116,12 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly untilDiverged: Effect.Effect<void>
   /** Returns a waiter's queue position in this node's applied state, or null if the owner is not waiting. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
-  /** Whether the session exists in this node's applied state. */
-  readonly hasSession: (session: SessionHash) => boolean
-  readonly revocationOf: LockStore["Service"]["revocationOf"]
-  readonly hasClaim: LockStore["Service"]["hasClaim"]
+  /** This node's applied lock table, which may be stale. */
+  readonly table: LockStore["Service"]["table"]
   /** The approximate number of records in the result of a query, according to this node's applied state. */
   readonly readSize: (query: LockQuery) => number
-  /** Whether a range of etcd keys is cheap to scan in this node's applied state. */
-  readonly isSmallRange: (start: string, end: string) => boolean
   /** After a restore from backup, the time until locks are granted again. A node that is behind estimates it. */
-  readonly heldBackMillis: () => number
+  readonly restoreDelayMillis: () => number
   /** Returns the cluster members. Redis and etcd addresses are included for members that have connected. */
   readonly compatPorts: () => ReadonlyArray<MemberPorts>
   /** The accounts and their permissions: the applied table, or a newer copy of the leader's. */
@@ -217,14 +211,11 @@ const makeLocalReads = ({ applier, freshness, lockStore, repair }: ReplicaAssemb
   freshness,
   isDiverged: () => repair.isDiverged,
   untilDiverged: repair.untilDiverged,
-  place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
-  hasSession: (session) => lockStore.hasSession(session),
-  revocationOf: lockStore.revocationOf,
-  hasClaim: lockStore.hasClaim,
-  readSize: lockStore.readSize,
-  isSmallRange: lockStore.isSmallRange,
-  heldBackMillis: () =>
-    Math.max(0, lockStore.heldBackMillis() - (freshness.staleness === "behind" ? freshness.ageMillis : 0))
+  place: (lock, session, owner) => Effect.sync(() => lockStore.table().place(lock, session, owner, applier.time)),
+  table: lockStore.table,
+  readSize: (query) => lockStore.table().readSize(query),
+  restoreDelayMillis: () =>
+    Math.max(0, lockStore.table().restoreDelayMillis - (freshness.staleness === "behind" ? freshness.ageMillis : 0))
 } satisfies Partial<RaftNode["Service"]>)
 
 const makeOperations = (
@@ -242,20 +233,19 @@ const makeOperations = (
     ...makeLocalReads(replica),
     nextRequest,
     submit: (command, waitMillis = 0, sender) => {
-      const run = (parent?: Tracer.AnySpan) =>
-        submitter.run<LockReply>(command.request, { command }, waitMillis, parent, sender)
-      if (env.traces === null) return run()
-      return Effect.flatMap(Effect.serviceOption(Tracer.ParentSpan), (parent) => run(Option.getOrUndefined(parent)))
+      const run = (from?: Sender) => submitter.run<LockReply>(command.request, { command }, waitMillis, from)
+      if (env.traces === null) return run(sender)
+      return Effect.withFiber((fiber) => run({ ...sender, parent: fiber.cache.span }))
     },
-    propose: (commandOf, waitMillis, settle, parent, isPrompt, sender) => {
+    propose: (commandOf, waitMillis, settle, sender) => {
       const command = commandOf(newRequestId())
-      const operation = isPrompt ? { command, isPrompt } : { command }
-      return submitter.start(command.request, operation, waitMillis, settle, parent, sender)
+      const operation = sender?.isPrompt ? { command, isPrompt: true as const } : { command }
+      return submitter.start(command.request, operation, waitMillis, settle, sender)
     },
     admissionWindow: () => replica.admissionControl.windowSize,
     onSettled: (listener) => replica.requests.onSettled(listener),
     onNotice: (listener) => applier.onNotice(listener),
-    query: (query, sender) => Effect.suspend(() => submitter.run(newRequestId(), { query }, 0, undefined, sender)),
+    query: (query, sender) => Effect.suspend(() => submitter.run(newRequestId(), { query }, 0, sender)),
     compatPorts: () => compatPortsOf(replica),
     appliedAccessChanges: () => lockStore.access().changes,
     changeAccess: (commandOf) =>
@@ -264,7 +254,7 @@ const makeOperations = (
     isAdmitted: () => isAdmitted(replica.state),
     status: Effect.sync(() => statusOf(replica)),
     readings: Effect.sync(() => readingsOf(replica)),
-    lockSummaries: (after) => lockStore.summaries(after, applier.time),
+    lockSummaries: (after) => lockStore.table().summaries(after, applier.time),
     events: applier.events,
     takeSnapshot: replica.snapshotter.take(),
     readSnapshot: (stored) => bytesOf(replica.snapshotStore, stored),
@@ -319,7 +309,12 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
     snapshotStore: yield* SnapshotStore,
     versionStore: yield* PeerVersionStore
   }
-  const limits = { memoryLimit: yield* MemoryLimit, unpacedMax: yield* UnpacedMax, windowSize: yield* WindowSize }
+  const limits = {
+    memoryLimit: yield* MemoryLimit,
+    sessionRates: yield* SessionRates,
+    unpacedMax: yield* UnpacedMax,
+    windowSize: yield* WindowSize
+  }
   const [busyMillis, startupCorruption] = [yield* BusyMillis, yield* StartupCorruption]
   return ReplicaAssembly.make(
     { env, inbox, ...stores, ...limits, unreadRequests: yield* UnreadRequests, busyMillis, startupCorruption },

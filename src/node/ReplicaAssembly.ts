@@ -9,6 +9,7 @@ import type { PeerVersionStore } from "../storage/PeerVersionStore.ts"
 import type { SnapshotStore } from "../storage/SnapshotStore.ts"
 import { Administration } from "./Administration.ts"
 import { AdmissionControl, queueBytesFor } from "./admission/AdmissionControl.ts"
+import { defaultSessionRates, type SessionRates } from "./admission/SessionRejection.ts"
 import type { UnreadRequests } from "./admission/UnreadRequests.ts"
 import { defaultWindowSize, type WindowSize } from "./admission/Window.ts"
 import { Applier } from "./Applier.ts"
@@ -59,6 +60,7 @@ export interface ReplicaOptions {
   /** The number of entries with only renewals that a leader appends before it paces them. */
   readonly unpacedMax?: number
   readonly busyMillis?: () => number
+  readonly sessionRates?: SessionRates
   readonly windowSize?: WindowSize
   readonly unreadRequests?: UnreadRequests | undefined
 }
@@ -181,6 +183,7 @@ const makeRequests = (
     lockStore,
     now,
     queueBytesMax: queueBytesFor(memoryLimit),
+    sessionRates: options.sessionRates ?? defaultSessionRates,
     size: windowSize,
     unread: options.unreadRequests ?? new Map()
   })

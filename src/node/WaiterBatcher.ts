@@ -18,7 +18,7 @@ import type { Pending, Requests } from "./requests/PendingRequests.ts"
 interface Dependencies {
   readonly admissionControl: Pick<AdmissionControl, "isFull">
   readonly env: Pick<Environment, "now">
-  readonly lockStore: Pick<LockStore["Service"], "waitersAhead">
+  readonly lockStore: Pick<LockStore["Service"], "table">
   readonly requests: Pick<Requests, "isUnsent">
 }
 
@@ -80,7 +80,7 @@ export class WaiterBatcher {
   #onlyJoinsQueue(command: Command): boolean {
     const waiter = waiterOf(command)
     return waiter?.lock === this.#lock &&
-      this.#deps.lockStore.waitersAhead(waiter.lock, waiter.session, waiter.owner) >= waitersAheadMin
+      this.#deps.lockStore.table().waitersAhead(waiter.lock, waiter.session, waiter.owner) >= waitersAheadMin
   }
 }
 

@@ -18,11 +18,11 @@ export class LocalNode extends Context.Service<
     | "compatPorts"
     | "events"
     | "freshness"
-    | "heldBackMillis"
     | "isDiverged"
-    | "isSmallRange"
     | "queryStale"
+    | "restoreDelayMillis"
     | "status"
+    | "table"
     | "untilDiverged"
   > & {
     /** The caller's account name, or `operator`; null for a caller without a key. */
@@ -44,12 +44,12 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   status: node.status,
   admissionWindow: node.admissionWindow,
   compatPorts: node.compatPorts,
-  heldBackMillis: node.heldBackMillis,
+  restoreDelayMillis: node.restoreDelayMillis,
   events: node.events,
   freshness: node.freshness,
   isDiverged: node.isDiverged,
   untilDiverged: node.untilDiverged,
-  isSmallRange: node.isSmallRange,
+  table: node.table,
   queryStale: node.queryStale,
   accountOf: (caller) => accountOf(node.access(), caller),
   sessionAccount: (caller) => sessionAccountOf(node, caller),

@@ -82,12 +82,9 @@ const readsOf = (table: LockTable, now: () => number) =>
     place: (lock, session, owner) => Effect.sync(() => table.place(lock, session, owner, now())),
     // Large reads may wait for a timer, which would never fire in a test with a frozen clock.
     readSize: () => 0,
-    isSmallRange: table.isSmallRange,
-    revocationOf: table.revocationOf,
-    hasClaim: table.hasClaim,
-    hasSession: (session) => table.hasSession(session),
+    table: () => table,
     admissionWindow: () => Infinity,
-    heldBackMillis: () => table.heldBackMillis,
+    restoreDelayMillis: () => table.restoreDelayMillis,
     lockSummaries: (after) => table.summaries(after, now())
   }) satisfies Partial<RaftNode["Service"]>
 

@@ -54,7 +54,7 @@ describe("A lock store", () => {
       const payload = { _tag: "Command" as const, bytes: bytes.slice() }
       const { access } = from.apply({ index: LogIndex.make(1), term: Term.make(1), time: 1, payload })
       assert.deepStrictEqual(access, [{ request: "a/b/1", reply: { _tag: "AccessChanged", changes: 1 } }])
-      assert.deepStrictEqual([versionOf(from), from.format(), from.hasSessions()], [3, 3, true])
+      assert.deepStrictEqual([versionOf(from), from.format(), from.table().hasSessions], [3, 3, true])
       const restoring = to.restoring()
       for (const chunk of snapshotChunksOf(from.snapshot())) restoring.add(chunk)
       restoring.install()
@@ -88,6 +88,6 @@ describe("A lock store", () => {
       for (const chunk of snapshotChunksOf(from.snapshot())) restoring.add(chunk)
       restoring.install()
       assert.deepStrictEqual(snapshotChunksOf(reader), whole)
-      assert.isFalse(to.hasSessions())
+      assert.isFalse(to.table().hasSessions)
     }).pipe(Effect.provide(LockStore.layer)))
 })

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { makeLockTable } from "../../src/lock/LockTable.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { turn } from "../../src/node/Turn.ts"
 import { Event } from "../../src/raft/Event.ts"
@@ -20,7 +21,7 @@ describe("An idle leader", () => {
         const state = leader()
         const { replica: { proposer } } = yield* makeReplica(state, {
           now: () => now,
-          lockStore: { hasSessions: () => true }
+          lockStore: { table: () => ({ ...makeLockTable(), hasSessions: true }) }
         })
         proposer.startClock(state)
         const ticks = () => proposer.propose([state, []], [], true)[0].log.lastIndex - state.log.lastIndex

@@ -15,6 +15,7 @@ describe("Replica", () => {
     assert.sameMembers(filesMatching(/\/ReplicaAssembly\.ts"/), [
       "node/RaftNode.ts",
       "node/Role.ts",
+      "node/ClusterInit.ts",
       "node/TurnRunner.ts",
       "node/Dispatcher.ts",
       "node/Turn.ts",

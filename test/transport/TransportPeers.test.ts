@@ -8,7 +8,7 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import { Connection } from "../../src/transport/Connection.ts"
 import { Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
 import { encodePreamble, type Versions } from "../../src/transport/Preamble.ts"
-import { describeMismatch, ourVersions } from "../../src/transport/ProtocolVersions.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import type { Hello, Refusal } from "../../src/transport/Transport.ts"
 import { noKeys, opening } from "./Bytes.ts"
 import { connectTo, dial } from "./FakePeer.ts"
@@ -141,10 +141,7 @@ describe("a node with other protocol versions", () => {
       assert.strictEqual((yield* until(Effect.flip(connection.readPreamble()))).reason, "closed")
       assert.deepStrictEqual(fixture.logs.warnings(), ["Rejected a node: version"])
       const { annotations } = fixture.logs.lines.find(({ level }) => level === "WARN")!
-      assert.strictEqual(
-        annotations["detail"],
-        describeMismatch(ourVersions, newer)
-      )
+      assert.match(String(annotations["detail"]), /^no common protocol version: .* Upgrade this node/)
       yield* expectUndisturbed(fixture)
     }))
 

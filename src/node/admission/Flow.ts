@@ -1,6 +1,7 @@
 /**
  * The unit of fairness in the admission queue: one connection, or all requests of one plain HTTP client.
  */
+import type { Tracer } from "effect"
 
 /** A client without a backlog can have two acquires or opens queued, such as an open and that of an idle session. */
 export const quietRequestsMax = 2
@@ -71,6 +72,10 @@ export class Flow {
 /** The origin of a request. The node's own requests have no flow. */
 export interface Sender {
   readonly flow?: Flow | undefined
+  /** The parent of the request's spans. */
+  readonly parent?: Tracer.AnySpan | undefined
+  /** Exempts a renewal from the routine pace of `RenewalPace.ts`. */
+  readonly isPrompt?: boolean
   /** Shortens the time for which a wait may be queued. */
   readonly queueMillisMax?: number | undefined
   /** Called when the request leaves the queue. If the result is false, the request is dropped without an outcome. */

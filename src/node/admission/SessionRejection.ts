@@ -8,6 +8,7 @@
  * After a rejection, the node limits new sessions, because all rejected clients are retrying. One loaded sample then
  * resumes the rejection. The limit ends at an average load of 50%, or when the clients no longer reach it.
  */
+import { Context } from "effect"
 import type { Flow } from "./Flow.ts"
 
 export const sampleMillis = 1_000
@@ -18,8 +19,25 @@ export const samplesKept = 5
 /** What "most" means above. */
 const threshold = 3 / 4
 
-/** Fewer renewals in a sample than this many initial windows cannot be what keeps an event loop busy. */
-const busyWindowsMin = 8
+/** The rates per sample that depend on the speed of a node. The load simulation scales them. */
+export interface SessionRates {
+  /** Fewer renewals cannot be what keeps an event loop busy. */
+  readonly busyRenewalsMin: number
+  /** The first limit on new sessions after a rejection. */
+  readonly opensMin: number
+}
+
+export const defaultSessionRates: SessionRates = { busyRenewalsMin: 2_048, opensMin: 96 }
+
+export const SessionRates = Context.Reference("node/admission/SessionRates", {
+  defaultValue: () => defaultSessionRates
+})
+
+/** `neededAtMillis` is the start of the latest sample that was saturated, or in which the clients reached the limit. */
+type State =
+  | { readonly name: "open" }
+  | { readonly name: "rejecting"; readonly neededAtMillis: number }
+  | { readonly name: "limited"; readonly neededAtMillis: number; readonly opensMax: number }
 
 export type RequestKind = "renewal" | "open" | "other"
 
@@ -28,7 +46,7 @@ interface Dependencies {
   readonly busyMillis: () => number
   readonly backlogMillis: (nowMillis: number) => number
   readonly isCatchingUp: () => boolean
-  readonly size: { readonly initial: number; readonly min: number }
+  readonly sessionRates: SessionRates
 }
 
 class Sample {
@@ -53,10 +71,7 @@ export class SessionRejection {
   readonly #loads = Array<number>(samplesKept).fill(0)
   #sample: Sample
   #previous: Sample
-  /** The number of sessions that may be opened in the current sample. */
-  #opensMax = Infinity
-  /** The start of the latest sample that was saturated, or in which the clients reached that limit. */
-  #neededAtMillis = -Infinity
+  #state: State = { name: "open" }
 
   constructor(deps: Dependencies, nowMillis: number) {
     this.#deps = deps
@@ -77,7 +92,9 @@ export class SessionRejection {
    * thousands of sessions, a client with a few is exempt. In a fleet with one session each, no client is.
    */
   rejects(flow: Flow, nowMillis: number): boolean {
-    if (this.#sampleAt(nowMillis).opens < this.#opensMax) return false
+    const { opens } = this.#sampleAt(nowMillis)
+    const state = this.#state
+    if (state.name === "open" || (state.name === "limited" && opens < state.opensMax)) return false
     const { renewals, renewalsByFlow } = this.#previous
     return (renewalsByFlow.get(flow) ?? 0) + 1 >= renewals / renewalsByFlow.size / 2
   }
@@ -87,27 +104,29 @@ export class SessionRejection {
     const millis = nowMillis - ended.startedAtMillis
     if (millis < sampleMillis) return ended
     const next = this.#sample = new Sample(this.#deps, nowMillis)
-    const hasManyRenewals = ended.renewals >= busyWindowsMin * this.#deps.size.initial
+    const hasManyRenewals = ended.renewals >= this.#deps.sessionRates.busyRenewalsMin
     const busyMillis = hasManyRenewals ? next.busyMillis - ended.busyMillis : 0
     // The load of other work does not count. Neither does a stall, in which nothing is admitted, or its backlog.
     const isByRenewals = ended.renewals > ended.requests / 2 && !this.#deps.isCatchingUp()
     const load = isByRenewals ? Math.max(busyMillis, next.backlogMillis - ended.backlogMillis) / millis : 0
     this.#loads.shift()
     this.#loads.push(load)
-    this.#opensMax = this.#opensMaxAfter(ended, load, nowMillis)
+    this.#state = this.#stateAfter(ended, load, nowMillis)
     this.#previous = ended
     return next
   }
 
-  #opensMaxAfter({ opens, renewals, requests, startedAtMillis }: Sample, load: number, nowMillis: number): number {
+  #stateAfter({ opens, renewals, requests, startedAtMillis }: Sample, load: number, nowMillis: number): State {
+    const state = this.#state
     const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept
     const isSaturated = Math.min(load, meanLoad, renewals / requests) >= threshold
-    const isReached = opens >= this.#opensMax && this.#opensMax > 0
-    if (isSaturated || isReached) this.#neededAtMillis = startedAtMillis
-    if (isSaturated) return 0
-    const isNeeded = meanLoad > 1 / 2 && nowMillis - this.#neededAtMillis <= samplesKept * sampleMillis
-    if (this.#opensMax === Infinity || !isNeeded) return Infinity
-    if (load >= threshold) return 0
-    return isReached ? 2 * this.#opensMax : Math.max(this.#opensMax, this.#deps.size.min)
+    if (isSaturated) return { name: "rejecting", neededAtMillis: startedAtMillis }
+    if (state.name === "open") return state
+    const isReached = state.name === "limited" && opens >= state.opensMax
+    const neededAtMillis = isReached ? startedAtMillis : state.neededAtMillis
+    if (meanLoad <= 1 / 2 || nowMillis - neededAtMillis > samplesKept * sampleMillis) return { name: "open" }
+    if (load >= threshold) return { name: "rejecting", neededAtMillis }
+    const opensMax = state.name === "limited" ? state.opensMax : this.#deps.sessionRates.opensMin
+    return { name: "limited", neededAtMillis, opensMax: isReached ? 2 * opensMax : opensMax }
   }
 }

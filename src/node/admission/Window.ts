@@ -9,7 +9,7 @@ import type { Pending } from "../requests/PendingRequests.ts"
 import { isRenewal } from "../requests/RenewalPace.ts"
 import type { Backlog } from "./Backlog.ts"
 import { weightOf } from "./Priority.ts"
-import { roundMillis, targetMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
+import { roundMillis, WindowEstimator, type WindowSize as Size } from "./WindowEstimator.ts"
 
 export type WindowSize = Size
 
@@ -29,6 +29,9 @@ const slotsPerOpen = 4
  * would reduce the capacity for renewals when that is needed most.
  */
 const slotsPerRenewal = 1 / 4
+
+/** A longer time without a decided request is a stall. */
+const stallMillisMin = 1_000
 
 /** Limits how long a stall suspends the rejection of sessions. */
 const catchUpMillisMax = 10_000
@@ -128,9 +131,9 @@ export class Window {
     const sinceMillis = this.#progressedAtMillis
     const nowMillis = this.#deps.now()
     this.#progressedAtMillis = nowMillis
-    if (nowMillis - sinceMillis <= targetMillis.max) return
+    if (nowMillis - sinceMillis <= stallMillisMin) return
     // Consecutive stalls are slow commits, which must not suspend the rejection of sessions indefinitely.
-    if (sinceMillis - this.#stallEndedAtMillis > targetMillis.max) {
+    if (sinceMillis - this.#stallEndedAtMillis > stallMillisMin) {
       const endsAtMillis = nowMillis + Math.min(nowMillis - sinceMillis, catchUpMillisMax)
       this.#catchUpEndsAtMillis = Math.max(this.#catchUpEndsAtMillis, endsAtMillis)
     }

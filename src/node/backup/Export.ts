@@ -90,7 +90,7 @@ const replay = Effect.fnUntraced(function*(dataDir: string) {
   }
   const batches = entries.map(batchOf)
   const ttls = batches.flatMap(({ commands }) => commands.flatMap(ttlsOf)).filter(Number.isFinite)
-  const longestTtl = ttls.reduce((a, b) => Math.max(a, b), lockStore.longestTtl())
+  const longestTtl = ttls.reduce((a, b) => Math.max(a, b), lockStore.table().longestTtl())
   for (const entry of newer) lockStore.apply(entry)
   lockStore.delayGrants(longestTtl)
   const stored = yield* snapshots.write(last, blocksOf(lockStore.snapshot()))

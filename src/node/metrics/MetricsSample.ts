@@ -45,7 +45,7 @@ export const readingsOf = (replica: Replica): Readings => {
     const matchIndex = progress?.get(id)?.matchIndex
     return matchIndex === undefined ? null : Math.max(0, state.log.lastIndex - matchIndex)
   }
-  const totals = lockStore.totals()
+  const totals = lockStore.table().totals()
   return {
     status: statusOf(replica),
     metrics,

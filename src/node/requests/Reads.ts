@@ -16,7 +16,7 @@ import type { Requests } from "./PendingRequests.ts"
 interface Dependencies {
   readonly applier: Pick<Applier, "index" | "time">
   readonly env: Pick<Environment, "metrics">
-  readonly lockStore: Pick<LockStore["Service"], "access" | "answer" | "nextDeadline">
+  readonly lockStore: Pick<LockStore["Service"], "access" | "answer" | "table">
   readonly requests: Pick<Requests, "get" | "settle">
 }
 
@@ -74,7 +74,7 @@ export class Reads {
     this.#confirmed = this.#confirmed.filter(({ index }) => index > applier.index)
     // No expiry affects the access table, and renewals may be waiting for these reads.
     for (const { requests } of ready) for (const request of requests) this.#answerAccessQuery(request)
-    const isDeadlineDue = (lockStore.nextDeadline() ?? Infinity) <= now
+    const isDeadlineDue = (lockStore.table().nextDeadline() ?? Infinity) <= now
     for (const { isAfterTick, requests } of ready) {
       if (isDeadlineDue && !isAfterTick) continue
       for (const request of requests) this.#answer(request, isDeadlineDue ? applier.time : now)

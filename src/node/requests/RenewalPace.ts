@@ -12,7 +12,7 @@
  */
 import { Context } from "effect"
 import { isPlainRenewal } from "../../lock/LockCommand.ts"
-import type { LockStore } from "../LockStore.ts"
+import type { TableReads } from "../../lock/LockTable.ts"
 import type { Pending } from "./PendingRequests.ts"
 
 /** The interval between batches of renewals. The shortest lease is 40 times as long. */
@@ -31,7 +31,9 @@ export const UnpacedMax = Context.Reference<number>("node/requests/UnpacedMax", 
 /** A batch of this size is due at once. Its renewals occupy the admission window, which must have capacity for more. */
 export const batchSizeMax = 120
 
-export type Leases = Pick<LockStore["Service"], "renewalSlack">
+export interface Leases {
+  readonly table: () => Pick<TableReads, "renewalSlack">
+}
 
 export class RenewalPace {
   readonly #now: () => number
@@ -86,7 +88,7 @@ export class RenewalPace {
     const { command } = operation
     // A caller waits for a new TTL, and for the start of a minimum hold.
     if (command._tag !== "RenewSession" || !isPlainRenewal(command)) return false
-    return this.#leases.renewalSlack(command.session) >= routineSlackMillisMin
+    return this.#leases.table().renewalSlack(command.session) >= routineSlackMillisMin
   }
 }
 

@@ -2,7 +2,7 @@
  * Submits the requests of this node's own callers to the inbox, through admission control. Each request gets exactly
  * one outcome.
  */
-import { Effect, Queue, type Scope, type Tracer } from "effect"
+import { Effect, Queue, type Scope } from "effect"
 import type { AdmissionControl } from "../admission/AdmissionControl.ts"
 import type { Sender } from "../admission/Flow.ts"
 import type { Answer, Reply } from "../Command.ts"
@@ -24,7 +24,7 @@ export interface Submitted {
  */
 export type StopWaiting = (isDetached?: boolean) => boolean
 
-/** `waitMillis` extends the request timeout. `parent` is the parent of the request's spans. */
+/** `waitMillis` extends the request timeout. */
 export interface Submitter {
   /** Calls `settle` once with the outcome. */
   readonly start: (
@@ -32,7 +32,6 @@ export interface Submitter {
     operation: Operation,
     waitMillis: number,
     settle: (outcome: Outcome) => void,
-    parent?: Tracer.AnySpan,
     sender?: Sender
   ) => StopWaiting
   /** Waits for the outcome. Interruption detaches the request, like `StopWaiting`. */
@@ -40,7 +39,6 @@ export interface Submitter {
     request: string,
     operation: Operation,
     waitMillis: number,
-    parent?: Tracer.AnySpan,
     sender?: Sender
   ) => Effect.Effect<A, RequestFailed>
 }
@@ -67,9 +65,9 @@ export const make = Effect.fnUntraced(function*(
     requests.add(pending) ? submitInBatch(pending) : pending.settle({ failure: "overloaded" })
   yield* fibers.forkScoped(admissionControl.run(submit))
 
-  const start: Submitter["start"] = (request, operation, waitMillis, onOutcome, parent, sender) => {
+  const start: Submitter["start"] = (request, operation, waitMillis, onOutcome, sender) => {
     const nowMillis = now()
-    const trace = traces?.of(parent)
+    const trace = traces?.of(sender?.parent)
     let isAwaited = true
     const settle = (outcome: Outcome) => {
       if (!isAwaited) return
@@ -87,7 +85,7 @@ export const make = Effect.fnUntraced(function*(
     }
   }
 
-  const run: Submitter["run"] = (request, operation, waitMillis, parent, sender) =>
+  const run: Submitter["run"] = (request, operation, waitMillis, sender) =>
     Effect.callback((resume) => {
       const settle = (outcome: Outcome) =>
         resume(
@@ -95,7 +93,7 @@ export const make = Effect.fnUntraced(function*(
             ? Effect.succeed(outcome.reply as never)
             : Effect.fail(new RequestFailed({ reason: outcome.failure }))
         )
-      const stopWaiting = start(request, operation, waitMillis, settle, parent, sender)
+      const stopWaiting = start(request, operation, waitMillis, settle, sender)
       return Effect.sync(() => void stopWaiting(true))
     })
 

@@ -28,7 +28,7 @@ export const withScanLimits = <A, E>(
   if (ranged.length === 0) return evaluation
   // The lock recipes scan a queue for one key. The size is checked after the wait, during which the queue may grow.
   const scan = Effect.suspend(() =>
-    node.freshness.staleness === null && ranged.every(({ range }) => node.isSmallRange(range.start, range.end!))
+    node.freshness.staleness === null && ranged.every(({ range }) => node.table().isSmallRange(range.start, range.end!))
       ? evaluation
       : scans.largeRange.withPermit(evaluation)
   )

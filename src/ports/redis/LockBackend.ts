@@ -112,7 +112,8 @@ class ClusterBackend implements Backend {
 
   deny(take: Take): Effect.Effect<boolean> {
     const { mayAcquire, node } = this.#deps
-    return mayAcquire(this.#client, take.name) && checkLimits(this.#deps, take) === null && node.heldBackMillis() === 0
+    return mayAcquire(this.#client, take.name) && checkLimits(this.#deps, take) === null &&
+        node.restoreDelayMillis() === 0
       ? Effect.as(this.#detectRedlock(take, null), true)
       : Effect.succeed(false)
   }
@@ -254,7 +255,7 @@ class ClusterBackend implements Backend {
 
   #expect({ conditions }: Plan): ReadonlyArray<Expectation> {
     // After a restore, a lock without a holder appears free even if it is busy.
-    const isRestoring = this.#deps.node.heldBackMillis() > 0
+    const isRestoring = this.#deps.node.restoreDelayMillis() > 0
     return conditions.map(({ exists, grant, includesDeadline, name }): Expectation => ({
       lock: LockName.make(name),
       ...grant !== null && { session: SessionHash.make(grant.session) },
@@ -299,7 +300,7 @@ class ClusterBackend implements Backend {
   }
 
   #checkRestore({ changes }: Plan): Effect.Effect<void, Rejection> {
-    const left = this.#deps.node.heldBackMillis()
+    const left = this.#deps.node.restoreDelayMillis()
     return left > 0 && changes.some(({ _tag }) => _tag === "Take")
       ? Effect.fail(new Rejection("REJECTED", "restore", restoreMessage(left)))
       : Effect.void

@@ -35,7 +35,7 @@ export const layer = Layer.effect(
       free: makeFree(node, draining),
       onSettled: node.onSettled,
       onNotice: node.onNotice,
-      hasSession: node.hasSession,
+      hasSession: (session) => node.table().hasSession(session),
       ...reads,
       isWaiting: (name, session, owner) =>
         Effect.suspend(() =>
@@ -43,7 +43,7 @@ export const layer = Layer.effect(
         ).pipe(
           Effect.match({ onFailure: () => false, onSuccess: (claim) => claim?.token === null })
         ),
-      hasClaimHere: (name, session, owner) => node.hasClaim(LockName.make(name), session, Owner.make(owner)),
+      hasClaimHere: (name, session, owner) => node.table().hasClaim(LockName.make(name), session, Owner.make(owner)),
       drain: draining.drain
     })
   })
@@ -54,7 +54,7 @@ const explainRevocation = (node: RaftNode["Service"], perform: Perform): Perform
   if (operation._tag !== "RenewSession") return perform(operation, inSession, settle)
   return perform(operation, inSession, (result) => {
     if (result._tag !== "SessionExpired" || !isProblem(result)) return settle(result)
-    const notice = node.revocationOf(inSession.session)
+    const notice = node.table().revocationOf(inSession.session)
     if (notice === undefined) return settle(result)
     const { by, reason } = notice
     return settle(new SessionExpired({ detail: result.detail, forceRelease: { by, ...reason && { reason } } }))
@@ -80,7 +80,7 @@ const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives
     const command = freeCommand(name, request, accountOf(node.access(), caller) ?? request.label)
     const reply = asCurrentSender((sender) =>
       awaitReply<"Free", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
-        propose(node, draining, command, 0, settle, parent, sender)
+        propose(node, draining, command, 0, settle, { ...sender, parent })
       )
     )
     return Effect.mapBoth(reply, {

@@ -10,8 +10,8 @@ import type { Perform } from "./SessionOperations.ts"
 
 const rounded = (millis: number): string => Duration.format(Duration.seconds(Math.ceil(millis / 1000)))
 
-export const restoreMessage = (heldBackMillis: number): string =>
-  `The cluster was restored from a backup and grants no locks for another ${rounded(heldBackMillis)}, until the ` +
+export const restoreMessage = (restoreDelayMillis: number): string =>
+  `The cluster was restored from a backup and grants no locks for another ${rounded(restoreDelayMillis)}, until the ` +
   "leases of the old cluster have expired."
 
 /**
@@ -19,16 +19,17 @@ export const restoreMessage = (heldBackMillis: number): string =>
  * type is unchanged, because programs depend on it.
  */
 export const explainRestore =
-  (node: Pick<RaftNode["Service"], "heldBackMillis">, perform: Perform): Perform => (operation, inSession, settle) => {
-    if (operation._tag !== "Acquire" || node.heldBackMillis() === 0) return perform(operation, inSession, settle)
-    return perform(operation, inSession, (result) => settle(withRestoreDetail(result, node.heldBackMillis())))
+  (node: Pick<RaftNode["Service"], "restoreDelayMillis">, perform: Perform): Perform =>
+  (operation, inSession, settle) => {
+    if (operation._tag !== "Acquire" || node.restoreDelayMillis() === 0) return perform(operation, inSession, settle)
+    return perform(operation, inSession, (result) => settle(withRestoreDetail(result, node.restoreDelayMillis())))
   }
 
 type Result = Parameters<Settle>[0]
 
-const withRestoreDetail = (result: Result, heldBackMillis: number): Result => {
-  if (heldBackMillis === 0) return result
-  const detail = restoreMessage(heldBackMillis)
+const withRestoreDetail = (result: Result, restoreDelayMillis: number): Result => {
+  if (restoreDelayMillis === 0) return result
+  const detail = restoreMessage(restoreDelayMillis)
   if (result instanceof WaitTimeout) return new WaitTimeout({ detail })
   if (!(result instanceof LockHeld) || result.holders.length > 0) return result
   const { holders, lockDelayLeftMs, queueLength } = result
@@ -47,7 +48,7 @@ const checkMillis = 5_000
 export const layer = Layer.effectDiscard(Effect.gen(function*() {
   const node = yield* RaftNode
   const check = Effect.suspend(() => {
-    const left = node.heldBackMillis()
+    const left = node.restoreDelayMillis()
     if (left === 0) return Effect.void
     const warning = Effect.logWarning(
       "No lock is granted yet after the restore from a backup: wait, or restore again with --grant-now"

@@ -48,9 +48,7 @@ export const propose = (
   commandOf: CommandOf,
   waitMs: number,
   settle: Settle,
-  parent: Tracer.AnySpan | undefined,
-  sender: Sender,
-  isPrompt = false
+  sender: Sender
 ): StopWaiting => {
   if (draining.isDone) {
     settle(stopping())
@@ -70,8 +68,6 @@ export const propose = (
       const reply = outcome.reply as LockReply
       return settle(problemOf(reply) ?? reply)
     },
-    parent,
-    isPrompt,
     sender
   )
   return (isDetached) => {

@@ -56,14 +56,14 @@ export const makeNewSession = (
 
 export type SessionOf = (id: SessionId, caller: Caller) => SessionHashes
 
-export const makeSessionOf = (node: Pick<RaftNode["Service"], "access" | "hasSession">): SessionOf => (id, caller) => {
+export const makeSessionOf = (node: Pick<RaftNode["Service"], "access" | "table">): SessionOf => (id, caller) => {
   const account = accountOf(node.access(), caller)
   const session = hashOf(id, account)
-  if (account === null || node.hasSession(session)) return { session }
+  if (account === null || node.table().hasSession(session)) return { session }
   const fallback = hashOf(id, null)
   const adoptingAccount = account === "" ? undefined : recorded(node, account)?.account
   return {
-    ...node.hasSession(fallback) ? { session: fallback } : { session, fallback },
+    ...node.table().hasSession(fallback) ? { session: fallback } : { session, fallback },
     ...adoptingAccount !== undefined && { adoptingAccount }
   }
 }

@@ -180,6 +180,15 @@ class StartedOperation implements Sender {
     return this.#inSession.caller?.flow
   }
 
+  get parent(): Sender["parent"] {
+    return this.#inSession.parent
+  }
+
+  get isPrompt(): boolean {
+    const { agent, caller } = this.#inSession
+    return this.#operation._tag === "RenewSession" && !isHoldfastPackage(agent ?? caller?.agent)
+  }
+
   get queueMillisMax(): number | undefined {
     return this.#inSession.queueMillisMax
   }
@@ -222,9 +231,7 @@ class StartedOperation implements Sender {
         else if (isProblem(result)) this.#command = undefined
         this.#settle(result)
       },
-      this.#inSession.parent,
-      this,
-      operation._tag === "RenewSession" && !isHoldfastPackage(this.#inSession.agent ?? this.#inSession.caller?.agent)
+      this
     )
     // After a synchronous reply, the fallback command may already be pending.
     this.#stopWaiting ??= stopWaiting

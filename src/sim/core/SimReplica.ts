@@ -81,30 +81,12 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
     const requests = commandsOf(entry).flatMap((command) => "request" in command ? [command.request] : [])
     return { requests, settled: machine().apply(entry), events: [], sessionsToNotify: [] }
   },
-  nextDeadline: () => machine().table.nextDeadline(),
-  hasSessions: () => machine().table.hasSessions,
-  renewalSlack: (session) => machine().table.renewalSlack(session),
-  latestKeyChanges: () => machine().table.latestKeyChanges(),
-  hasClaim: () => false,
-  sessionDeadline: () => undefined,
-  isAcknowledged: () => false,
-  waitersAhead: (lock, session, owner) => machine().table.waitersAhead(lock, session, owner),
-  heldBackMillis: () => machine().table.heldBackMillis,
+  table: () => machine().table,
   // All nodes run the current release, although no handshake has reported that.
   format: () => 4,
   answer: unsupported,
-  place: unsupported,
-  hasSession: unsupported,
-  revocationOf: unsupported,
-  readSize: unsupported,
-  isSmallRange: unsupported,
   access: unsupported,
-  longestTtl: unsupported,
   delayGrants: unsupported,
-  totals: unsupported,
-  summaries: unsupported,
-  bytes: unsupported,
-  checkQuota: unsupported,
   snapshot: unsupported,
   restoring: unsupported
 })

@@ -12,7 +12,7 @@ import {
 import { requestBytes } from "../../../src/node/admission/Backlog.ts"
 import { backlogMemoryMillis, Flow } from "../../../src/node/admission/Flow.ts"
 import { shares } from "../../../src/node/admission/Priority.ts"
-import { sampleMillis, samplesKept } from "../../../src/node/admission/SessionRejection.ts"
+import { defaultSessionRates, sampleMillis, samplesKept } from "../../../src/node/admission/SessionRejection.ts"
 import { roundMillis, targetMillis } from "../../../src/node/admission/WindowEstimator.ts"
 import type { Command, Query } from "../../../src/node/Command.ts"
 import { makePending, type Outcome, type Pending, waitMillisOf } from "../../../src/node/requests/PendingRequests.ts"
@@ -39,12 +39,15 @@ const setUp = Effect.fnUntraced(function*(
     leaderTracker,
     leaderWaitMillis,
     lockStore: {
-      hasClaim: (_, session) => session === "resumed",
-      isAcknowledged: (_, seq) => seq <= 1,
-      sessionDeadline: (session) => session === "renewed" ? now() : 0
+      table: () => ({
+        hasClaim: (_, session) => session === "resumed",
+        isAcknowledged: (_, seq) => seq <= 1,
+        sessionDeadline: (session) => session === "renewed" ? now() : 0
+      })
     },
     now,
     queueBytesMax: requestsMax * requestBytes,
+    sessionRates: defaultSessionRates,
     size,
     unread
   })

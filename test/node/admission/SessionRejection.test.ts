@@ -2,8 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Array as Arr } from "effect"
 import { Flow, rejectionMemoryMillis } from "../../../src/node/admission/Flow.ts"
-import { sampleMillis, SessionRejection } from "../../../src/node/admission/SessionRejection.ts"
-import { defaultWindowSize } from "../../../src/node/admission/Window.ts"
+import { defaultSessionRates, sampleMillis, SessionRejection } from "../../../src/node/admission/SessionRejection.ts"
 
 /** `busy` and `backlog` are fractions of a second, and `idleMillis` lengthens the sample. */
 const saturated = { busy: 0.8, backlog: 0, renewals: 3_000, others: 900, opens: 0, isCatchingUp: false, idleMillis: 0 }
@@ -16,7 +15,7 @@ const run = (samples: ReadonlyArray<Sample>, senders = 1) => {
     busyMillis: () => busyMillis,
     backlogMillis: () => backlogMillis,
     isCatchingUp: () => isCatchingUp,
-    size: defaultWindowSize
+    sessionRates: defaultSessionRates
   }
   const [rejection, flows] = [new SessionRejection(deps, now), Arr.makeBy(senders, () => new Flow())]
   return samples.map((sample) => {

@@ -39,7 +39,8 @@ const renewal = (request: string, fields: Partial<RenewSession> = {}): Pending =
 const query = (request: string): Pending => requestOf(request, { query: { _tag: "Sessions", limit: 1, cursor: null } })
 
 const routine = { session: SessionHash.make("routine") }
-const leases = { renewalSlack: (session: SessionHash) => routineSlackMillisMin - (session === routine.session ? 0 : 1) }
+const table = { renewalSlack: (session: SessionHash) => routineSlackMillisMin - (session === routine.session ? 0 : 1) }
+const leases = { table: () => table }
 
 /** A pacer, and the ids of the requests that it has submitted. */
 const paced = Effect.gen(function*() {

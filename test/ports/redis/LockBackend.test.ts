@@ -140,7 +140,7 @@ describe("A Redis lock", () => {
           perform: (operation, inSession, settle) =>
             operation._tag === "Transact" ? (settle(held), () => {}) : locks.perform(operation, inSession, settle)
         })
-      }).pipe(Effect.provideService(LocalNode, { ...node, heldBackMillis: () => 60_000 }))
+      }).pipe(Effect.provideService(LocalNode, { ...node, restoreDelayMillis: () => 60_000 }))
       yield* other.ask(acquire)
       for (const line of [acquire, "MSETNX b 1 c 1"]) assert.match(String(yield* ask(line)), /^-REJECTED .* backup/)
       assert.deepStrictEqual(rejections, ["SET restore", "MSETNX restore"])

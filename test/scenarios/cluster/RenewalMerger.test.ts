@@ -18,7 +18,7 @@ const underLoad = Effect.gen(function*() {
     const _tag = yield* Effect.callback<string>((resume) => {
       const settle = (outcome: Outcome) =>
         resume(Effect.succeed("reply" in outcome ? outcome.reply._tag : outcome.failure))
-      node.propose((request) => ({ ...command, request }) as Request, 0, settle, undefined, isPrompt)
+      node.propose((request) => ({ ...command, request }) as Request, 0, settle, { isPrompt })
     })
     return { _tag, millis: (yield* Clock.currentTimeMillis) - since }
   })

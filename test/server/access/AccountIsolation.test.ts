@@ -76,6 +76,6 @@ describe("The limits of anonymous", () => {
       // The session remains valid after the limits are removed.
       yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:pub/*"], limits: { locks: 0, rate: 0 } })
       assert.strictEqual(yield* acquire("f"), "granted")
-      assert.isTrue((yield* RaftNode).hasSession(locks.sessionOf(session, noCredentials).session))
+      assert.isTrue((yield* RaftNode).table().hasSession(locks.sessionOf(session, noCredentials).session))
     }).pipe(Effect.provide(live)))
 })

@@ -90,13 +90,13 @@ describe("A long poll that ends", () => {
     Effect.gen(function*() {
       const node = yield* RaftNode
       const open = new Set<object>()
-      const propose: typeof node.propose = (commandOf, waitMillis, settle, parent) => {
+      const propose: typeof node.propose = (commandOf, waitMillis, settle, sender) => {
         const one = {}
         open.add(one)
         const forget = node.propose(commandOf, waitMillis, (outcome) => {
           open.delete(one)
           settle(outcome)
-        }, parent)
+        }, sender)
         return () => {
           open.delete(one)
           return forget()

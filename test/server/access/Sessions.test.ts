@@ -64,7 +64,7 @@ describe("A session", () => {
   it.effect("a session opened without a key stays usable on a node that has not applied it yet", () =>
     Effect.gen(function*() {
       const node = yield* RaftNode
-      const behind = Layer.succeed(RaftNode, { ...node, hasSession: () => false })
+      const behind = Layer.succeed(RaftNode, { ...node, table: () => ({ ...node.table(), hasSession: () => false }) })
       const locks = yield* Effect.provide(Locks, Layer.provide(ClusterLocks.layer, behind), { local: true })
       const { session } = yield* locks.openSession({ ttlMs: 10_000, label: "a" })
       yield* makeAccounts

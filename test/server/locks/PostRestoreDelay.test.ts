@@ -48,14 +48,14 @@ describe("The period after a restore", () => {
 
   it.effect("a restored node logs a warning every ten minutes until it grants locks again", () =>
     Effect.gen(function*() {
-      let heldBackMillis = 3_600_000
+      let restoreDelayMillis = 3_600_000
       let warnings = 0
-      const node = Layer.succeed(RaftNode, { heldBackMillis: () => heldBackMillis } as RaftNode["Service"])
+      const node = Layer.succeed(RaftNode, { restoreDelayMillis: () => restoreDelayMillis } as RaftNode["Service"])
       const logger = Logger.layer([Logger.make(() => void (warnings += 1))])
       yield* Layer.build(Layer.provide(PostRestoreDelay.layer, [node, logger]))
       yield* TestClock.adjust("15 minutes")
       assert.strictEqual(warnings, 2)
-      heldBackMillis = 0
+      restoreDelayMillis = 0
       yield* TestClock.adjust("15 minutes")
       assert.strictEqual(warnings, 2)
     }))

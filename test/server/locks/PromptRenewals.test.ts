@@ -13,8 +13,8 @@ const identity = "id=1&library=holdfast-go&version=0.5.0"
 const makeNode = () => {
   const proposed: Array<boolean | undefined> = []
   const node: Pick<Parameters<typeof makePerform>[0], "propose"> = {
-    propose: (_command, _wait, _settle, _parent, isPrompt) => {
-      proposed.push(isPrompt)
+    propose: (_command, _wait, _settle, sender) => {
+      proposed.push(sender?.isPrompt)
       return () => false
     }
   }

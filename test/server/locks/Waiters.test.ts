@@ -105,7 +105,7 @@ describe("A completed operation", () => {
         const command = (request: RequestId) =>
           ({ _tag: "Release", request, lock: "door" as never, session, token: FencingToken.make(1) }) as const
         const changed = yield* Effect.forkChild(
-          awaitReply<"Release">((settle) => proposeCommand(node, draining, command, 0, settle, undefined, {})),
+          awaitReply<"Release">((settle) => proposeCommand(node, draining, command, 0, settle, {})),
           { startImmediately: true }
         )
         settleAll()

@@ -2,10 +2,11 @@
  * Three complete nodes, whose CPU, disks and links have a limited capacity. The scenario's bottleneck sustains
  * `capacity` requests per second, and the other resources three times as many.
  */
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Record } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
-import { WindowSize } from "../../../src/node/admission/Window.ts"
+import { defaultSessionRates, SessionRates } from "../../../src/node/admission/SessionRejection.ts"
+import { defaultWindowSize, WindowSize } from "../../../src/node/admission/Window.ts"
 import { BusyMillis, CpuMillis } from "../../../src/node/health/Measurements.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
@@ -77,11 +78,16 @@ export class LoadCluster {
   readonly leaderBacklogMillis = (): number => this.#leader.machine!.backlogMillis
 
   start(size: WindowSize) {
+    const sessionRates = Record.map(
+      { ...defaultSessionRates },
+      (rate) => rate * size.initial / defaultWindowSize.initial
+    )
+    const limits = Context.add(Context.make(WindowSize, size), SessionRates, sessionRates)
     return Effect.gen({ self: this }, function*() {
       const network = yield* MemoryNetwork
       const nodes = yield* Effect.forEach(
         ids,
-        (id) => Effect.provideService(this.#startNode(id, network), WindowSize, size)
+        (id) => Effect.provide(this.#startNode(id, network), limits)
       )
       const statuses = Effect.forEach(nodes, ({ node }) => node.status)
       while ((yield* statuses).some(({ leaderId }) => leaderId === null)) yield* Effect.sleep(50)

@@ -11,7 +11,7 @@ import type { NodeHost } from "./NodeHost.ts"
 
 /** Whether the node's state contains the injected alteration. */
 export const isAltered = ({ running }: NodeHost): boolean =>
-  running?.node.hasSession(SessionHash.make(phantom)) === true
+  running?.node.table().hasSession(SessionHash.make(phantom)) === true
 
 export class ComparisonChecker {
   /** The injected divergence. Before its node requests a snapshot, it must have recorded the divergence durably. */

@@ -58,8 +58,8 @@ export const etcdMutants: ReadonlyArray<Mutant> = [
   {
     name: "a progress response overtakes the events that it covers",
     file: "ports/etcd/Watch.ts",
-    from: "through! >= revision",
-    to: "through! >= 0",
+    from: "through >= revision",
+    to: "through >= 0",
     test: "test/ports/etcd/WatchDelivery.test.ts"
   }
 ]

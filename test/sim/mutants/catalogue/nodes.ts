@@ -43,7 +43,7 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
     name: "any node serves a linearizable read from its local state",
     file: "node/RaftNode.ts",
-    from: "submitter.run(newRequestId(), { query }, 0, undefined, sender)",
+    from: "submitter.run(newRequestId(), { query }, 0, sender)",
     to: "Effect.sync(() => lockStore.answer(query, applier.time))"
   },
   {
