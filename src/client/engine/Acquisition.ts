@@ -87,6 +87,11 @@ export class Acquisition implements AttemptCaller, NewAcquire {
       lock.release(() => {})
       return this.missed()
     }
+    // The conflict may have been confirmed only after a failover had taken this acquire to the other cluster.
+    if (this.#sessions.refusal !== null) {
+      lock.discard()
+      return this.#reject(new Unavailable({ message: this.#sessions.refusal }))
+    }
     this.#isOver = true
     this.#sessions.window.leave(this.#ticket)
     return this.#listener.granted(lock)

@@ -1,6 +1,6 @@
 /** A client whose addresses reach two clusters starts no acquire, and no leader's address leads it into another one. */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Redacted, Stream } from "effect"
+import { Context, Effect, Fiber, Layer, Redacted, Stream } from "effect"
 import { SessionId } from "../../../src/api/FieldSchemas.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { LeaseClock, MachineUptime } from "../../../src/client/LeaseClock.ts"
@@ -17,7 +17,7 @@ const holderOf = Effect.fnUntraced(
     const lock = yield* client.acquire("a")
     yield* pass(15_000)
     const acquire = Effect.match(client.acquire("b"), { onSuccess: () => "granted", onFailure: String })
-    return { acquire, lock, nodes }
+    return { acquire, client, lock, nodes }
   }
 )
 
@@ -46,6 +46,22 @@ describe("A client with two addresses", () => {
       nodes.faults.set("node1", "frozen")
       yield* pass(3_050)
       assert.strictEqual(yield* acquire, "granted")
+    }))
+
+  it.effect("an earlier wait that is granted during the conflict fails, and releases its grant", () =>
+    Effect.gen(function*() {
+      const { client, nodes } = yield* holderOf("c1")
+      const waiting = yield* Effect.forkChild(Effect.flip(client.acquire("busy")))
+      yield* pass(50)
+      nodes.clusterIds.set("node2", "c2")
+      nodes.announce()
+      yield* pass(50)
+      const { messages, push } = [...nodes.peers].find(({ nodeId }) => nodeId === nodes.active)!
+      const forLock = () => messages.flat().filter(({ name }) => name === "busy")
+      push({ id: forLock()[0]!.id, status: 200, token: 9, expiresInMs: 5_000 })
+      yield* pass(50)
+      assert.match(String(yield* Fiber.join(waiting)), conflict)
+      assert.deepStrictEqual(forLock().map(({ op }) => op), ["acquire", "release"])
     }))
 
   it.effect("a node without a leader does not count", () =>
