@@ -14,7 +14,8 @@ const areas = {
     files: ["client/LeaseClock", "client/engine/{ClientSession,HeldLock,RevocationNotices}"],
     tests: [
       "client/{AbandonedSessions,Acquisition,AfterDelays,CanceledAcquires,CheckOnRead,ClientSession,HeldLock}",
-      "client/{KeyRotation,LeaseClock,LossDiagnosis,Orphans,OwnedClaim,SessionCleanup,SlowLinks}"
+      "client/{KeyRotation,LeaseClock,LossDiagnosis,Orphans,OwnedClaim,SessionCleanup,SlowLinks}",
+      "client/{MinimumHold,Reentrancy,Shutdown,streaming/IdleSessions}"
     ]
   },
   "authorization": {

@@ -3,6 +3,8 @@
  * test only if it compares human-readable text, observes private code, or expects behavior that the changelog changes.
  */
 export const outdatedTests: ReadonlyArray<string> = [
+  // These spy on the release's own copy of a private class. The current tests include them unchanged.
+  "client needs ten times the work for ten times the locks",
   // `close` renews the locks of running work, and work that returns keeps its minimum hold.
   "stops renewing, so the lock expires if the work never ends",
   "warns once for each lease that ends under running work",
