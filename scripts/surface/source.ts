@@ -115,9 +115,11 @@ const logFields = (checker: Checker, call: CallExpression): Entries =>
 const auditTarget = (checker: Checker, call: CallExpression): Entries => {
   const operation = call.arguments.flatMap((argument) => publicOperationName(stringOf(argument) ?? "") ?? []).at(0)
   if (operation === undefined) return []
-  return checker.getSignaturesOfType(checker.getTypeAtLocation(call.arguments.at(-1)!)!, SignatureKind.Call).flatMap(
-    (signature) => fields(checker, `audit target of ${operation}`, checker.getReturnTypeOfSignature(signature)!)
-  )
+  return checker.getSignaturesOfType(checker.getTypeAtLocation(call.arguments.at(-1)!)!, SignatureKind.Call)
+    .map((signature) => checker.getReturnTypeOfSignature(signature)!)
+    // A function that returns an effect performs the operation.
+    .filter((type) => !checker.getPropertiesOfType(type).some(({ name }) => name === "~effect/Effect"))
+    .flatMap((type) => fields(checker, `audit target of ${operation}`, type))
 }
 
 const membersOf = (type: Type): ReadonlyArray<Type> => type.isUnionType() ? type.getTypes() : [type]

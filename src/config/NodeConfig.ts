@@ -71,6 +71,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly metricsPrefixes: ReadonlyArray<string>
   /** Whether the HTTP port serves the streaming API. Default: enabled. */
   readonly streamingApi?: "enabled" | "disabled"
+  /** Whether `holdfast start` changes flags of V8. Default: enabled. */
+  readonly runtimeTuning?: "enabled" | "disabled"
   /** How long an HTTP connection may be idle. */
   readonly keepAliveMillis: number
   /** How long a stopping node waits for its clients to move to other nodes. */
@@ -164,6 +166,7 @@ const complete = (values: Values, { joins, nodeId, peers, self }: Cluster): Node
   ownOrigins: values.ownOrigins ?? [],
   metricsPrefixes: values.metricsPrefixes ?? [],
   streamingApi: values.streamingApi,
+  runtimeTuning: values.runtimeTuning,
   connectionsMax: values.connectionsMax ?? undefined,
   keepAliveMillis: values.keepAliveMillis,
   shutdownDrainMillis: values.shutdownDrainMillis,

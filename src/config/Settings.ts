@@ -186,6 +186,13 @@ const http = {
     "enabled",
     "Whether the node serves /v1/stream; without it, clients use plain HTTP, to which a gateway's rules apply"
   ),
+  runtimeTuning: choice(
+    "runtimeTuning",
+    ["enabled", "disabled"],
+    "enabled",
+    "Whether the node changes V8's compiler and heap flags while it runs, which saves CPU time and memory, but which " +
+      "Node does not officially support"
+  ),
   connectionsMax: count(
     "connectionsMax",
     1_000_000,

@@ -32,15 +32,20 @@ const processCompiler: Compiler = {
   setEager: (isEager) => setFlagsFromString(flagsFor(isEager).join(" "))
 }
 
-/** Checks the load periodically. Never completes. */
+/**
+ * Checks the load periodically. Never completes. Node advises against changing flags, and only new code gains, so each
+ * return to the defaults doubles the idle time that precedes the next change.
+ */
 export const watch = Effect.fnUntraced(function*(compiler: Compiler = processCompiler): Effect.fn.Return<never> {
-  let isEager = false
-  while (true) {
-    const idleBefore = compiler.idleMillis()
-    yield* CoalescedTimers.pause(pollMillis)
-    const wasEager: boolean = isEager
-    isEager = compiler.idleMillis() - idleBefore >= idleMillisMin
-    if (isEager !== wasEager) compiler.setEager(isEager)
+  const nextPollIsIdle = Effect.suspend(() => {
+    const before = compiler.idleMillis()
+    return Effect.map(CoalescedTimers.pause(pollMillis), () => compiler.idleMillis() - before >= idleMillisMin)
+  })
+  for (let idlePollsMin = 1;; idlePollsMin *= 2) {
+    for (let idlePolls = 0; idlePolls < idlePollsMin;) idlePolls = (yield* nextPollIsIdle) ? idlePolls + 1 : 0
+    compiler.setEager(true)
+    while (yield* nextPollIsIdle);
+    compiler.setEager(false)
   }
 })
 

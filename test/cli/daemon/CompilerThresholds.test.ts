@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as CompilerThresholds from "../../../src/cli/daemon/CompilerThresholds.ts"
 
-it.effect("the thresholds are lowered only while the event loop is idle for three quarters of each second", () =>
+it.effect("the thresholds are lowered only while the node is mostly idle, and each time after a longer wait", () =>
   Effect.gen(function*() {
     let idleMillis = 0
     const changes: Array<boolean> = []
@@ -18,5 +18,8 @@ it.effect("the thresholds are lowered only while the event loop is idle for thre
     assert.deepStrictEqual(yield* changesAfter(750), [true])
     assert.deepStrictEqual(yield* changesAfter(1_000), [])
     assert.deepStrictEqual(yield* changesAfter(749), [false])
-    assert.deepStrictEqual(yield* changesAfter(900), [true])
+    const loads = [900, 0, 900, 900, 0, 900, 900, 900, 900]
+    assert.deepStrictEqual(yield* Effect.forEach(loads, changesAfter), [[], [], [], [true], [false], [], [], [], [
+      true
+    ]])
   }))
