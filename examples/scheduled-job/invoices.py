@@ -9,7 +9,7 @@ with Client(["http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1
     signal.signal(signal.SIGALRM, lambda *_: client.abort())
     signal.signal(signal.SIGTERM, lambda *_: signal.alarm(20))
     try:
-        with client.lock("invoices", ttl=60, wait=0, at_least=600) as lock:
+        with client.lock("invoices", ttl=60, at_least=600) as lock:
             for customer in sys.argv[1:]:
                 print("invoicing", customer)
                 lock.sleep(1)  # Your work goes here.

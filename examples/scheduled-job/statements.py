@@ -22,4 +22,4 @@ with Client(["http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1
                 print("mailing", customer)
                 lock.sleep(1)  # Your work goes here.
             lock.check()
-            client.acquire(marker, wait=0, at_least=marker_hold).release(keep=True)
+            client.acquire(marker, at_least=marker_hold).release()

@@ -46,7 +46,7 @@ class Network:
         self.server = MemoryServer()
         self.credentials = Credentials("eyJ.first.token")
         self.limits: Json = {"messageBytes": 2**20, "messageRequests": 1024, "idleMs": 30_000, "sessions": None}
-        self.api = 5
+        self.api = 6
         self.features: Json = {}
         """Further fields of the `node` event."""
         self.leader = "a"

@@ -5,7 +5,6 @@ import functools
 import random
 import selectors
 from collections.abc import Callable, Coroutine
-from dataclasses import replace
 from typing import Any, NamedTuple, Unpack
 
 from holdfast import LockOptions
@@ -15,13 +14,13 @@ from holdfast._driver import Driver
 from holdfast._engine import Engine
 from holdfast._memory import MemoryServer
 from holdfast._session import Session
-from holdfast._transport import RENEW_MANY, Address, Node, NoResponse, Request, Response, Unreachable
+from holdfast._transport import Address, Node, NoResponse, Request, Response, Unreachable
 
 OPEN, ACQUIRE, END = "/v1/sessions", "/v1/locks/acquire", "/v1/sessions/end"
 
 
 def rejected(status: int, kind: str) -> Response:
-    return Response(status, {"type": f"/problems/{kind}", "status": status}, api=4)
+    return Response(status, {"type": f"/problems/{kind}", "status": status}, api=6)
 
 
 class Sent(NamedTuple):
@@ -38,8 +37,6 @@ class Simulation:
         self.engine = Engine(Driver([*urls] or ["a", "b", "c"], self, seed=1), "test")
         self.dns: dict[str, list[str]] = {}
         """The nodes by URL. Any other URL is the name of a node."""
-        self.old: set[str] = set()
-        """The nodes that run release 0.2.0."""
         self.resets: list[str] = []
         self.sent: list[Sent] = []
         self.abandoned: list[Sent] = []
@@ -106,8 +103,6 @@ class Simulation:
             return self.gateway[request.path]
         if name in self.responses:
             return self.responses[name]
-        if name in self.old and request.path == RENEW_MANY:
-            return Response(404, {"type": "/problems/not-found", "status": 404}, api=3)
         try:
             if name not in self.frozen:
                 response = await self.server.send(node, request)
@@ -117,7 +112,7 @@ class Simulation:
         except asyncio.CancelledError:
             self.abandoned.append(sent._replace(at=self.now()))
             raise
-        return replace(response, api=3) if name in self.old else response
+        return response
 
     def reset(self, node: Node) -> None:
         self.resets.append(node.url)

@@ -4,7 +4,17 @@ import asyncio
 
 import pytest
 
-from holdfast import Cancelled, Deadlock, Forbidden, LockHeld, LockLost, LossReason, Unavailable, WaitTimeout
+from holdfast import (
+    Cancelled,
+    Deadlock,
+    Forbidden,
+    InvalidRequest,
+    LockHeld,
+    LockLost,
+    LossReason,
+    Unavailable,
+    WaitTimeout,
+)
 from holdfast._acquisition import Caller
 from holdfast._claim import Claim
 from holdfast._http_transport import HttpTransport
@@ -29,6 +39,14 @@ async def test_acquire_opens_a_session_with_notices_and_checks_its_minimum_hold(
         {"session": session.id, "ttlMs": checked_ms, "seq": 1, "seqDone": 1},
         {"session": session.id, "name": "lock", "mode": "exclusive", "lockDelayMs": 0, "waitMs": 0, "seq": 1},
     ]
+
+
+@simulated
+async def test_minimum_hold_above_the_limit_of_the_cluster_fails_before_the_acquire(sim: Simulation) -> None:
+    sim.gateway = {RENEW: rejected(400, "invalid-request")}
+    with pytest.raises(InvalidRequest, match="at_least=90000 exceeds the longest TTL"):
+        await sim.acquire(at_least=90_000)
+    assert sim.requests(ACQUIRE) == []
 
 
 @pytest.mark.parametrize("path", [OPEN, RENEW, ACQUIRE])
@@ -169,15 +187,14 @@ async def test_dequeued_waiter_takes_the_next_sequence_number_unless_it_does_not
 
 
 @simulated
-async def test_nested_wait_reports_its_held_locks_after_a_second_unless_a_node_is_too_old(sim: Simulation) -> None:
+async def test_nested_wait_reports_its_held_locks_after_a_second(sim: Simulation) -> None:
     held, lost, busy = [await sim.acquire(name) for name in "xyz"]
     lost.stop(LossReason.EXPIRED)
     asyncio.get_running_loop().call_later(5, busy.end)
     sim.sent.clear()
-    sim.script = lambda request: rejected(409, "node-too-old") if "holding" in request.body else None
     await sim.acquire("z", held, lost)
-    assert sim.times(ACQUIRE) == [0, 1, 1]
-    assert sim.values(ACQUIRE, "holding") == [None, [{"name": "x", "token": held.token}], None]
+    assert sim.times(ACQUIRE) == [0, 1]
+    assert sim.values(ACQUIRE, "holding") == [None, [{"name": "x", "token": held.token}]]
 
 
 @pytest.mark.parametrize(("wait", "times"), [(1, [1]), (1.01, [1, 2.01])])

@@ -1,7 +1,6 @@
 """Which addresses a client tries, in virtual time: with ordered nodes, and after a node has rejected its key."""
 
 import asyncio
-import pickle
 import socket
 from unittest.mock import patch
 
@@ -71,9 +70,3 @@ def test_nodes_ordered_overrides_the_variable_and_an_unknown_value_warns(
     monkeypatch.setenv("HOLDFAST_NODES_ORDERED", variable)
     assert Client(["http://a"], nodes_ordered=argument)._engine._driver._is_ordered == expected
     assert ("HOLDFAST_NODES_ORDERED" in caplog.text) == (variable == "yes")
-
-
-def test_client_that_was_pickled_before_the_option_existed_is_not_ordered() -> None:
-    client = Client(["http://a"])
-    del client._nodes_ordered
-    assert not pickle.loads(pickle.dumps(client))._engine._driver._is_ordered

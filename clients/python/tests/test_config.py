@@ -13,20 +13,39 @@ import certificates
 from certificates import KEY, PIN, TOKEN, make_key
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
 @pytest.mark.parametrize("mark", ["", "\ufeff"])
-@pytest.mark.parametrize("newline", ["\n", "\r\n", "\r"])
-def test_key_and_ca_files_are_decoded_in_each_encoding(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str, mark: str, newline: str
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_key_and_ca_files_may_have_a_byte_order_mark_and_crlf(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, mark: str, newline: str
 ) -> None:
     bundle = f"{mark}{certificates.AUTHORITY}# Zürich\n{mark}{certificates.CLUSTER}"
-    (tmp_path / "ca.pem").write_text(bundle, encoding, newline=newline)
+    (tmp_path / "ca.pem").write_text(bundle, "utf-8", newline=newline)
     assert load_credentials(TOKEN, tmp_path / "ca.pem").trust.pins == (certificates.CLUSTER_PIN,)
-    (tmp_path / "key").write_text(f"{mark}{KEY}\n", encoding, newline=newline)
+    (tmp_path / "key").write_text(f"{mark}{KEY}\n", "utf-8", newline=newline)
     monkeypatch.setenv("HOLDFAST_KEY_FILE", str(tmp_path / "key"))
     credentials = load_credentials(None, None)
     assert (credentials.key, credentials.trust.pins, credentials.is_token) == (KEY, (PIN.hex(),), False)
     assert KEY not in repr(credentials)
+
+
+def test_variables_may_have_a_byte_order_mark_and_crlf(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "ca.pem").write_text(certificates.CLUSTER)
+    for name, value in {"HTTP": "https://a", "KEY": KEY, "CA_FILE": tmp_path / "ca.pem", "SPARE": "false"}.items():
+        monkeypatch.setenv(f"HOLDFAST_{name}", f"\ufeff{value}\r\n")
+    client = Client()
+    assert (client._urls, client._credentials.key, client._spare) == (["https://a"], KEY, False)
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "latin-1"])
+@pytest.mark.parametrize("variable", ["HOLDFAST_KEY_FILE", "HOLDFAST_CA_FILE"])
+def test_file_in_another_encoding_is_rejected_without_being_quoted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str, encoding: str
+) -> None:
+    (tmp_path / "file").write_text(f"{KEY} ü", encoding)
+    monkeypatch.setenv(variable, str(tmp_path / "file"))
+    with pytest.raises(ConfigError, match=r"file is not UTF-8 text: save it as UTF-8$") as raised:
+        Client(["https://a"])
+    assert raised.value.__context__ is None
 
 
 def test_key_with_a_pin_trusts_the_system_cas_only_if_they_are_configured() -> None:
@@ -76,11 +95,7 @@ def test_client_with_an_identity_token_and_a_ca_file_uses_no_plain_node(monkeypa
 
 
 @pytest.mark.usefixtures("_ca_file")
-@pytest.mark.parametrize("key", ["", KEY], ids=["no key", "access key"])
-def test_client_with_a_ca_file_but_no_identity_token_warns_about_a_plain_node(
-    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, key: str
-) -> None:
-    monkeypatch.setenv("HOLDFAST_KEY", key)
+def test_client_with_a_ca_file_but_no_key_warns_about_a_plain_node(caplog: pytest.LogCaptureFixture) -> None:
     assert Client(["http://a"])._urls == ["http://a"]
     assert "http://a cannot be verified" in caplog.text
 

@@ -160,20 +160,18 @@ async def test_force_released_session_keeps_its_reason_and_its_error_can_be_pick
 
 
 @pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
-@pytest.mark.parametrize(("api", "batches"), [(5, []), (6, [16, 2])])
 @simulated
-async def test_losses_up_to_the_limit_are_reported_once_in_batches_if_the_node_accepts_reports(
-    net: Network, monkeypatch: pytest.MonkeyPatch, transport: type[HttpTransport], api: int, batches: list[int]
+async def test_losses_up_to_the_limit_are_reported_once_in_batches(
+    net: Network, monkeypatch: pytest.MonkeyPatch, transport: type[HttpTransport]
 ) -> None:
     monkeypatch.setattr("holdfast._loss_reports._MAX_QUEUED", 18)
-    net.api, net.limits["losses"] = api, 16 if batches else None
     net.connect("a", transport=transport)
     sessions = [await net.acquire(str(index)) for index in range(21)]
     for session in sessions[:20]:
         session.stop(LossReason.EXPIRED)
     for session in sessions:
         await net.release(session)
-    assert [len(each["losses"]) for each in net.received if each["op"] == "report"] == batches
+    assert [len(each["losses"]) for each in net.received if each["op"] == "report"] == [16, 2]
 
 
 @pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])

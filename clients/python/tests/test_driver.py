@@ -1,13 +1,14 @@
 """The safety rules of the driver, its spare connection, and its budget of dials and resends, in virtual time."""
 
 import asyncio
+import itertools
 import json
 from contextlib import suppress
 from unittest.mock import patch
 
 import pytest
 
-from holdfast import Unauthenticated, Unavailable
+from holdfast import NodeTooOld, Unauthenticated, Unavailable
 from holdfast._http import Connection
 from holdfast._http_transport import HttpTransport
 from holdfast._operation import Operation
@@ -79,34 +80,6 @@ async def test_holder_without_a_spare_keeps_one_connection_also_after_a_failover
     net.frozen = {"a"}
     await asyncio.sleep(60)
     assert (holder.loss, len(net.peers)) == (None, 1)
-
-
-@pytest.mark.parametrize(
-    ("clusters", "count"), [({"a": "x", "b": "y", "c": "z"}, 1), ({"a": "x", "b": "x"}, 0), ({"a": "x"}, 0)]
-)
-@simulated
-async def test_connections_to_different_clusters_cause_one_warning(
-    net: Network, warnings: list[str], clusters: dict[str, str], count: int
-) -> None:
-    net.clusters = clusters
-    holder = await hold_with_a_spare(net)
-    net.peers[1].transport.close()
-    await asyncio.sleep(60)
-    assert (holder.loss, net.handshakes) == (None, 1)
-    assert [each.partition(": ")[2] for each in warnings] == [
-        "https://a is in cluster x, and https://b is in cluster y"
-    ] * count
-
-
-@simulated
-async def test_cluster_id_that_changes_between_connections_causes_no_warning(net: Network, warnings: list[str]) -> None:
-    net.clusters = dict.fromkeys("abc", "x")
-    await hold_with_a_spare(net)
-    net.clusters = dict.fromkeys("abc", "restored")
-    for peer in net.peers:
-        peer.transport.close()
-    await asyncio.sleep(30)
-    assert (len(net.peers), warnings) == (2, [])
 
 
 @pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
@@ -280,6 +253,61 @@ async def test_burst_is_split_into_messages_below_32_kib(net: Network) -> None:
 async def test_argument_that_cannot_be_encoded_raises_instead_of_being_retried(net: Network) -> None:
     with pytest.raises(TypeError, match="bytes"):
         await net.engine._dispatcher.call(Operation("open", {"label": b"bytes"}))
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@simulated
+async def test_closed_client_renews_a_block_through_a_failover_but_close_waits_only_one_ttl(
+    net: Network, transport: type[HttpTransport]
+) -> None:
+    net.connect("a", "b", "c", transport=transport)
+    holders = [await net.acquire(name, ttl=30) for name in "xy"]
+    for holder in holders:
+        holder.has_block = True
+    await net.engine.close()
+    assert now() == pytest.approx(30)
+    assert all(holder.signaled.value for holder in holders)
+    net.frozen = {"a"}
+    await asyncio.sleep(300)
+    assert [len(net.server.holders(name)) for name in "xy"] == [1, 1]
+    for holder in holders:
+        await net.release(holder)
+    await asyncio.sleep(0.001)
+    assert (net.server._sessions, net.peers, net.engine._driver._timer) == ({}, [], None)
+
+
+@simulated
+async def test_closed_client_disconnects_when_a_block_that_never_ends_has_lost_its_lock(net: Network) -> None:
+    holder = await net.acquire(max_hold=100)
+    holder.has_block = True
+    await net.engine.close()
+    await asyncio.sleep(300)
+    assert (net.server.holders("lock"), net.peers, net.engine._driver._timer) == ([], [], None)
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@simulated
+async def test_node_of_an_unsupported_release_fails_the_call_at_once(
+    net: Network, transport: type[HttpTransport]
+) -> None:
+    net.connect("a", transport=transport)
+    net.api, net.upgrade = 5, 404
+    with pytest.raises(NodeTooOld, match=r"^The node at https://a runs a release before 0\.8\.0, the oldest"):
+        await asyncio.wait_for(net.acquire(), 2)
+    net.api = 0
+    assert (await net.acquire()).token == 1
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@simulated
+async def test_token_of_a_restored_cluster_is_exact(net: Network, transport: type[HttpTransport]) -> None:
+    net.connect("a", transport=transport)
+    net.server._tokens = itertools.count(token := 1_800_000_000_000_001)
+    holder = await net.acquire()
+    assert [holder.token, (await net.acquire("other")).token] == [token, token + 1]
+    assert [await net.engine.check("lock", each) for each in (token, token + 1)] == [True, False]
+    await net.release(holder)
+    assert net.server.holders("lock") == []
 
 
 @simulated

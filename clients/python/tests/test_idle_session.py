@@ -96,6 +96,16 @@ async def test_session_that_cannot_be_reused_is_neither_kept_nor_replaced(net: N
 
 
 @simulated
+async def test_idle_session_is_ended_instead_of_renewed_after_the_account_gets_a_session_limit(net: Network) -> None:
+    await repeat(net)
+    await sleep_until(11)
+    net.limits["sessions"] = 1
+    net.peers[0].announce()
+    await sleep_until(21)
+    assert (requests(net), net.server._sessions) == (["renew a", "end a"], {})
+
+
+@simulated
 async def test_lease_counts_from_when_the_last_answered_idle_renewal_was_sent(net: Network) -> None:
     await repeat(net)
     net.delays["a"] = 2

@@ -123,7 +123,7 @@ async def test_at_least_counts_from_the_grant(sim: Simulation) -> None:
 
 
 @simulated
-async def test_close_stops_renewing_and_leaves_a_lock_with_running_work_to_expire(sim: Simulation) -> None:
+async def test_close_stops_renewing_a_lock_without_a_block_and_leaves_it_to_expire(sim: Simulation) -> None:
     session = await sim.acquire(ttl=30)
     await sim.engine.close()
     assert sim.now() == pytest.approx(30)
@@ -167,7 +167,7 @@ async def test_batch_that_is_too_large_is_halved_and_later_batches_keep_that_siz
     async def limited(node: Node, request: Request) -> Response:
         if len(request.body.get("sessions", [])) > 4:
             rejected.append(request)
-            return Response(413, {}, api=4)
+            return Response(413, {}, api=6)
         return await send(node, request)
 
     sessions = [await sim.acquire(f"lock-{index}") for index in range(8)]
@@ -192,21 +192,19 @@ async def test_batch_reports_an_expiry_and_a_notice_only_to_the_affected_locks(s
     assert (revoked.noticed.value is None, healthy.noticed.value is None) == (False, True)
 
 
-@pytest.mark.parametrize("is_known", [True, False], ids=["known to be old", "replaced by an old node"])
 @simulated
-async def test_locks_are_renewed_singly_at_a_node_without_the_batch_route(sim: Simulation, is_known: bool) -> None:
-    sim.old = ALL if is_known else set()
+async def test_locks_are_renewed_singly_behind_a_proxy_without_the_batch_route(sim: Simulation) -> None:
+    sim.gateway = {RENEW_MANY: Response(404, {})}
     sessions = [await sim.acquire(name) for name in "xyz"]
-    sim.old = ALL
     await asyncio.sleep(45)
-    assert (len(sim.requests("/renew-many")), len(sim.requests("/renew"))) == (0 if is_known else 1, 12)
+    assert (len(sim.requests("/renew-many")), len(sim.requests("/renew"))) == (4, 12)
     assert not any(session.loss for session in sessions)
 
 
 @simulated
 async def test_batch_without_any_definite_result_fails_over(sim: Simulation) -> None:
     sessions = [await sim.acquire(name) for name in "xy"]
-    sim.responses = {"a": Response(200, {"results": [{"type": "/problems/no-leader", "status": 503}] * 2}, api=4)}
+    sim.responses = {"a": Response(200, {"results": [{"type": "/problems/no-leader", "status": 503}] * 2}, api=6)}
     await asyncio.sleep(45)
     assert [sent.node for sent in sim.requests("/renew-many")] == ["a", "a", "b", "b", "b", "b"]
     assert not any(session.loss for session in sessions)
@@ -214,7 +212,7 @@ async def test_batch_without_any_definite_result_fails_over(sim: Simulation) -> 
 
 @pytest.mark.parametrize(
     "response",
-    [*(Response(status, {}) for status in (200, 302, 401, 429, 503)), Response(200, {"results": [{}] * 3}, api=4)],
+    [*(Response(status, {}) for status in (200, 302, 401, 429, 503)), Response(200, {"results": [{}] * 3}, api=6)],
     ids=lambda response: f"{response.status} {response.body}",
 )
 @simulated

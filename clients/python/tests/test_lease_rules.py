@@ -45,7 +45,7 @@ class Holder:
             await self._apply(
                 Node(""), Request("/v1/locks/acquire", {**opened.body, "name": name, "mode": "exclusive"})
             )
-        options["ttl"] = TTL
+        options.update({"ttl": TTL, "wait": None})
         self.locks = await asyncio.gather(*(self.client.acquire(name, **options) for name in names))
         # A test ends the affected locks, and the others must stay held.
         self.affected, self.others = self.locks[::2], self.locks[1::2]
@@ -68,7 +68,7 @@ class Holder:
     async def respond(self, node: Node, request: Request) -> Response:
         if request.path == RENEW_MANY:
             renewals = (self.respond(node, Request(RENEW, item)) for item in request.body["sessions"])
-            return Response(200, {"results": [result.body for result in await asyncio.gather(*renewals)]}, api=4)
+            return Response(200, {"results": [result.body for result in await asyncio.gather(*renewals)]}, api=6)
         sent_at, session = now(), request.body.get("session", "")
         is_selected = session.endswith(("1", "2", "5", "6"))
         if self._responses == "partly failed" and is_selected and self._is_first_attempt((request.path, session)):

@@ -99,15 +99,11 @@ async def test_beat_of_stalled_work_resumes_the_renewals_at_the_next_tick(sim: S
     assert sim.times(RENEW) == [10.25]
 
 
-@pytest.mark.parametrize(
-    ("is_old", "acquired_at", "singles", "batches"),
-    [(False, 2.5, [], [10]), (False, 2.6, [10], []), (True, 0.25, [10, 10], []), (True, 0.3, [10, 10.3], [])],
-)
+@pytest.mark.parametrize(("acquired_at", "singles", "batches"), [(2.5, [], [10]), (2.6, [10], [])])
 @simulated
-async def test_session_joins_a_batch_within_a_quarter_period_and_single_renewals_within_a_tick(
-    sim: Simulation, is_old: bool, acquired_at: float, singles: list[float], batches: list[float]
+async def test_session_joins_a_batch_within_a_quarter_period(
+    sim: Simulation, acquired_at: float, singles: list[float], batches: list[float]
 ) -> None:
-    sim.old = {"a"} if is_old else set()
     await sim.acquire("x")
     await asyncio.sleep(acquired_at)
     await sim.acquire("y")
@@ -143,7 +139,7 @@ async def test_only_the_failed_renewal_of_a_batch_is_retried(
     sim: Simulation, failure: Response, retried_at: float
 ) -> None:
     failed, renewed = [await sim.acquire(name) for name in "xy"]
-    sim.respond_once(RENEW_MANY, Response(200, {"results": [failure.body, {"expiresInMs": 1}]}, api=4))
+    sim.respond_once(RENEW_MANY, Response(200, {"results": [failure.body, {"expiresInMs": 1}]}, api=6))
     await asyncio.sleep(12)
     assert sim.times(RENEW) == pytest.approx([retried_at], abs=0.05)
     assert (sim.values(RENEW, "session"), renewed.deadline) == ([failed.id], 37)

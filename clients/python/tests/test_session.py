@@ -136,18 +136,6 @@ async def test_release_is_retried_for_an_hour_after_the_lease(sim: Simulation, w
 
 
 @simulated
-async def test_closed_client_does_not_warn_about_running_work_if_only_the_release_outlasts_the_lease(
-    sim: Simulation, warnings: list[str]
-) -> None:
-    session = await sim.acquire(ttl=2)
-    session.has_block, sim.frozen = True, {"a", "b", "c"}
-    await sim.engine.close(timeout=0)
-    session.end()
-    await asyncio.sleep(3)
-    assert [each for each in warnings if "still running" in each] == []
-
-
-@simulated
 async def test_closed_client_warns_about_an_unconfirmed_release_but_not_about_a_waiter(
     sim: Simulation, warnings: list[str]
 ) -> None:

@@ -117,6 +117,30 @@ def test_reload_that_fails_again_after_a_success_logs_another_warning(warnings: 
     assert (transport.loads, len(warnings)) == (4, 2)
 
 
+def test_access_key_that_appears_in_an_empty_key_file_ends_the_use_of_plain_nodes() -> None:
+    async def main() -> None:
+        assert await transport.status("http://node") == 200
+        await transport.settle()
+        transport.now, file[0] = 5, Credentials("hfk_new")
+        with suppress(NoResponse):  # The reload may outlast this request.
+            await transport.status("http://node")
+        await transport.settle()
+        with pytest.raises(NoResponse, match="only over TLS"):
+            await transport.status("http://node")
+
+    transport, file = StubTransport(""), [Credentials(awaits_key=True)]
+    transport._credentials = CredentialCache(file[0], lambda: file[0], lambda: transport.now)
+    asyncio.run(main())
+    assert set(transport.received) == {""}
+
+
+def test_key_file_that_becomes_empty_does_not_remove_the_key(warnings: list[str]) -> None:
+    cache = CredentialCache(Credentials("hfk_old"), lambda: Credentials(awaits_key=True), lambda: 0)
+    with pytest.raises(NoResponse, match="the key is empty"):
+        asyncio.run(cache.reload())
+    assert (cache.latest.key, len(warnings)) == ("hfk_old", 1)
+
+
 def test_blocked_token_function_is_called_once_and_does_not_block_requests() -> None:
     async def main() -> None:
         try:
@@ -200,11 +224,11 @@ async def serving(*chunks: bytes) -> AsyncIterator[tuple[HttpTransport, Node, li
 
 def test_connection_is_reused_until_it_is_reset_or_the_node_closes_it() -> None:
     async def main() -> None:
-        head = b"HTTP/1.1 429 \r\nHoldfast-Api: 4\r\nRetry-After: 2\r\nContent-Length: 7\r\n\r\n"
+        head = b"HTTP/1.1 429 \r\nHoldfast-Api: 6\r\nRetry-After: 2\r\nContent-Length: 7\r\n\r\n"
         async with serving(head, b'{"a"', b":1}") as (transport, node, connections):
 
             async def connections_after_a_request() -> int:
-                assert await transport.send(node, REQUEST) == Response(429, {"a": 1}, api=4, retry_after=2)
+                assert await transport.send(node, REQUEST) == Response(429, {"a": 1}, api=6, retry_after=2)
                 return len(connections)
 
             assert [await connections_after_a_request() for _ in range(2)] == [1, 1]

@@ -13,10 +13,10 @@ from typing import Any, Generic, TypeVar
 from urllib.parse import urlsplit
 
 from ._acquisition import Caller
-from ._block import enclosing_lock, enclosing_locks
+from ._block import enclosing_lock, enclosing_locks, is_held_by_parent
 from ._claim import Claim, LockOptions, in_lock_order
 from ._credential_cache import CredentialCache
-from ._credentials import Credentials, KeySource, StrPath, has_identity_token, load_credentials
+from ._credentials import REQUIRES_TLS, Credentials, KeySource, StrPath, load_credentials, variable
 from ._driver import Driver
 from ._engine import Engine
 from ._errors import ConfigError
@@ -47,20 +47,13 @@ class AcquireCall(Generic[L]):
         self.submitted_at = now()
         self.engine.admit(job, self.claim, self.caller)
 
-    def reenter(self) -> L | None:
-        """Returns a handle for the grant of an enclosing block, if one covers the claim."""
-        if (outer := enclosing_lock(partial(self.engine.covers, self.claim))) is None:
-            return None
-        return self.wrap(outer._session, self.cluster)._share(outer, self.caller.is_gone)
-
     async def run(self) -> list[L]:
         sessions = await self.engine.acquire(self.claim, self.caller, now() - self.submitted_at)
         return [self.wrap(session, self.cluster) for session in sessions]
 
 
 class BaseClient:
-    _has_ignored_wait = False
-    _nodes_ordered = False  # A client that release 0.6.0 has pickled lacks the attribute.
+    _has_ignored_wait = _has_warned_of_parent = False
 
     def __init__(
         self,
@@ -84,6 +77,7 @@ class BaseClient:
             key: An access key or identity token, or a function that returns the current one. Default: `HOLDFAST_KEY`,
                 or the file that `HOLDFAST_KEY_FILE` names. The client calls the function or reads the file again when
                 a node rejects the result, and before it sends an identity token that it read over 5 seconds ago.
+                With an access key from any of these sources, ``http://`` nodes raise `ConfigError`.
             ca_file: A PEM file with CAs to trust, or ``"default"`` for the system trust store. With an identity token,
                 the file can contain the cluster's certificate instead. Default: `HOLDFAST_CA_FILE`.
             streaming: Whether to send all requests over one WebSocket where the nodes support that. False forces HTTP.
@@ -103,12 +97,12 @@ class BaseClient:
         self._engines: dict[int, Engine] = {}
         encrypted = [url.startswith("https:") for url in self._urls]
         if key is not None and not all(encrypted):
-            raise ConfigError("keys and identity tokens are sent only over TLS: node URLs must start with https://")
+            raise ConfigError(REQUIRES_TLS)
+        self._reload = partial(load_credentials, key, ca_file, any(encrypted))
         # `FakeCluster` supplies the transport, and has no network to secure.
-        if _transport is None and not all(encrypted) and (ca_file or os.environ.get("HOLDFAST_CA_FILE")):
-            self._urls = _verifiable(self._urls)
-        self._reload = partial(load_credentials, key, ca_file)
-        self._credentials = self._reload() if any(encrypted) else Credentials()
+        self._credentials = self._reload() if _transport is None else Credentials()
+        if _transport is None and not all(encrypted):
+            self._urls = _verifiable(self._urls, self._credentials, bool(ca_file or variable("HOLDFAST_CA_FILE")))
 
     def __getstate__(self) -> dict[str, Any]:
         """A spawned process gets the configuration, but no locks or connections."""
@@ -118,8 +112,8 @@ class BaseClient:
         """Asks all work under this client's locks to stop. It does not block, so a signal handler can call it.
 
         Waiting and later acquires raise `Aborted`. So do `check`, `sleep` and the end of each running block, and an
-        `async with` block is cancelled. Unlike `close`, it keeps renewing each lock until its block has ended, so no
-        other client starts while a step is still running. The lock is then released without its minimum hold.
+        `async with` block is cancelled. Each lock is renewed until its block has ended, so no other client starts while
+        a step is still running. The lock is then released without its minimum hold. Reads and watches continue.
         """
         self._engine.abort()
 
@@ -156,6 +150,20 @@ class BaseClient:
         caller = Caller(worker, holding, is_gone, loop, locks_held)
         return AcquireCall(engine, claim, caller, cluster, wrap)
 
+    def _reenter(self, call: AcquireCall[L]) -> L | None:
+        """Returns a handle for the grant of an enclosing block, if one covers the claim."""
+        covers = partial(call.engine.covers, call.claim)
+        if (outer := enclosing_lock(covers)) is not None:
+            return call.wrap(outer._session, call.cluster)._share(outer, call.caller.is_gone)
+        if not self._has_warned_of_parent and is_held_by_parent(covers):
+            self._has_warned_of_parent = True
+            log.warning(
+                "lock %r is held by the block that started this task or thread, which cannot reenter it; if that block "
+                "waits for this call, as with gather, shield or wait_for, both hang: call the function directly",
+                call.claim.names[0],
+            )
+        return None
+
     def _without_wait(self, options: LockOptions) -> LockOptions:
         if options.get("wait") and not self._has_ignored_wait:
             self._has_ignored_wait = True
@@ -190,10 +198,14 @@ def several(names: Iterable[str]) -> list[str]:
     return in_lock_order(names)
 
 
-def _verifiable(urls: list[str]) -> list[str]:
-    """Returns the nodes that a client with a CA file may use. A wrong plain address could be another cluster."""
+def _verifiable(urls: list[str], credentials: Credentials, has_ca_file: bool) -> list[str]:
+    """Returns the nodes that the client may use, if some lack TLS. A wrong plain address could be another cluster."""
+    if credentials.is_access_key:
+        raise ConfigError(REQUIRES_TLS)
+    if not has_ca_file:
+        return urls
     plain = [url for url in urls if url.startswith("http:")]
-    if not has_identity_token():  # The file may be meant for a proxy, or for the time after TLS is enabled.
+    if not credentials.is_token:  # The file may be meant for a proxy, or for the time after TLS is enabled.
         log.warning("a CA file is set, but %s cannot be verified without https://", ", ".join(plain))
         return urls
     problem = f"{', '.join(plain)} cannot be verified: with an identity token and a CA file, use https://"
@@ -205,7 +217,7 @@ def _verifiable(urls: list[str]) -> list[str]:
 
 def _parse_nodes(nodes: Sequence[str] | None) -> list[str]:
     if nodes is None:
-        nodes = os.environ.get("HOLDFAST_HTTP", "")
+        nodes = variable("HOLDFAST_HTTP")
     urls = [url.strip().rstrip("/") for url in (nodes.split(",") if isinstance(nodes, str) else nodes) if url.strip()]
     if not urls:
         raise ConfigError("no nodes: pass their URLs, or set HOLDFAST_HTTP")
@@ -225,12 +237,12 @@ def _is_node_url(url: str) -> bool:
         return False
 
 
-def _is_enabled(variable: str, default: bool = True) -> bool:
-    value = os.environ.get(variable, "").strip().lower()
+def _is_enabled(name: str, default: bool = True) -> bool:
+    value = variable(name).lower()
     if value in ("true", "1", "false", "0"):
         return value in ("true", "1")
     if value:
-        log.warning("ignoring %s=%r: expected true or false", variable, value)
+        log.warning("ignoring %s=%r: expected true or false", name, value)
     return default
 
 

@@ -15,11 +15,12 @@ import weakref
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from functools import partial
+from types import GeneratorType
 from typing import Any, Generic, TypeVar
 
 from ._errors import Aborted
 from ._lock import BaseLock
-from ._runtime import call_soon, log
+from ._runtime import call_soon
 from ._session import Session
 from ._types import LossReason
 
@@ -27,6 +28,8 @@ T = TypeVar("T")
 
 _WITH_OPCODES = {dis.opmap.get(name) for name in ("BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL", "SETUP_WITH")}
 """The instructions with which the supported interpreters look up the exit method of a `with` statement."""
+
+_LAZY_ITERATORS = (GeneratorType, map, filter, type(iter(int, 0)))
 
 _blocks: ContextVar[tuple["Block", ...]] = ContextVar("holdfast.blocks", default=())
 _next_statement: ContextVar["Statement | None"] = ContextVar("holdfast.next_statement", default=None)
@@ -49,6 +52,11 @@ def enclosing_locks() -> list[BaseLock]:
 def enclosing_lock(covers: Callable[[Session], bool]) -> BaseLock | None:
     """Returns the innermost lock of the caller's own blocks that satisfies `covers`, even if it is no longer held."""
     return next((lock for lock in reversed(_own_locks()) if covers(lock._session)), None)
+
+
+def is_held_by_parent(covers: Callable[[Session], bool]) -> bool:
+    """Whether a running block from which the caller has inherited its context holds a lock that satisfies `covers`."""
+    return any(lock.held and covers(lock._session) for block in _blocks.get() if block.is_open for lock in block.locks)
 
 
 def _own_locks() -> list[BaseLock]:
@@ -81,17 +89,23 @@ class Block:
     def begin(self, worker: object) -> None:
         """Raises `LockLost` or `Aborted` if the work must not start. In that case, the caller must still call `end`."""
         for lock in self.locks:
+            lock._session.has_block = True
             lock.check()
         for lock in self.locks:
             lock._begin(worker)
         _blocks.set((*(block for block in _blocks.get() if block.is_open), self))
 
-    def end(self) -> None:
-        """Starts to release the locks. An abort cancels the minimum hold, so that another host can run the job."""
+    def end(self, error: BaseException | None = None) -> None:
+        """Starts to release the locks.
+
+        An abort, or an error after `close`, cancels the minimum hold, so that another host can run the job.
+        """
         aborted = [lock for lock in self.locks if lock._is_aborted and lock.held]
         self._was_aborted = bool(aborted)
-        for lock in aborted:
-            lock._release_now()
+        for lock in self.locks:
+            is_interrupted = lock._session.is_closing and (error is not None or lock._is_aborted)
+            if lock in aborted or (is_interrupted and lock._session.loss is None):
+                lock._release_now()
         for lock in self.locks:
             lock._release()
         self._has_ended = True
@@ -196,11 +210,18 @@ class Scope(Generic[B]):
                 block.end()
 
 
+def _is_lazy(result: object) -> bool:
+    """Whether the result is an iterator that runs code as it is consumed."""
+    if isinstance(result, zip | enumerate):
+        return any(map(_is_lazy, result.__reduce__()[1]))  # The iterators that it wraps.
+    return isinstance(result, _LAZY_ITERATORS) or type(result).__module__ == "itertools"
+
+
 def require_finished(lock: BaseLock, result: T, *, allow_awaitable: bool = False) -> T:
     """Returns the result of a job or a term, unless the result is work that would run after the release."""
     is_deferred = (
         inspect.iscoroutine(result)
-        or inspect.isgenerator(result)
+        or _is_lazy(result)
         or inspect.isasyncgen(result)
         or (
             isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator)
@@ -209,8 +230,6 @@ def require_finished(lock: BaseLock, result: T, *, allow_awaitable: bool = False
         or (isinstance(result, concurrent.futures.Future) and not result.done())
         or (not result.done() if asyncio.isfuture(result) else inspect.isawaitable(result) and not allow_awaitable)
     )
-    if isinstance(result, map | filter):  # Often only a view of finished results, which earlier releases accept.
-        log.warning("the work under lock %r returned a lazy iterator, which runs after the release", lock.name)
     if not is_deferred:
         return result
     if inspect.iscoroutine(result):
@@ -218,5 +237,5 @@ def require_finished(lock: BaseLock, result: T, *, allow_awaitable: bool = False
     # The minimum hold stays, because the function may have done its work before it returned.
     raise TypeError(
         f"the work under lock {lock.name!r} returned a {type(result).__name__}, which would run after the release; "
-        "finish it in the work, or use AsyncClient for coroutines"
+        "finish it in the work, as with list(), or use AsyncClient for coroutines"
     )

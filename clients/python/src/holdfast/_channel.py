@@ -14,7 +14,7 @@ from ._manager.constants import BUSY_TICK_MILLIS, HTTP_WAIT_MILLIS
 from ._manager.events import ConnectionEvent, Failure
 from ._operation import LANES, Attempt, Channel, Lane, Name
 from ._runtime import Tasks, now
-from ._transport import MIN_POLL, RENEW, Node, NoResponse, Request, Response, Transport, poll_fields
+from ._transport import MIN_POLL, OLDEST_RELEASE, RENEW, Node, NoResponse, Request, Response, Transport, poll_fields
 
 ROUTES: dict[Name, tuple[str, str]] = {
     "open": ("POST", "/v1/sessions"),
@@ -53,7 +53,7 @@ class ChannelOwner(Owner, Protocol):
     def report(self, event: ConnectionEvent) -> None: ...
     def report_closed(self, id: int, node: Node, failure: Failure, error: Response | NoResponse) -> None: ...
     def confirm_rejection(self, id: int, node: Node, response: Response) -> bool: ...
-    def compare_clusters(self) -> None: ...
+    def record_cluster(self, node: Node, cluster: str | None) -> None: ...
 
 
 class BaseChannel(Channel):
@@ -63,7 +63,6 @@ class BaseChannel(Channel):
         self.id = id
         self.node = node
         self.is_closed = False
-        self.accepts_reports: bool | None = None
         self._driver = driver
         self._dispatcher = driver.dispatcher
         self._loop = asyncio.get_running_loop()
@@ -211,8 +210,15 @@ class BaseChannel(Channel):
             # Through a load balancer, only a new socket can reach another node. A replaced wait always gets 504.
             if response.status >= 500 and (not request.blocks or attempts[0] is attempts[0].call.latest):
                 transport.reset(self.node)
-            return response
+            return _reject_old_node(self.node, response) if response.is_from_old_node else response
         return None
+
+
+def _reject_old_node(node: Node, response: Response) -> Response:
+    if response.events is not None:
+        response.events.close()
+    detail = f"The node at {node.url} runs a release before {OLDEST_RELEASE}, the oldest that this client supports."
+    return Response(409, {"type": "/problems/node-too-old", "detail": f"{detail} Upgrade the node."}, response.api)
 
 
 def _is_served(response: Response) -> bool:

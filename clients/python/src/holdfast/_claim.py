@@ -23,7 +23,11 @@ class LockOptions(TypedDict, total=False):
     ttl: Duration
     """How long the lock stays held after its holder crashes. Default: the client's `ttl`."""
     wait: Duration | None
-    """How long to wait before raising `WaitTimeout`. 0 raises `LockHeld` at once. Default: no limit."""
+    """How long to wait before raising `WaitTimeout`. 0 raises `LockHeld` at once, and None means no limit.
+
+    Default: no limit. With `at_least`, it is 0, except for elections and semaphores, because a host that waited would
+    repeat the job.
+    """
     shared: bool
     """Hold the lock together with other readers."""
     permits: int
@@ -37,7 +41,7 @@ class LockOptions(TypedDict, total=False):
     at_least: Duration
     """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner.
 
-    Without a block, call `release(keep=True)`. `max_hold` takes precedence.
+    `release(keep=False)` frees the lock sooner. `max_hold` takes precedence.
     """
     max_hold: Duration | None
     """Lose the lock after this long, even if it is renewed. Default: no limit."""
@@ -72,13 +76,15 @@ class Claim(NamedTuple):
     def parse(cls, names: Iterable[str], default_ttl: float, options: LockOptions) -> Self:
         if unknown := options.keys() - LockOptions.__annotations__.keys():
             raise TypeError(f"unknown lock option: {', '.join(sorted(unknown))}")
-        ttl, wait = _positive("ttl", options.get("ttl", default_ttl)), options.get("wait")
+        ttl = _positive("ttl", options.get("ttl", default_ttl))
         if ttl < _MIN_TTL:
             detail = f"ttl is in seconds, and {ttl} is less than a millisecond"
             raise InvalidRequest({"type": "/problems/invalid-request", "status": 400, "detail": detail})
         for option, count in ("permits", options.get("permits", 1)), ("take", options.get("take", 1)):
             if count < 1:  # The API would treat 0 as absent.
                 raise ValueError(f"{option} must be at least 1, got {count}")
+        at_least = seconds("at_least", options.get("at_least", 0))
+        wait = options.get("wait", 0 if at_least and options.get("permits", 1) == 1 else None)
         progress, max_hold = options.get("progress"), options.get("max_hold")
         fields = {
             "mode": "shared" if options.get("shared") else "exclusive",
@@ -90,7 +96,7 @@ class Claim(NamedTuple):
             names=in_lock_order(names),
             ttl=ttl,
             wait=math.inf if wait is None else seconds("wait", wait),
-            at_least=seconds("at_least", options.get("at_least", 0)),
+            at_least=at_least,
             progress=math.inf if progress is None else _positive("progress", progress),
             max_hold=math.inf if max_hold is None else seconds("max_hold", max_hold),
             fields=fields,
@@ -121,6 +127,12 @@ class Claim(NamedTuple):
 def reject_reentrant(method: str, options: LockOptions) -> None:
     if options.get("reentrant"):
         raise ValueError(f"{method}() does not support reentrant; use lock() or job()")
+
+
+def for_election(options: LockOptions) -> LockOptions:
+    """A candidate waits for its term, even with a minimum hold."""
+    reject_reentrant("lead", options)
+    return {"wait": None, **options} if "at_least" in options else options
 
 
 def in_lock_order(names: Iterable[str]) -> list[str]:

@@ -9,6 +9,7 @@ import math
 from collections.abc import Callable
 
 from ._credentials import Credentials
+from ._errors import ConfigError
 from ._runtime import in_thread, spawn, warn
 from ._transport import CredentialsRejected
 
@@ -31,12 +32,16 @@ class CredentialCache:
     @property
     def is_fresh(self) -> bool:
         """Whether `get` would return `latest` without a reload."""
-        is_old = self.latest.is_token and self._clock() - self._started_at >= _TOKEN_MAX_AGE
+        is_old = self._may_change and self._clock() - self._started_at >= _TOKEN_MAX_AGE
         return self._pending is None and not is_old
+
+    @property
+    def _may_change(self) -> bool:
+        return self.latest.is_token or self.latest.awaits_key
 
     async def get(self) -> Credentials:
         """Returns the credentials for the next request."""
-        if self.latest.is_token:
+        if self._may_change:
             self._start_if_older_than(_TOKEN_MAX_AGE)
         if self._pending is not None and (delay := self._started_at + _MAX_DELAY - self._clock()) > 0:
             await asyncio.wait([self._pending], timeout=delay)
@@ -67,7 +72,10 @@ class CredentialCache:
 
     async def _run(self) -> Exception | None:
         try:
-            self.latest = await in_thread(self._load)
+            loaded = await in_thread(self._load)
+            if loaded.key is None and self.latest.key is not None:  # Without its key, the client would have no pin.
+                raise ConfigError("the key is empty")
+            self.latest = loaded
         except Exception as error:
             if not self._has_warned:
                 warn("cannot reload the credentials, keeping the previous ones: %s", error)

@@ -21,6 +21,7 @@ KeySource = str | Callable[[], str]
 StrPath = str | os.PathLike[str]
 
 SYSTEM_CA = "default"
+REQUIRES_TLS = "keys and identity tokens are sent only over TLS: node URLs must start with https://"
 
 _IDENTITY_TOKEN = re.compile(r"([\w-]+)\.[\w-]+\.[\w-]+", re.ASCII)
 _MAX_TOKEN_BYTES = 16384
@@ -48,18 +49,24 @@ class Credentials:
     key: str | None = field(default=None, repr=False)
     """An access key or an identity token."""
     trust: Trust = field(default_factory=Trust)
+    awaits_key: bool = False
+    """Whether the key file is empty."""
+
+    @property
+    def is_access_key(self) -> bool:
+        return self.key is not None and self.key.startswith("hfk_")
 
     @property
     def is_token(self) -> bool:
-        return self.key is not None and not self.key.startswith("hfk_")
+        return self.key is not None and not self.is_access_key
 
 
-def load_credentials(key: KeySource | None, ca_file: StrPath | None) -> Credentials:
+def load_credentials(key: KeySource | None, ca_file: StrPath | None, uses_tls: bool = True) -> Credentials:
     """Reads the current key and CA file, falling back to the environment. May block."""
-    ca = _load_ca(ca_file)
+    ca = _load_ca(ca_file) if uses_tls else None
     text, origin = _load_key(key)
-    if text is None:
-        return Credentials(trust=Trust(ca=ca or SYSTEM_CA))
+    if not text and key is None:
+        return Credentials(trust=Trust(ca=ca or SYSTEM_CA), awaits_key=bool(origin))
     if _is_identity_token(text):
         if len(text) > _MAX_TOKEN_BYTES:
             raise ConfigError(
@@ -71,19 +78,23 @@ def load_credentials(key: KeySource | None, ca_file: StrPath | None) -> Credenti
     return Credentials(text, Trust(ca=ca or SYSTEM_CA) if pin is None else Trust((pin,), ca))
 
 
-def _load_key(key: KeySource | None) -> tuple[str | None, str]:
-    """Returns the key, if there is one, and where it came from."""
+def variable(name: str) -> str:
+    """Returns an environment variable, or an empty string."""
+    return _trim(os.environ.get(name, ""))
+
+
+def _trim(text: str) -> str:
+    return text.removeprefix("\ufeff").strip()
+
+
+def _load_key(key: KeySource | None) -> tuple[str, str]:
+    """Returns the key, which may be empty, and where it came from."""
     if key is not None:
-        return (key() if callable(key) else key).strip(), "key"
-    if text := os.environ.get("HOLDFAST_KEY"):
-        return text.strip(), "HOLDFAST_KEY"
-    path = os.environ.get("HOLDFAST_KEY_FILE", "")
-    return _read(path).strip() if path else None, path
-
-
-def has_identity_token() -> bool:
-    """Returns whether the environment provides an identity token. Raises `ConfigError` if its file is unreadable."""
-    return _is_identity_token(_load_key(None)[0] or "")
+        return _trim(key() if callable(key) else key), "key"
+    if text := variable("HOLDFAST_KEY"):
+        return text, "HOLDFAST_KEY"
+    path = variable("HOLDFAST_KEY_FILE")
+    return path and _read(path).strip(), path
 
 
 def _is_identity_token(text: str) -> bool:
@@ -94,7 +105,7 @@ def _is_identity_token(text: str) -> bool:
 
 
 def _load_ca(ca_file: StrPath | None) -> str | None:
-    path = ca_file or os.environ.get("HOLDFAST_CA_FILE")
+    path = ca_file or variable("HOLDFAST_CA_FILE")
     if not path:
         return None
     if path == SYSTEM_CA:
@@ -129,13 +140,14 @@ def _cluster_pins(pem: str) -> tuple[str, ...]:
 
 def _read(path: StrPath) -> str:
     try:
-        with open(os.fspath(path), "rb") as file:
-            data = file.read()
+        with open(os.fspath(path), encoding="utf-8-sig") as file:
+            if "\0" not in (text := file.read()):
+                return text
     except OSError as error:
         raise ConfigError(f"cannot read {path}: {error.strerror}") from error
-    # Keys, identity tokens and PEM are ASCII, so removing byte order marks and zero bytes also decodes UTF-16.
-    text = re.sub(rb"\xef\xbb\xbf|[\xfe\xff\0]", b"", data).decode(errors="replace")
-    return re.sub(r"\r\n?", "\n", text)
+    except UnicodeDecodeError:  # The error contains the file's bytes.
+        pass
+    raise ConfigError(f"{path} is not UTF-8 text: save it as UTF-8")
 
 
 def _pin_of_key(key: str, origin: str) -> str | None:

@@ -34,7 +34,6 @@ _RETRY_MILLIS, _RETRY_MILLIS_MAX, _FAILURE_RESET_MILLIS = 50, 1_000, 5_000
 _MIN_TTL = 1.0
 """A shorter TTL does not shorten the timeouts any further."""
 _WARN_AFTER, _RECENT_REPLY = 3.0, 1.0
-_FIRST_API_WITH_BATCHES = 4
 _QUEUE_FULL = {"type": "/problems/overloaded", "limit": "load", "detail": "this client has too many requests queued"}
 _ATTEMPTS_MAX, _MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 6, 128, 2
 
@@ -60,8 +59,6 @@ class Dispatcher:
         """The active connection, if it is a stream."""
         self.moved: Latch[bool] = Latch()
         """Set, and replaced, when another connection becomes active."""
-        self.has_batches = False
-        """Whether the node that responded last can renew many sessions at once."""
         self.messages = 0
         """How many messages have arrived on the connection that was active at the time."""
         self.acquires = 0
@@ -230,7 +227,7 @@ class Dispatcher:
             call.result.set_result(Reply(operation, response, attempt.sent_at))
             call.latest = None  # Breaks a reference cycle.
             if response.status != 202:
-                self._record_progress(attempt, response)
+                self._record_progress(attempt)
             self.finish(call)
 
     def removed(self, attempt: Attempt) -> None:
@@ -306,8 +303,7 @@ class Dispatcher:
             self._has_new_wait |= not (operation.wait.is_resumed and attempt.is_first)
         channel.send(attempt)
 
-    def _record_progress(self, attempt: Attempt, response: Response) -> None:
-        self.has_batches = response.api >= _FIRST_API_WITH_BATCHES
+    def _record_progress(self, attempt: Attempt) -> None:
         self._replied_at, self._has_warned = now(), False
         if attempt.channel is self._driver.active:
             self._has_progress = True

@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from ._channel import BaseChannel, Sessions
+from ._clusters import Clusters
 from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
 from ._dispatcher import Dispatcher
 from ._http_channel import HTTP_WAIT_BURST, HttpChannel
@@ -54,6 +55,7 @@ class Driver:
         self.channels: dict[int, BaseChannel] = {}
         self.failures: dict[Node, str] = {}
         """The latest failure at each address that has not worked since."""
+        self.clusters = Clusters(transport, self._stream_clusters)
         self._observations = self.dispatcher.observations
         self._seed = seed or random.SystemRandom().randint(1, 2**31 - 2)  # The application may have seeded `random`.
         self._spare = spare
@@ -67,7 +69,7 @@ class Driver:
         """The addresses that have responded with 401 since the client last made progress."""
         self._events: deque[Event] = deque()
         self._timer: asyncio.TimerHandle | None = None
-        self._is_closed = self._is_stepping = self._has_warned_of_clusters = False
+        self._is_closed = self._is_stepping = False
 
     @property
     def is_repeating(self) -> bool:
@@ -92,6 +94,7 @@ class Driver:
         if failure != "refused":  # A refused upgrade explains no loss, because plain HTTP may work.
             self._observations.record(node, error)
         self.record_failure(node, error.summary if isinstance(error, Response) else str(error))
+        self.clusters.record(node, None)
         self.report(ConnectionEvent("closed", id, failure=failure))
         if self.active is None:
             self._tick_within(0)
@@ -110,23 +113,17 @@ class Driver:
             return True
         return (is_repeated or len(self._nodes) == 1) and not self._directory.is_starting
 
-    def compare_clusters(self) -> None:
-        """Compares only open streams, because a restore changes the ID of a cluster."""
-        streams = [channel for channel in self.channels.values() if isinstance(channel, NodeStream)]
-        clusters = {stream.cluster_id: stream.node for stream in streams if stream.cluster_id}
-        if len(clusters) > 1 and not self._has_warned_of_clusters:
-            self._has_warned_of_clusters = True
-            listed = ", and ".join(f"{node} is in cluster {cluster_id}" for cluster_id, node in clusters.items())
-            warn("the addresses reach different clusters, which grant the same lock independently: %s", listed)
+    def record_cluster(self, node: Node, cluster: str | None) -> None:
+        self.clusters.record(node, cluster)
 
     def tick_soon(self) -> None:
         """Must be called before each new operation."""
         self._tick_within(0 if self.active is None and self.dispatcher.is_idle else self._manager.request_tick_millis)
 
     async def close(self) -> None:
-        """Disconnects as soon as no operation is pending. Later operations use HTTP, and leave no connection open."""
+        """Disconnects as soon as the client is idle. Later operations use HTTP, and leave no connection open."""
         self._is_closed = True
-        if self.dispatcher.is_idle:
+        if self._is_idle:
             self._disconnect()
             await self.tasks.wait()
 
@@ -134,8 +131,12 @@ class Driver:
         if self._is_closed:
             asyncio.get_running_loop().call_soon(self._disconnect)
 
+    @property
+    def _is_idle(self) -> bool:
+        return self.dispatcher.is_idle and self.sessions.summarize()[0] == 0
+
     def _disconnect(self) -> None:
-        if not self.dispatcher.is_idle:
+        if not self._is_idle:
             return
         for channel in list(self.channels.values()):
             channel.close()
@@ -152,6 +153,10 @@ class Driver:
         )
         return ConnectionManager(options)
 
+    def _stream_clusters(self) -> list[tuple[Node, str | None]]:
+        streams = [each for each in self.channels.values() if isinstance(each, NodeStream) and not each.is_draining]
+        return [(stream.node, stream.cluster_id) for stream in streams]
+
     def _has_alternative_to(self, id: int) -> bool:
         """An address with a hanging dial counts only for a client with sessions, which a wrong guess would end."""
         if any(channel.id != id and not channel.is_draining for channel in self.channels.values()):
@@ -164,6 +169,8 @@ class Driver:
         self.failures = {node: error for node, error in self.failures.items() if node in nodes} | errors
         if nodes != list(self._nodes.values()):
             self._observations.retain(nodes)
+            for removed in set(self._nodes.values()).difference(nodes):
+                self.clusters.record(removed, None)
             self._nodes = {repr(node): node for node in nodes}
             self.report(Addresses(list(self._nodes)))
             for channel in [channel for channel in self.channels.values() if channel.node not in nodes]:

@@ -18,7 +18,7 @@ from ._renewer import Renewer
 from ._runtime import Job, call_soon, now, unless
 from ._session import Session
 from ._session_pool import SessionPool
-from ._types import Holder, LockEvent, LossReason
+from ._types import Holder, LockEvent
 from ._watch import Observation, Watch
 
 T = TypeVar("T")
@@ -43,7 +43,8 @@ class Engine:
 
     async def acquire(self, claim: Claim, caller: Caller, held_back: float = 0) -> list[Session]:
         """`held_back` is the time since `admit`, which counts toward the timeouts."""
-        acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, claim, caller, held_back)
+        clusters = self._driver.clusters
+        acquisition = Acquisition(self._dispatcher, self._renewer, self._pool, clusters, claim, caller, held_back)
         try:
             return await self._lifetime.while_open(acquisition.run, is_abortable=True)
         except Unauthenticated as error:  # The rejection is final, so the backlog would fail too, one by one.
@@ -78,11 +79,11 @@ class Engine:
         self._lifetime.abort()
 
     async def close(self, worker: object = None, timeout: float = math.inf) -> None:
-        """Marks all locks as lost, and waits for their work to end, except for the work of the calling `worker`."""
+        """Signals all holders, and waits for their work to end, except for the work of the calling `worker`."""
         self._lifetime.closed.set(True)
         sessions = list(self._renewer.sessions)
         for session in sessions:
-            session.stop(LossReason.CLOSED)
+            session.close()
             if session.needs_end:
                 session.end()
         self._dispatcher.losses.send(self._driver.active)
@@ -93,9 +94,9 @@ class Engine:
         await self._driver.close()
 
     async def _drain(self, sessions: list[Session]) -> None:
-        """Waits until the work of each session has ended or its lease has expired, and then for the releases."""
-        for session in sessions:
-            await session.ending.wait_async(session.expires_at - now())
+        """Waits for the work of each session, and then for the releases. Later renewals do not extend the wait."""
+        for session, deadline in [(session, session.expires_at) for session in sessions]:
+            await session.ending.wait_async(deadline - now())
         await self._lifetime.drain()
 
 

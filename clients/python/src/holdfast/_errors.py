@@ -128,7 +128,7 @@ class InvalidRequest(Rejected):
 
 
 class NodeTooOld(Rejected):
-    """A node runs a release that does not support an option."""
+    """A node runs a release that is too old for this client or for an option."""
 
 
 class Unauthenticated(Rejected):

@@ -10,7 +10,6 @@ from ._runtime import now
 from ._transport import RENEW_MANY, Node, NoResponse, Request, Response, Unreachable
 from ._types import Json
 
-_FIRST_API_WITH_REPORTS = 6
 _HTTP_SOCKETS = 64
 _MAX_BATCH = 500
 """Keeps the request and its response below 32 KiB."""
@@ -59,7 +58,7 @@ class HttpChannel(BaseChannel):
 
     def _write(self, attempt: Attempt) -> None:
         call = attempt.call
-        if call.lane is Lane.RENEWAL and call.is_batched is not False and self._dispatcher.has_batches:
+        if call.lane is Lane.RENEWAL and call.is_batched is not False:
             self._batch.append(attempt)
             if len(self._batch) >= self._batch_size:
                 self.flush()
@@ -76,8 +75,6 @@ class HttpChannel(BaseChannel):
             self._withdraw([attempt])
             self._abandon(response)
             return
-        if response.api:
-            self.accepts_reports = response.api >= _FIRST_API_WITH_REPORTS
         super()._respond(attempt, response)
 
     def _fail(self, attempts: list[Attempt], error: NoResponse) -> None:
@@ -118,7 +115,7 @@ class HttpChannel(BaseChannel):
             return
         if response.status == 413:
             self._batch_size = len(batch) // 2
-        else:  # An older node, or a proxy with a list of allowed paths, rejects the route in its own way.
+        else:  # A proxy with a list of allowed paths rejects the route in its own way.
             self._renew_singly([attempt.call for attempt in batch])
         self._withdraw(batch)
 

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
 from ._credential_cache import CredentialCache
-from ._credentials import Credentials, Trust
+from ._credentials import REQUIRES_TLS, Credentials, Trust
 from ._host import original
 from ._http import ERRORS, FALLBACK_DELAY, MAX_MESSAGE_BYTES, Connection
 from ._runtime import in_thread, now
@@ -128,9 +128,11 @@ class HttpTransport:
         return _pair_versions(list(dict.fromkeys(Address(family, sockaddr) for family, _, _, _, sockaddr in found)))
 
     async def send(self, node: Node, request: Request) -> Response:
-        if not _parse_url(node.url).is_tls:
-            return await self._send(node, request, _NO_CREDENTIALS)
         used = await self._credentials.get()
+        if not _parse_url(node.url).is_tls:
+            if used.is_access_key:  # The key file was empty when the client was created.
+                raise Unreachable(REQUIRES_TLS)
+            return await self._send(node, request, _NO_CREDENTIALS)
         try:
             response = await self._send(node, request, used)
         except NoResponse:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any, TypeVar
+from weakref import WeakSet
 
 from ._errors import Aborted, ClientClosed
 from ._latch import Latch
@@ -18,6 +19,8 @@ class Lifetime:
         self.aborted: Latch[bool] = Latch()
         """Set in the thread that calls `abort`, so that its next check fails. Subscribers must be thread-safe."""
         self._aborted_on_loop: Latch[bool] = Latch()
+        self.cancelled_tasks: WeakSet[asyncio.Task[Any]] = WeakSet()
+        """The application's tasks that `abort` or `close` has cancelled."""
         self._pending: set[asyncio.Future[Any]] = set()
 
     def abort(self) -> None:

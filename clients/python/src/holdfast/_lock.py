@@ -6,10 +6,9 @@ from functools import partial
 from typing import Any, Self
 
 from ._errors import Aborted, LockLost
-from ._host import lease_clock
 from ._latch import Latch
 from ._reentry import Reentry
-from ._runtime import call_soon, can_wait, log, warn
+from ._runtime import call_soon, log
 from ._session import Session
 from ._types import LossReason, Notice
 
@@ -24,6 +23,8 @@ class BaseLock:
         self._reentry: Reentry | None = None
         self._entry: tuple[BaseLock, Callable[[], bool]] | None = None
         """For a reentrant block that has not begun: the enclosing handle, and whether the statement has ended."""
+        self._is_inner = False
+        """Whether the handle belongs to a block that has reentered the lock."""
         self._has_released = False
         self._is_detached = False
         """Whether the handle's block has ended, while another block keeps the lock."""
@@ -92,7 +93,7 @@ class BaseLock:
         raise NotImplementedError
 
     def _when_stopped(self, callback: Callable[[], object]) -> None:
-        self._subscribe(self._session.stopped, callback)
+        self._subscribe(self._session.signaled, callback)
 
     def _subscribe(self, latch: Latch[Any], callback: Callable[[], object]) -> None:
         if not self._is_detached:
@@ -102,11 +103,14 @@ class BaseLock:
     def _loss(self) -> LossReason | None:
         if self._is_detached:
             return LossReason.RELEASED
-        return self._session.loss if os.getpid() == self._pid else LossReason.FORKED
+        if os.getpid() != self._pid:
+            return LossReason.FORKED
+        loss = self._session.loss  # Read first, because `close` precedes the release that it causes.
+        return LossReason.CLOSED if self._session.is_closing else loss
 
     @property
     def _is_aborted(self) -> bool:
-        return self._session.aborted.value is not None
+        return self._session.lifetime.aborted.value is not None
 
     @property
     def _is_abandoned(self) -> bool:
@@ -124,13 +128,13 @@ class BaseLock:
     def _share(self, outer: "BaseLock", has_ended: Callable[[], bool]) -> Self:
         """Makes this the handle of a reentrant block inside the block of `outer`."""
         self._reentry = outer._reentry = outer._reentry or Reentry(outer)
-        self._entry = outer, has_ended
+        self._entry, self._is_inner = (outer, has_ended), True
         return self
 
     def _begin(self, worker: object) -> None:
         """Starts the handle's block. A reentrant block raises `LockLost` if the enclosing one has released the lock."""
         if self._reentry is None:
-            self._session.worker, self._session.keeps, self._session.has_block = worker, True, True
+            self._session.worker, self._session.keeps = worker, True
         elif self._entry is not None:
             (outer, has_ended), self._entry = self._entry, None
             self._reentry.enter(self, has_ended)
@@ -154,27 +158,17 @@ class BaseLock:
             call_soon(self._session.end)
 
     def _release_now(self) -> None:
-        # A reentrant block that fails to begin must not cancel the minimum hold of the enclosing one.
-        if self._reentry is None or self._is_aborted:
+        # A reentrant block that fails must not cancel the minimum hold of the enclosing one.
+        if not self._is_inner or self._is_aborted:
             self._session.keeps = False
         self._release()
 
     def _release_explicitly(self, keep: bool | None) -> None:
-        session, is_held = self._session, self.held
-        cuts_hold_short = is_held and not session.keeps and self.notice is None and lease_clock() < session.keep_until
-        if is_held:
-            session.keeps = bool(keep)
+        session = self._session
+        if not self._is_detached and session.loss is None:
+            session.keeps = not (session.has_block or self._is_aborted) if keep is None else keep
         self._has_released = True
         self._release_if_unused()
-        if cuts_hold_short and keep is None and not self._is_aborted:
-            message = (
-                "release() frees lock %r before the end of its minimum hold (at_least), so another client can repeat "
-                "the work; pass keep=True to keep the hold, or keep=False to free the lock without this warning"
-            )
-            if can_wait():
-                log.warning(message, self.name)
-            else:  # A log handler may block.
-                call_soon(partial(warn, message, self.name))
 
     def _is_own_loss(self, error: BaseException | None) -> bool:
         return isinstance(error, LockLost) and (error.name, error.token) == (self.name, self.token)

@@ -25,11 +25,9 @@ class LossReports:
             self.queue.append(({"name": name, "token": token, "cause": diagnosis.cause, "detail": detail}, now()))
 
     def send(self, channel: Channel | None, is_final: bool = False) -> None:
-        if channel is None or channel.is_closed or channel.accepts_reports is None or channel in self._in_flight:
+        if channel is None or channel.is_closed or channel in self._in_flight:
             return
-        if not channel.accepts_reports:
-            self.queue.clear()
-        elif batch := [self.queue.popleft() for _ in range(min(len(self.queue), _MAX_BATCH))]:
+        if batch := [self.queue.popleft() for _ in range(min(len(self.queue), _MAX_BATCH))]:
             self._in_flight[channel], self._is_final = batch, is_final
             channel.send_report({"losses": [{**loss, "agoMs": millis(now() - at)} for loss, at in batch]})
 

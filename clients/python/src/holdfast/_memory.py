@@ -9,10 +9,9 @@ from typing import Any
 
 from ._latch import Latch
 from ._runtime import now
-from ._transport import RENEW, RENEW_MANY, Address, Node, Request, Response
+from ._transport import OLDEST_API, RENEW, RENEW_MANY, Address, Node, Request, Response
 from ._types import Json, LockEvent
 
-_API = 4
 _EVENTS_KEPT = 10_000
 _IDLE_EVENT_INTERVAL = 15.0
 
@@ -84,12 +83,14 @@ class MemoryServer:
         match request.path:
             case "/readyz":
                 return _success(200, ready=True)
+            case "/v1/losses":
+                return _success(204)
             case "/v1/lock":
                 return _success(200, holders=self.holders(body["name"]))
             case "/v1/locks/check":
                 return _success(200, valid=any(held.token == body["token"] for held in self._holders(body["name"])))
             case "/v1/events":
-                return Response(200, {}, _API, events=_Watcher(self._log, body))
+                return Response(200, {}, OLDEST_API, events=_Watcher(self._log, body))
             case "/v1/sessions":
                 session = _Session(f"session-{next(self._ids)}", body["label"], body["ttlMs"] / 1000)
                 self._sessions[session.id] = session
@@ -345,8 +346,8 @@ def _millis_until(time: float) -> int:
 
 
 def _success(status: int, **fields: Any) -> Response:
-    return Response(status, fields, _API)
+    return Response(status, fields, OLDEST_API)
 
 
 def _problem(status: int, kind: str, **fields: Any) -> Response:
-    return Response(status, {"type": f"/problems/{kind}", "status": status, **fields}, _API)
+    return Response(status, {"type": f"/problems/{kind}", "status": status, **fields}, OLDEST_API)

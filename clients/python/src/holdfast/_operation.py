@@ -121,8 +121,6 @@ class Channel(Protocol):
 
     node: Node
     is_closed: bool
-    accepts_reports: bool | None
-    """None until a node has responded."""
 
     def has_room(self, lane: Lane) -> bool: ...
     def send(self, attempt: Attempt) -> None: ...

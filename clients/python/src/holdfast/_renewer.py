@@ -20,10 +20,6 @@ _TICK = 0.25
 """The longest sleep. The operating system does not count a suspend toward a timeout, but the lease clock does."""
 _MAX_SCAN_INTERVAL = 2.0
 """How long a lock can outlast a block whose exit was interrupted."""
-_CLOSED_UNDER_WORK = (
-    "the lease of lock %r has ended after close() while its block is still running, so another client can now get the "
-    "lock; to shut down, call abort(), wait for the work, and close the client last"
-)
 
 
 class Renewer:
@@ -115,8 +111,6 @@ class Renewer:
                     scan_at = min(scan_at, session.expires_at)
                 else:
                     self._remove(session)
-                    if loss is LossReason.CLOSED and session.has_block and session.ending.value is None:
-                        warn(_CLOSED_UNDER_WORK, session.name)
             elif session.pending_renewals:
                 scan_at = min(scan_at, session.deadline)
             elif session.is_stalled:
@@ -127,8 +121,6 @@ class Renewer:
                 if session.renew_at - session.ttl / 12 <= time:
                     candidates.append(session)
         if is_due:
-            if not self._dispatcher.has_batches:  # Single renewals stay spread out.
-                candidates = [session for session in candidates if session.renew_at <= time + _TICK]
             self._start(candidates)
         return scan_at
 

@@ -9,25 +9,24 @@ from contextlib import suppress
 from functools import partial
 
 from ._channel import BaseChannel, ChannelOwner
+from ._clusters import cluster_of
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials
 from ._manager.events import ConnectionEvent, NodeState
 from ._operation import Attempt, Lane
 from ._runtime import now
 from ._stream_transport import Upgraded
-from ._transport import CredentialsRejected, Node, NoResponse, Response
+from ._transport import OLDEST_API, CredentialsRejected, Node, NoResponse, Response
 from ._types import Json, millis
 from ._websocket import WebSocket
 
-_API = 5
-"""The first API version with streams."""
 _BATCH_BYTES = 32_768
 _STREAM_REQUESTS_MAX, _STREAM_OPENS_MAX, _UNREAD_WAITS_MAX = 256, 128, 512
 _WINDOWS = {Lane.REQUEST: _STREAM_REQUESTS_MAX, Lane.OPEN: _STREAM_OPENS_MAX, Lane.WAIT: _UNREAD_WAITS_MAX}
 _MAX_WAIT, _WAIT_RESEND_MILLIS = 3600.0, 1_800_000
 """Every node accepts a wait of an hour. A longer wait is resent early enough to outlast an outage."""
 _RETRY_AFTER = 1.0
-_STILL_QUEUED = Response(202, {"expiresInMs": None}, _API)
+_STILL_QUEUED = Response(202, {"expiresInMs": None}, OLDEST_API)
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
 
@@ -159,7 +158,7 @@ class NodeStream(BaseChannel):
                 continue
             status = int(item["status"])
             if (handler := self._handlers.pop(item.pop("id"), None)) is not None:
-                handler(Response(status, item, _API, _RETRY_AFTER if status == 429 else 0))
+                handler(Response(status, item, OLDEST_API, _RETRY_AFTER if status == 429 else 0))
 
     def _on_response(self, attempt: Attempt, used: Credentials, response: Response) -> None:
         if response.status == 401 and self._cache is not None:
@@ -173,10 +172,9 @@ class NodeStream(BaseChannel):
                 limits, previous = event["limits"], self._state
                 self._max_bytes, self._max_requests = limits["messageBytes"], limits["messageRequests"]
                 self.has_session_limit = limits["sessions"] is not None
-                self.accepts_reports = bool(limits.get("losses"))
                 self._accepts_backlog_reports = event.get("backlogReports") is True
-                self.cluster_id = event.get("clusterId")
-                self._driver.compare_clusters()
+                self.cluster_id = cluster_of(event)
+                self._driver.record_cluster(self.node, self.cluster_id)
                 state = NodeState(event["nodeId"], event["leaderId"] or "", event["ready"], limits["idleMs"])
                 self._state = self._dispatcher.observations.streams[self.id] = state
                 self._dispatcher.observations.node_ids[self.node] = state.node

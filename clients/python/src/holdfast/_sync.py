@@ -10,9 +10,9 @@ from typing import Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
-from ._claim import LockOptions, reject_reentrant
+from ._claim import LockOptions, for_election, reject_reentrant
 from ._engine import Stream
-from ._errors import Aborted, LockHeld, LockLost
+from ._errors import Aborted, Cancelled, LockHeld, LockLost
 from ._host import current_host, lease_clock
 from ._latch import wait_for_any
 from ._lock import BaseLock
@@ -44,8 +44,9 @@ class Lock(BaseLock):
     def sleep(self, duration: Duration) -> None:
         """Like `time.sleep`, but raises `LockLost` as soon as the lock is lost, and `Aborted` after an abort."""
         until = lease_clock() + seconds("duration", duration)
+        latches = self._session.signaled, self._session.lifetime.aborted
         while self.held and not self._is_aborted:
-            wait_for_any([self._session.stopped, self._session.aborted], min(until - lease_clock(), self.remaining))
+            wait_for_any(latches, min(until - lease_clock(), self.remaining))
             if lease_clock() >= until:
                 break
         self.check()
@@ -53,8 +54,8 @@ class Lock(BaseLock):
     def release(self, *, keep: bool | None = None) -> None:
         """Releases the lock. It is safe to call this again, or after a loss.
 
-        With `keep=True`, the cluster keeps the lock for the rest of `at_least`, as at the end of a block. Otherwise the
-        lock is freed now. Outside a block, cutting `at_least` short logs a warning unless `keep` is False.
+        With `keep=True`, the cluster keeps the lock for the rest of `at_least`. With `keep=False`, it is freed now. The
+        default is to keep it, except inside a block or after an abort.
         If the lock was reentered, the release takes effect when every other block has ended.
 
         It waits for the cluster for up to 5 seconds, and then keeps trying in the background.
@@ -99,7 +100,7 @@ class Client(BaseClient):
 
         Raises:
             WaitTimeout: The lock was not granted within `wait`.
-            LockHeld: `wait` is 0, and the lock is not available.
+            LockHeld: `wait` is 0, which is the default with `at_least`, and the lock is not available.
             Deadlock: The holder is waiting for a lock of an enclosing block.
             Cancelled: `cancel` was set.
             Aborted: `abort` was called.
@@ -145,7 +146,7 @@ class Client(BaseClient):
         Returns the result of the first term that ends without a loss.
         """
         _require_blocking(work)
-        reject_reentrant("lead", options)
+        options = for_election(options)
         while True:
             lock = None
             try:
@@ -179,11 +180,11 @@ class Client(BaseClient):
         return run_blocking(functools.partial(self._engine.check, name, token))
 
     def close(self, timeout: Duration | None = None) -> None:
-        """Shuts down gracefully: ends all waits, marks all locks as lost, and stops renewing them.
+        """Ends all waits, and reports all locks as lost to their holders.
 
-        A lock is released only when its work ends, and is otherwise left to expire. This method waits for either, up to
-        `timeout`. It does not wait for the locks of the calling thread, so the work can call it. A step that outlasts
-        the TTL then overlaps with the next holder, so a signal handler should call `abort` instead.
+        A block keeps its lock until it ends, and keeps `at_least` if it ends without an error. A lock from `acquire`
+        is no longer renewed, and expires unless it is released. This method waits for the releases, up to `timeout`
+        or one TTL. It does not wait for the locks of the calling thread, so the work can call it.
         """
         if (job := self._close(threading.current_thread(), timeout)) and can_wait():
             job.done.wait()
@@ -192,7 +193,9 @@ class Client(BaseClient):
         self, names: list[str], cancel: threading.Event | None, options: LockOptions, is_gone: Callable[[], bool]
     ) -> list[Lock]:
         call = self._acquisition(names, options, threading.current_thread(), is_gone, Lock)
-        if options.get("reentrant") and (lock := call.reenter()):
+        if options.get("reentrant") and (lock := self._reenter(call)):
+            if cancel is not None and cancel.is_set():
+                raise Cancelled("the wait was cancelled")
             return [lock]
         return run_blocking(call.run, cancel, discard_all, call.admit)
 
@@ -271,7 +274,7 @@ def _begin(locks: Sequence[Lock]) -> Block:
 
 
 def _end(block: Block, error: BaseException | None) -> None:
-    block.end()
+    block.end(error)
     _wait_for_release(block.locks)
     block.raise_if_stopped(error)
 

@@ -8,6 +8,8 @@ from ._types import Json, LockEvent, millis
 
 RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 MIN_POLL = 1.0
+OLDEST_RELEASE, OLDEST_API = "0.8.0", 6
+"""The oldest supported nodes, and the `Holdfast-Api` header that they send."""
 _FOREVER_MS = 10**12
 
 
@@ -73,6 +75,11 @@ class Response:
     retry_after: float = 0
     events: EventStream | None = None
     """The body of a successful watch. The receiver must close it."""
+
+    @property
+    def is_from_old_node(self) -> bool:
+        """A missing version says nothing, because a proxy may drop the header."""
+        return 0 < self.api < OLDEST_API
 
     @property
     def is_problem(self) -> bool:

@@ -1,7 +1,7 @@
 """The text messages of a WebSocket without extensions (RFC 6455), on a connection that has been upgraded.
 
-A client needs little of the protocol, and importing wsproto for it would add a fifth to the start of a program. The
-tests use wsproto as the server.
+A client needs little of the protocol. Every program opens a stream, so even a lazy import of wsproto would add a tenth
+to its start, and wsproto takes four times as long per message. The tests use it as the server.
 """
 
 import asyncio

@@ -1,8 +1,11 @@
 """`abort` asks the work to stop, and keeps each lock until its work has ended."""
 
 import asyncio
+import itertools
 import sys
+import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -116,6 +119,31 @@ def test_abort_cancels_nested_async_blocks_once_and_releases_them_after_their_cl
     assert cluster.holders("a") == cluster.holders("b") == []
 
 
+@pytest.mark.parametrize("method", ["abort", "close"])
+def test_shutdown_cancels_a_task_once_if_its_cleanup_starts_between_the_signals_of_two_locks(
+    cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, method: str
+) -> None:
+    client, steps = cluster.async_client(), list[str]()
+
+    async def work() -> None:
+        loop, delays = asyncio.get_running_loop(), itertools.count(0, 0.01)
+        post: Callable[..., object] = loop.call_soon_threadsafe
+        async with client.lock("a"), client.lock("b"):
+            # Another thread can be preempted between two of its calls.
+            monkeypatch.setattr(loop, "call_soon_threadsafe", lambda *call: post(loop.call_later, next(delays), *call))
+            shutdown = client.abort if method == "abort" else lambda: asyncio.run(client.close(timeout=0))
+            threading.Thread(target=shutdown).start()
+            try:
+                await asyncio.sleep(TIMEOUT)
+            finally:
+                await asyncio.sleep(0.2)
+                steps.append("cleanup")
+
+    with pytest.raises(Aborted if method == "abort" else LockLost):
+        asyncio.run(work())
+    assert steps == ["cleanup"]
+
+
 def test_abort_ends_an_async_sleep_and_wait_and_a_later_loss_is_still_reported(cluster: FakeCluster) -> None:
     async def main() -> None:
         client, lost = cluster.async_client(), asyncio.Event()
@@ -189,15 +217,3 @@ def test_abort_in_a_signal_handler_at_any_point_of_a_block_leaves_a_minimum_hold
                 break
     """
     assert set(output_of(program)) == {"kept", "released"}
-
-
-def test_close_warns_only_when_a_lease_ends_under_a_running_block(cluster: FakeCluster, warnings: list[str]) -> None:
-    client = cluster.client()
-    client.acquire("plain", ttl=1)
-    with pytest.raises(LockLost), client.lock("running", ttl=2):  # noqa: PT012
-        with pytest.raises(LockLost), client.lock("ended", ttl=1):
-            client.close()
-        eventually(lambda: warnings)
-    assert len(warnings) == 1
-    assert "'running'" in warnings[0]
-    assert "abort()" in warnings[0]

@@ -164,14 +164,30 @@ def test_job_and_lead_reject_a_result_that_would_run_later_and_keep_the_minimum_
     assert cluster.holders("a") == []
 
 
-def test_job_accepts_a_finished_future_and_warns_about_a_lazy_iterator(
-    cluster: FakeCluster, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_job_accepts_a_finished_future_and_an_iterator_over_finished_results(cluster: FakeCluster) -> None:
     future: Future[int] = Future()
     future.set_result(1)
-    assert cluster.client().job("a")(lambda: future)() is future
-    assert list(cluster.client().job("a")(lambda: map(str, [1]))()) == ["1"]
-    assert caplog.text.count("lazy iterator") == 1
+    job = cluster.client().job("a")(lambda result: result)
+    for result in future, iter([1]), reversed([1]), {1: 2}.items(), zip([1], [2], strict=True), enumerate([1]):
+        assert job(result) is result
+
+
+@pytest.mark.parametrize(
+    "result",
+    [
+        map(str, [1]),
+        filter(None, [1]),
+        itertools.starmap(pow, [(1, 2)]),
+        iter(int, 1),
+        enumerate(zip([1], map(str, [1]), strict=True)),
+    ],
+    ids=lambda result: type(result).__name__,
+)
+def test_job_and_lead_reject_a_lazy_iterator(cluster: FakeCluster, result: object) -> None:
+    client = cluster.client()
+    for call in client.job("a")(lambda: result), lambda: client.lead("a", lambda _: result):
+        with pytest.raises(TypeError, match="would run after the release"):
+            call()
 
 
 def test_error_of_work_that_lost_its_lock_is_the_cause_in_a_job_and_is_logged_by_lead(

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from holdfast import Client, ConfigError
+from holdfast.testing import FakeCluster
 
 import certificates
 from certificates import KEY, TOKEN
@@ -44,6 +45,26 @@ def test_malformed_identity_token_is_rejected_without_being_quoted(token: str, m
 def test_key_argument_is_rejected_if_a_node_uses_plain_http(key: str) -> None:
     with pytest.raises(ConfigError, match="https://"):
         Client(["https://a", "http://b"], key=key)
+
+
+@pytest.mark.parametrize("variable", ["HOLDFAST_KEY", "HOLDFAST_KEY_FILE"])
+@pytest.mark.parametrize("nodes", [["http://a"], ["https://a", "http://b"]])
+def test_access_key_in_the_environment_rejects_a_plain_node_but_not_the_fake_cluster(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str, nodes: list[str]
+) -> None:
+    (tmp_path / "key").write_text(KEY)
+    monkeypatch.setenv(variable, KEY if variable == "HOLDFAST_KEY" else str(tmp_path / "key"))
+    with pytest.raises(ConfigError, match="https://"):
+        Client(nodes)
+    with FakeCluster().client().lock("a") as lock:
+        assert lock.held
+
+
+def test_empty_variable_and_empty_key_file_allow_a_plain_node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "key").write_text("\n")
+    monkeypatch.setenv("HOLDFAST_KEY", "")
+    monkeypatch.setenv("HOLDFAST_KEY_FILE", str(tmp_path / "key"))
+    Client(["http://a", "https://b"]).close()
 
 
 @pytest.mark.parametrize(

@@ -4,13 +4,13 @@ import asyncio
 import threading
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import AsyncExitStack, ExitStack
 from contextvars import copy_context
 from typing import Any
 
 import pytest
 
-from holdfast import Aborted, Client, Deadlock, Lock, LockHeld, LockLost, LockOptions, Rejected, WaitTimeout
+from holdfast import Aborted, Cancelled, Client, Deadlock, Lock, LockHeld, LockLost, LockOptions, Rejected, WaitTimeout
 from holdfast.testing import FakeCluster
 
 from support import TIMEOUT, connect
@@ -219,3 +219,53 @@ def test_loss_cancels_nested_async_blocks_once(cluster: FakeCluster) -> None:
         assert (steps, task.cancelling()) == (["cleanup"], 0)
 
     asyncio.run(main())
+
+
+def test_loss_cancels_an_inner_async_block_that_outlasts_the_outer_one(cluster: FakeCluster) -> None:
+    client, steps = cluster.async_client(), []
+
+    async def work() -> None:
+        async with AsyncExitStack() as inner:
+            async with client.lock("a"):
+                await inner.enter_async_context(client.lock("a", reentrant=True))
+            cluster.expire("a")
+            await asyncio.sleep(5)
+            steps.append("work without the lock")
+
+    with pytest.raises(LockLost):
+        asyncio.run(work())
+    assert steps == []
+
+
+def test_reentrant_call_with_a_cancel_event_that_is_set_does_not_enter(cluster: FakeCluster) -> None:
+    client, cancel = cluster.client(), threading.Event()
+    with client.lock("a") as outer:
+        assert enter(client, cancel=cancel) == outer.token
+        cancel.set()
+        with pytest.raises(Cancelled):
+            enter(client, cancel=cancel)
+        assert client.check("a", outer.token)
+    assert cluster.holders("a") == []
+
+
+def test_reentrant_call_warns_once_if_the_block_that_started_its_task_holds_the_lock(
+    cluster: FakeCluster, caplog: pytest.LogCaptureFixture
+) -> None:
+    client = cluster.async_client()
+
+    async def job(name: str) -> None:
+        async with client.lock(name, reentrant=True, wait=0):
+            pass
+
+    async def main() -> None:
+        async with client.lock("a"):
+            await job("a")
+            await asyncio.gather(job("other"))
+            later = copy_context()
+        await asyncio.create_task(job("a"), context=later)
+        assert caplog.text == ""
+        async with client.lock("a"):
+            await asyncio.gather(job("a"), job("a"), return_exceptions=True)
+
+    asyncio.run(main())
+    assert caplog.text.count("lock 'a' is held by the block that started this task") == 1

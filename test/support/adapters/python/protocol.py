@@ -32,7 +32,6 @@ logging.getLogger("holdfast").addHandler(Warnings())
 def options(command: Command) -> LockOptions:
     result = LockOptions(
         ttl=command["ttlMs"] / 1000,
-        wait=command["waitMs"] / 1000 if "waitMs" in command else None,
         shared=command.get("shared", False),
         permits=command.get("permits", 1),
         take=command.get("take", 1),
@@ -41,6 +40,8 @@ def options(command: Command) -> LockOptions:
         progress=command["progressMs"] / 1000 if "progressMs" in command else None,
         reentrant=command.get("reentrant", False),
     )
+    if "waitMs" in command:
+        result["wait"] = command["waitMs"] / 1000
     if "value" in command:
         result["value"] = command["value"]
     return result
