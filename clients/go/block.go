@@ -27,6 +27,11 @@ type blockGroup struct {
 	skipsMinimumHold bool
 }
 
+// isEmpty reports whether the grant has never had a block. It requires the mutex.
+func (g *blockGroup) isEmpty() bool {
+	return g.count[blockRunning]+g.count[blockReleasing]+g.count[blockEnded] == 0
+}
+
 func (l *Lock) blockState() blockState {
 	l.session.blocks.mu.Lock()
 	defer l.session.blocks.mu.Unlock()
@@ -98,7 +103,7 @@ func (l *Lock) join(claim *claim, interruption error) (*Lock, error) {
 	} else if interruption != nil || !l.session.claim.covers(claim) {
 		return nil, interruption
 	}
-	inner := &Lock{session: l.session, ctx: l.ctx, token: l.token, keepUntil: l.keepUntil}
+	inner := &Lock{session: l.session, token: l.token, keepUntil: l.keepUntil, isInner: true}
 	inner.setBlockStateLocked(blockRunning)
 	return inner, nil
 }

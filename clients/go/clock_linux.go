@@ -13,7 +13,7 @@ func leaseClock() time.Duration {
 	var now syscall.Timespec
 	_, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&now)), 0)
 	if errno != 0 {
-		return monotonicClock() // Some sandboxes do not implement this clock.
+		return portableClock.now() // Some sandboxes do not implement this clock.
 	}
 	return time.Duration(now.Nano())
 }

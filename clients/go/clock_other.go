@@ -4,4 +4,4 @@ package holdfast
 
 import "time"
 
-func leaseClock() time.Duration { return monotonicClock() }
+func leaseClock() time.Duration { return portableClock.now() }

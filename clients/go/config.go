@@ -29,7 +29,8 @@ type Config struct {
 	Label string
 
 	// Key is an access key or an identity token. It is sent only over TLS, and only to a node that was verified.
-	// The default is HOLDFAST_KEY, or the file that HOLDFAST_KEY_FILE names.
+	// The default is HOLDFAST_KEY, or the file that HOLDFAST_KEY_FILE names. With an access key from any of
+	// these sources, New rejects http:// nodes.
 	Key string
 
 	// KeyFunc returns the current access key or identity token, and takes precedence over Key. The client calls it,
@@ -65,7 +66,7 @@ type Config struct {
 func (c Config) normalize() (Config, error) {
 	nodes := c.Nodes
 	if len(nodes) == 0 {
-		nodes = strings.FieldsFunc(os.Getenv("HOLDFAST_HTTP"), func(r rune) bool { return r == ',' || r == ' ' })
+		nodes = strings.FieldsFunc(variable("HOLDFAST_HTTP"), func(r rune) bool { return r == ',' || r == ' ' })
 	}
 	if len(nodes) == 0 {
 		return c, errors.New("holdfast: no nodes: set Config.Nodes or HOLDFAST_HTTP")
@@ -79,7 +80,7 @@ func (c Config) normalize() (Config, error) {
 		case err != nil || parsed.Host == "" || (parsed.Scheme != "http" && parsed.Scheme != "https"):
 			return c, fmt.Errorf("holdfast: %q is not a node URL such as http://127.0.0.1:8081", node)
 		case parsed.Scheme == "http" && (c.Key != "" || c.KeyFunc != nil):
-			return c, errors.New("holdfast: keys and identity tokens are sent only over TLS: node URLs must start with https://")
+			return c, errRequiresTLS
 		}
 		c.Nodes[i] = strings.TrimRight(parsed.String(), "/")
 	}
@@ -103,22 +104,29 @@ func (c Config) disablesSpare() bool { return !c.isOn("HOLDFAST_SPARE", true) ||
 func (c Config) ordersNodes() bool   { return c.isOn("HOLDFAST_NODES_ORDERED", false) || c.NodesOrdered }
 
 // isOn returns the value of a boolean environment variable.
-func (c Config) isOn(variable string, byDefault bool) bool {
-	switch value := os.Getenv(variable); strings.ToLower(value) {
+func (c Config) isOn(name string, byDefault bool) bool {
+	switch value := variable(name); strings.ToLower(value) {
 	case "true", "1":
 		return true
 	case "false", "0":
 		return false
 	case "":
 	default:
-		c.Logf("holdfast: ignoring %s=%q: the value must be true or false", variable, value)
+		c.Logf("holdfast: ignoring %s=%q: the value must be true or false", name, value)
 	}
 	return byDefault
 }
 
-func (c Config) usesTLS() bool {
+const byteOrderMark = "\ufeff"
+
+func trim(text string) string { return strings.TrimSpace(strings.TrimPrefix(text, byteOrderMark)) }
+
+// variable returns an environment variable, or an empty string.
+func variable(name string) string { return trim(os.Getenv(name)) }
+
+func (c Config) hasNode(scheme string) bool {
 	for _, node := range c.Nodes {
-		if isEncrypted(node) {
+		if strings.HasPrefix(node, scheme) {
 			return true
 		}
 	}

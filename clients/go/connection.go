@@ -74,6 +74,7 @@ func (c *connection) fail(err error) {
 		c.drain()
 	}
 	if wasManaged {
+		d.clusters.record(c.node, "")
 		// While plain HTTP is in use, a refused upgrade explains no outage or loss.
 		failure := classify(err)
 		if failure != manager.Refused || d.active == nil || d.active.stream != nil {

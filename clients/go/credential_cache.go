@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -24,8 +25,6 @@ type credentialCache struct {
 	now      clock
 	logf     func(format string, args ...any)
 	maxDelay time.Duration
-	// alwaysReloads is set if a request must be refused as soon as the key file contains an identity token.
-	alwaysReloads bool
 
 	mu        sync.Mutex
 	current   credentials
@@ -42,7 +41,7 @@ type reload struct {
 // get returns the credentials for the next request.
 func (c *credentialCache) get(ctx context.Context) credentials {
 	c.mu.Lock()
-	if (c.current.isToken || c.alwaysReloads) && c.now()-c.startedAt >= tokenMaxAge {
+	if (c.current.isToken || c.current.awaitsKey) && c.now()-c.startedAt >= tokenMaxAge {
 		c.startLocked()
 	}
 	pending, delay := c.pending, c.startedAt+c.maxDelay-c.now()
@@ -101,6 +100,9 @@ func (c *credentialCache) run(r *reload) {
 	defer close(r.done)
 	loaded, err := c.load()
 	c.mu.Lock()
+	if err == nil && loaded.key == "" && c.current.key != "" { // Without its key, the client would have no pin.
+		err = errors.New("holdfast: the key is empty")
+	}
 	if err == nil {
 		c.current = loaded
 	}

@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 const (
@@ -27,12 +28,16 @@ const (
 var (
 	errWrongCluster = errors.New("the server's certificate is not the cluster's")
 	errUnverified   = errors.New("an http:// node cannot be verified, and the client has an identity token and a CA file")
-	threeSegments   = regexp.MustCompile(`^([\w-]+)\.[\w-]+\.[\w-]+$`)
+	errRequiresTLS  = errors.New(
+		"holdfast: keys and identity tokens are sent only over TLS: node URLs must start with https://",
+	)
+	threeSegments = regexp.MustCompile(`^([\w-]+)\.[\w-]+\.[\w-]+$`)
 )
 
 // credentials authenticate the client and the cluster to each other.
 type credentials struct {
-	key string // An access key or an identity token. May be empty.
+	key       string // An access key or an identity token. May be empty.
+	awaitsKey bool   // Whether the key file is empty.
 	trust
 }
 
@@ -43,34 +48,35 @@ type trust struct {
 	isToken bool
 }
 
+func (c credentials) isAccessKey() bool { return c.key != "" && !c.isToken }
+
 // loadCredentials reads the current key and CA file, falling back to the environment. Its errors never contain the key.
 func (c Config) loadCredentials() (loaded credentials, err error) {
+	if loaded, err = c.loadKey(); err == nil {
+		loaded.ca, err = c.readCA()
+	}
+	return loaded, err
+}
+
+// loadKey is like loadCredentials, without the CA file.
+func (c Config) loadKey() (loaded credentials, err error) {
 	text, origin, err := c.readKey()
 	if err != nil {
 		return loaded, fmt.Errorf("holdfast: reading the access key or identity token: %w", err)
 	}
-	loaded.key = strings.TrimSpace(text)
-	loaded.isToken = isIdentityToken(loaded.key)
-	if loaded.isToken && len(loaded.key) > maxTokenBytes {
-		err = fmt.Errorf("is an identity token of more than %d bytes, which nodes reject", maxTokenBytes)
-	} else if !loaded.isToken && origin != "" {
+	loaded.key = trim(text)
+	switch loaded.isToken = isIdentityToken(loaded.key); {
+	case loaded.key == "" && c.Key == "" && c.KeyFunc == nil:
+		loaded.awaitsKey = origin != ""
+	case !loaded.isToken:
 		loaded.keyPin, err = pinOfKey(loaded.key)
+	case len(loaded.key) > maxTokenBytes:
+		err = fmt.Errorf("is an identity token of more than %d bytes, which nodes reject", maxTokenBytes)
 	}
 	if err != nil {
 		return loaded, fmt.Errorf("holdfast: %s %w", origin, err)
 	}
-	loaded.ca, err = c.readCA()
-	return loaded, err
-}
-
-// loadForPlaintext replaces loadCredentials if all nodes are http://. No key is sent to them, so an invalid key is not
-// an error, and only its kind matters.
-func (c Config) loadForPlaintext() (credentials, error) {
-	text, _, err := c.readKey()
-	if err != nil {
-		return credentials{}, fmt.Errorf("holdfast: reading the access key or identity token: %w", err)
-	}
-	return credentials{trust: trust{isToken: isIdentityToken(strings.TrimSpace(text))}}, nil
+	return loaded, nil
 }
 
 // isIdentityToken reports whether text has the form of a JWT, whose first segment is a JSON object.
@@ -85,7 +91,7 @@ func isIdentityToken(text string) bool {
 
 // readKey returns the configured key and the name of its source. The name is empty if no key is configured.
 func (c Config) readKey() (text, origin string, err error) {
-	key, file := os.Getenv("HOLDFAST_KEY"), os.Getenv("HOLDFAST_KEY_FILE")
+	key, file := variable("HOLDFAST_KEY"), variable("HOLDFAST_KEY_FILE")
 	switch {
 	case c.KeyFunc != nil:
 		text, err = c.KeyFunc()
@@ -95,25 +101,26 @@ func (c Config) readKey() (text, origin string, err error) {
 	case key != "":
 		return key, "HOLDFAST_KEY", nil
 	case file != "":
-		text, err = readASCII(file)
+		text, err = readText(file)
 		return text, file, err
 	}
 	return "", "", nil
 }
 
-// readASCII reads a key, an identity token or PEM, and normalizes the line endings. These formats are ASCII, so removing
-// byte order marks and zero bytes also decodes UTF-16.
-func readASCII(path string) (string, error) {
+// readText reads a UTF-8 file. A bundle of concatenated files can have several byte order marks.
+func readText(path string) (string, error) {
 	data, err := os.ReadFile(path)
-	text := strings.NewReplacer("\xef\xbb\xbf", "", "\xfe", "", "\xff", "", "\x00", "").Replace(string(data))
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), err
+	if err == nil && (!utf8.Valid(data) || bytes.IndexByte(data, 0) >= 0) {
+		return "", fmt.Errorf("%s is not UTF-8 text: save it as UTF-8", path)
+	}
+	return strings.ReplaceAll(string(data), byteOrderMark, ""), err
 }
 
 func (c Config) caPath() string {
 	if c.CAFile != "" {
 		return c.CAFile
 	}
-	return os.Getenv("HOLDFAST_CA_FILE")
+	return variable("HOLDFAST_CA_FILE")
 }
 
 func (c Config) readCA() (string, error) {
@@ -121,7 +128,7 @@ func (c Config) readCA() (string, error) {
 	if path == "" || path == systemCA {
 		return path, nil
 	}
-	text, err := readASCII(path)
+	text, err := readText(path)
 	if err != nil {
 		return "", fmt.Errorf("holdfast: reading the CA file: %w", err)
 	}

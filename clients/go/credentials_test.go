@@ -111,29 +111,51 @@ func TestIdentityTokenIsSentOnlyToAVerifiedServer(t *testing.T) {
 	}
 }
 
-func TestKeyAndCAFilesAreDecodedInEachEncoding(t *testing.T) {
+func TestFilesAndVariablesMayHaveAByteOrderMarkAndCRLF(t *testing.T) {
 	clearEnvironment(t)
+	certificate := newCertificate(t, x509.Certificate{}, nil)
+	url, requests := serveTLS(t, certificate)
 	keyFile, caFile := filepath.Join(t.TempDir(), "key"), filepath.Join(t.TempDir(), "ca.pem")
-	t.Setenv("HOLDFAST_KEY_FILE", keyFile)
-	der := newCertificate(t, x509.Certificate{}, nil).Certificate[0]
-	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	for _, encoding := range []struct{ mark, before, after string }{
-		{}, {mark: "\xef\xbb\xbf"}, {mark: "\xff\xfe", after: "\x00"}, {mark: "\xfe\xff", before: "\x00"}, {after: "\x00"},
-	} {
-		for _, newline := range []string{"\n", "\r\n", "\r"} {
-			for path, text := range map[string]string{keyFile: otherKey + "\n", caFile: ca} {
-				content := encoding.mark
-				for _, character := range strings.ReplaceAll(text, "\n", newline) {
-					content += encoding.before + string(character) + encoding.after
-				}
-				wantError(t, os.WriteFile(path, []byte(content), 0o600), nil)
-			}
-			loaded, err := Config{CAFile: caFile}.loadCredentials()
-			if loaded.key != otherKey || loaded.ca != ca || err != nil {
-				t.Errorf("%q with %q: got %+v, %v", encoding, newline, loaded, err)
+	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]}))
+	fromWindows := func(text string) string { return "\ufeff" + strings.ReplaceAll(text+"\n", "\n", "\r\n") }
+	for path, text := range map[string]string{keyFile: token, caFile: ca} {
+		wantError(t, os.WriteFile(path, []byte(fromWindows(text)), 0o600), nil)
+	}
+	for name, value := range map[string]string{"HTTP": url, "KEY_FILE": keyFile, "CA_FILE": caFile} {
+		t.Setenv("HOLDFAST_"+name, fromWindows(value))
+	}
+	client := must(New(Config{}))
+	must(client.cluster.transport.send(background, &node{url: client.config.Nodes[0]}, request{}))
+	wantEqual(t, "requests", requests.Load(), 1)
+	wantEqual(t, "key from the file", client.cluster.transport.credentials.current.key, token)
+	t.Setenv("HOLDFAST_KEY", fromWindows(otherKey))
+	wantEqual(t, "key from the variable", must(Config{}.loadCredentials()).key, otherKey)
+}
+
+func TestFileInAnotherEncodingIsRejected(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	for _, name := range []string{"HOLDFAST_KEY_FILE", "HOLDFAST_CA_FILE"} {
+		clearEnvironment(t)
+		t.Setenv(name, file)
+		for _, content := range []string{"\xff\xfeh\x00", "\xfe\xff\x00h", "h\x00f\x00", "Z\xfcrich"} {
+			wantError(t, os.WriteFile(file, []byte(content), 0o600), nil)
+			if _, err := New(Config{Nodes: []string{"https://a"}}); err == nil || !strings.HasSuffix(err.Error(), "save it as UTF-8") {
+				t.Errorf("%s with %q: got %v", name, content, err)
 			}
 		}
 	}
+}
+
+func TestKeyFileThatBecomesEmptyDoesNotRemoveTheKey(t *testing.T) {
+	cache := credentialCache{
+		current: credentials{key: otherKey},
+		load:    func() (credentials, error) { return credentials{awaitsKey: true}, nil },
+		now:     func() time.Duration { return 0 },
+		logf:    func(string, ...any) {},
+	}
+	_, err := cache.reload(background)
+	wantEqual(t, "failed", err != nil, true)
+	wantEqual(t, "key", cache.get(background).key, otherKey)
 }
 
 func TestIdentityTokenIsRecognizedByItsHeader(t *testing.T) {

@@ -75,7 +75,6 @@ func TestFirstFiveFailuresAreListedByNameAndGroupedByText(t *testing.T) {
 
 func TestLossesAreReportedAtOnceInBatchesAndAgainOnlyIfTheConnectionCloses(t *testing.T) {
 	simulate(t, func(s *simulation) {
-		s.acceptsReports = true
 		s.openStreams()
 		s.acquire(WithTTL(time.Hour))
 		s.hold(maxReportSize+1, WithMaxHold(time.Second))
@@ -95,7 +94,6 @@ func TestLossesAreReportedAtOnceInBatchesAndAgainOnlyIfTheConnectionCloses(t *te
 func TestReportThatMeetsAFaultIsRepeatedOnceAfterTheNextResponse(t *testing.T) {
 	faults := map[string]fields{"gateway": {"status": 502}, "credentials": problem(401, "unauthenticated")}
 	simulateEach(t, faults, func(s *simulation, fault fields) {
-		s.acceptsReports = true
 		s.openStreams()
 		s.acquire(WithMaxHold(time.Second))
 		s.intercept("report", returning(fault))
@@ -106,26 +104,14 @@ func TestReportThatMeetsAFaultIsRepeatedOnceAfterTheNextResponse(t *testing.T) {
 	})
 }
 
-func TestLossStaysQueuedUntilAResponseShowsThatTheNodeAcceptsNoReports(t *testing.T) {
+func TestCloseNeedsNoResponseToAReport(t *testing.T) {
 	simulate(t, func(s *simulation) {
-		queued := func() int { batch, _ := s.cluster.losses.oldest(maxReportSize, s.now); return len(batch) }
-		s.acquire(WithMaxHold(time.Second))
-		s.runTo(time.Second)
-		wantEqual(s.T, "losses before a response", queued(), 1)
-		s.acquire()
-		wantEqual(s.T, "losses after a response", queued(), 0)
-	})
-}
-
-func TestLossIsReportedOnlyToANodeThatAcceptsItAndCloseNeedsNoResponse(t *testing.T) {
-	simulateEach(t, map[string]string{"current": "900ms", "older": ""}, func(s *simulation, want string) {
-		s.acceptsReports = want != ""
 		s.openStreams()
 		s.acquire(WithMaxHold(time.Second))
 		s.intercept("report", s.partitioned)
 		s.runTo(simulatedTTL)
 		wantError(s.T, s.Close(background), nil)
-		s.wantSent("report", want)
+		s.wantSent("report", "900ms")
 		wantEqual(s.T, "prompt", s.now() <= simulatedTTL+reportWriteTime, true)
 	})
 }

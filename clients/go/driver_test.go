@@ -133,39 +133,6 @@ func TestHolderWithoutASpareHasOneConnectionAndStillFailsOver(t *testing.T) {
 	}
 }
 
-func TestClientWarnsOnceIfItsOpenConnectionsReachDifferentClusters(t *testing.T) {
-	type test struct {
-		a, others string
-		isACut    bool // Whether the connection to a ends before the client has a spare.
-		warnings  int
-	}
-	simulateEach(t, map[string]test{
-		"different IDs":        {"one", "two", false, 1},
-		"same ID":              {"one", "one", false, 0},
-		"active without an ID": {"", "two", false, 0},
-		"spare without an ID":  {"one", "", false, 0},
-		"changed ID":           {"one", "two", true, 0},
-	}, func(s *simulation, test test) {
-		s.clusterIDs = map[string]string{"a": test.a, "b": test.others, "c": test.others}
-		s.openStreams()
-		lock := s.acquire()
-		if test.isACut {
-			s.cut()
-		}
-		s.runTo(time.Minute)
-		wantEqual(s.T, "dials for a spare", len(s.sent("dial")) >= 2, true)
-		wantEqual(s.T, "names", s.logged("http://a is in cluster one, and http://b is in cluster two"), test.warnings)
-		if test.warnings > 0 {
-			s.cut()
-			s.runTo(2 * time.Minute)
-			s.cut()
-			s.runTo(3 * time.Minute)
-		}
-		wantEqual(s.T, "warnings", s.logged("different clusters"), test.warnings)
-		wantError(s.T, lock.Err(), nil)
-	})
-}
-
 func TestSuccessOfAnOlderAttemptStartsTheLeaseWhenThatAttemptWasSent(t *testing.T) {
 	onBothTransports(t, func(s *simulation) {
 		lock := s.acquire()

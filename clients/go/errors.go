@@ -27,7 +27,7 @@ var (
 	ErrWaitTimeout     error = problemType("wait-timeout")    // The lock was not granted within [WithWait].
 	ErrModeConflict    error = problemType("mode-conflict")   // The lock is in use with a different number of permits.
 	ErrInvalidRequest  error = problemType("invalid-request") // The name or an option is outside the cluster's limits.
-	ErrNodeTooOld      error = problemType("node-too-old")    // A node runs a release that does not support an option.
+	ErrNodeTooOld      error = problemType("node-too-old")    // A node's release is too old for this client or an option.
 	ErrUnauthenticated error = problemType("unauthenticated") // The key or identity token is missing, invalid or expired.
 	ErrForbidden       error = problemType("forbidden")       // The account lacks a permission.
 	ErrDeadlock        error = problemType("deadlock")        // The lock's holders wait for a lock that the caller holds.
@@ -47,7 +47,7 @@ type RejectedError struct {
 	Holders []Holder // For "lock-held", the current holders.
 
 	// Limit is the limit that was reached if Type is "overloaded", such as "load" or "account". Later releases may add
-	// values. It is empty for nodes before 0.8.0.
+	// values.
 	Limit string `json:",omitempty"`
 }
 

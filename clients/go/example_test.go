@@ -59,7 +59,7 @@ func ExampleWithAtLeast() {
 	}
 
 	for host := 0; host < 2; host++ {
-		err := client.Do(context.Background(), "nightly", report, holdfast.WithWait(0), holdfast.WithAtLeast(time.Hour))
+		err := client.Do(context.Background(), "nightly", report, holdfast.WithAtLeast(time.Hour))
 		var rejected *holdfast.RejectedError
 		if errors.Is(err, holdfast.ErrLockHeld) && errors.As(err, &rejected) {
 			fmt.Println("already done by", rejected.Holders[0].Label)
@@ -87,7 +87,7 @@ func ExampleLock_ReleaseNow() {
 			lock.ReleaseNow(context.Background())
 		}
 		return err
-	}, holdfast.WithWait(0), holdfast.WithAtLeast(time.Hour))
+	}, holdfast.WithAtLeast(time.Hour))
 	holders, _ := client.Holders(context.Background(), "nightly")
 	fmt.Println(err, "- holders:", len(holders))
 	// Output: context canceled - holders: 0

@@ -18,8 +18,6 @@ const (
 	maxBatchSize     = 500 // This keeps the request and the response below batchBytes.
 	maxFallbackDelay = 5 * time.Second
 
-	batchAPIVersion, streamAPIVersion = 4, 5
-
 	// Each wait needs a socket, so resending all of them at once would overload the next node.
 	httpWaitMillis, httpWaitBurst = 5, 16
 	resendInterval                = httpWaitMillis * time.Millisecond
@@ -68,8 +66,8 @@ func (c *connection) probe() {
 }
 
 func (h *httpSender) enqueue(a *attempt) {
-	switch version := h.node.api.Load(); {
-	case a.call.mayBatch && h.batchSize > 1 && (version == 0 || version >= batchAPIVersion):
+	switch {
+	case a.call.mayBatch && h.batchSize > 1:
 		h.batched.push(a)
 	case a.is(opRenew):
 		h.renewals.push(a)
@@ -160,7 +158,7 @@ func (h *httpSender) roundTrip(ctx context.Context, req request) (*response, err
 	case err != nil || resp.status >= 500 || hasFailedResult(resp):
 		// The idle sockets have probably failed too. Through a load balancer, only a new one can reach another node.
 		d.transport.discardConnections(ctx, h.node, startedAt)
-	case h.node.api.Load() >= streamAPIVersion && d.mustLogCustom.Swap(false):
+	case h.node.isHoldfast.Load() && d.mustLogCustom.Swap(false):
 		d.logFallback(h.node, "Config.Transport is set")
 	}
 	return resp, err
@@ -192,7 +190,7 @@ func (h *httpSender) renewBatch(ctx context.Context, batch []*attempt) {
 		for _, c := range calls {
 			c.send(true)
 		}
-	case !isTransient(resp.status): // An older node, or a proxy with a list of allowed paths.
+	case !isTransient(resp.status): // A proxy with a list of allowed paths.
 		sendSingly(calls)
 	case !resp.isProblem():
 		h.testRoute(calls)

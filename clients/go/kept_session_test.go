@@ -57,6 +57,22 @@ func TestRepeatingClientNeedsNoDialAndNoOpenAfterAPause(t *testing.T) {
 	})
 }
 
+func TestIdleSessionIsEndedInsteadOfRenewedAfterTheAccountGetsASessionLimit(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.keepSession()
+		s.runTo(5 * time.Second)
+		d := s.cluster.driver
+		d.locked(func() {
+			limited := *d.active.stream.state.Load()
+			limited.Limits.Sessions = new(int)
+			d.active.stream.state.Store(&limited)
+		})
+		s.runTo(time.Minute)
+		s.wantSent("renew", "4s")
+		s.wantCounts(map[string]int{"end": 1})
+	})
+}
+
 func TestClientWithOneLockRenewsNoIdleSession(t *testing.T) {
 	simulateEach(t, map[string]func(*simulation){
 		"ordinary": func(s *simulation) { s.cycle() },

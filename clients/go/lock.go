@@ -12,6 +12,7 @@ type Lock struct {
 	token     int64
 	keepUntil time.Duration // When the minimum hold (WithAtLeast) ends.
 	block     blockState
+	isInner   bool // Whether the block has reentered the lock.
 }
 
 // A Notice is a request to release a lock.
@@ -36,20 +37,21 @@ func (l *Lock) Token() int64 { return l.token }
 
 // Context returns a context that is canceled when the lock is lost or released. It has the values of the context that
 // was passed to Acquire, but not its deadline or cancellation. From Go 1.20, its context.Cause is the [*LostError].
+// For the lock of a [Work], calls under this context are nested in that work, as they are under the work's own context.
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Err returns nil while the lock is held, and a [*LostError] afterward. It only reads the clock, so it is cheap enough
 // to call before every step.
 func (l *Lock) Err() error {
-	if _, reason := l.session.status(); reason != "" {
-		return &LostError{Name: l.Name(), Token: l.token, Reason: reason, Diagnosis: l.session.diagnosis}
+	if _, loss := l.session.holderStatus(); loss != nil {
+		return loss
 	}
 	return nil
 }
 
 // Remaining returns the time until the lock is lost, if no further renewal succeeds.
 func (l *Lock) Remaining() time.Duration {
-	left, _ := l.session.status()
+	left, _ := l.session.holderStatus()
 	return left
 }
 

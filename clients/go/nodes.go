@@ -18,13 +18,13 @@ const (
 
 // A node is one address of one URL, with its own HTTP sockets.
 type node struct {
-	url      string
-	address  string       // The IP address to dial. Empty unless the URL's host name has several.
-	api      atomic.Int32 // The API version in the latest response, or 0 before the first.
-	isHTTP2  atomic.Bool  // Whether the latest response used HTTP/2, which only Config.Transport can select.
-	wasUsed  atomic.Bool  // Whether an HTTP request was sent.
-	failure  failure      // The mutex of the driver guards it.
-	observed observation  // The mutex of the observer guards it.
+	url        string
+	address    string      // The IP address to dial. Empty unless the URL's host name has several.
+	isHoldfast atomic.Bool // Whether a response has had the Holdfast-Api header.
+	isHTTP2    atomic.Bool // Whether the latest response used HTTP/2, which only Config.Transport can select.
+	wasUsed    atomic.Bool // Whether an HTTP request was sent.
+	failure    failure     // The mutex of the driver guards it.
+	observed   observation // The mutex of the observer guards it.
 
 	mu          sync.Mutex
 	pool        *httpPool

@@ -24,7 +24,7 @@ type claim struct {
 	ttl, wait, lockDelay, atLeast time.Duration
 	maxHold, progress             time.Duration
 	holding                       lockSet
-	hasHolding                    bool // Whether holding replaces the enclosing locks.
+	hasHolding, hasWait           bool // Whether an option replaces the default.
 	shared, reentrant             bool
 	permits, take                 int
 	ticket                        ticket
@@ -34,9 +34,9 @@ type claim struct {
 func WithTTL(ttl time.Duration) Option { return func(c *claim) { c.ttl = ttl } }
 
 // WithWait limits the wait, which then fails with [ErrWaitTimeout]. A limit of 0 fails with [ErrLockHeld] at once.
-// By default, only the context limits the wait.
+// By default, only the context limits the wait, as it does with a limit of math.MaxInt64. See also [WithAtLeast].
 func WithWait(limit time.Duration) Option {
-	return func(c *claim) { c.wait = earliest(limit, forever) }
+	return func(c *claim) { c.wait, c.hasWait = earliest(limit, forever), true }
 }
 
 // WithShared holds the lock together with other readers.
@@ -56,7 +56,9 @@ func WithLockDelay(delay time.Duration) Option { return func(c *claim) { c.lockD
 
 // WithAtLeast keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner.
 // With it, a job that is scheduled on several hosts runs only once. A shorter [WithMaxHold] takes precedence, which
-// logs a warning.
+// logs a warning. A hold above the cluster's longest TTL fails with [ErrInvalidRequest], before the lock is requested.
+//
+// The default wait is then 0, because a host that waited would repeat the job. [Client.Lead] and semaphores still wait.
 func WithAtLeast(d time.Duration) Option { return func(c *claim) { c.atLeast = earliest(d, forever) } }
 
 // WithMaxHold limits how long the lock can be held, regardless of renewals. The lock is lost after 90% of the limit,
@@ -79,8 +81,8 @@ func WithHolding(locks ...*Lock) Option {
 }
 
 // WithReentrant lets [Client.Do] enter a lock that an enclosing block already holds. A block is a call of Do,
-// [Client.DoAll] or [Client.Lead] on the same client. It encloses the calls that use the context of its work, until
-// that work returns.
+// [Client.DoAll] or [Client.Lead] on the same client. It encloses the calls that use the context of its work, or of its
+// lock, until that work returns.
 //
 // If such a block holds the lock exclusively, or both are shared, the work runs at once, with the same token and no
 // request. Otherwise, Do acquires the lock as usual. The lock is released when all its blocks have ended, and a loss

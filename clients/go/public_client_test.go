@@ -196,12 +196,3 @@ func TestBlockedLogFunctionDoesNotBlockTheClient(t *testing.T) {
 	}()
 	Receive(t, returned)
 }
-
-func TestWorkThatCloseAbortsIsReleasedWithoutItsMinimumHold(t *testing.T) {
-	h := NewHarness(t)
-	work := func(ctx context.Context, _ *Lock) error { _ = h.Close(ctx); return nil }
-	WantLoss(t, h.Do(background, "x", work, WithAtLeast(time.Hour)), ReasonClosed)
-	if h.IsHeld("x") {
-		t.Fatal("no other host can run the aborted job")
-	}
-}

@@ -2,10 +2,12 @@ package holdfast_test
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	. "holdfast"
+	"holdfast/holdfasttest"
 )
 
 func TestInvalidConfigIsRejectedWithoutShowingSecrets(t *testing.T) {
@@ -30,4 +32,27 @@ func TestInvalidConfigIsRejectedWithoutShowingSecrets(t *testing.T) {
 			t.Errorf("%q shows a secret", err)
 		}
 	}
+}
+
+func TestAccessKeyInTheEnvironmentRejectsAPlainNodeButNotTheTestCluster(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "key")
+	WantError(t, os.WriteFile(file, []byte(AccessKey), 0o600), nil)
+	for name, value := range map[string]string{"HOLDFAST_KEY": AccessKey, "HOLDFAST_KEY_FILE": file} {
+		ClearEnvironment(t)
+		t.Setenv(name, value)
+		for _, nodes := range [][]string{{"http://a"}, {"https://a", "http://b"}} {
+			if _, err := New(Config{Nodes: nodes}); err == nil || !strings.Contains(err.Error(), "sent only over TLS") {
+				t.Errorf("%s with %v: got %v", name, nodes, err)
+			}
+		}
+		var cluster holdfasttest.Cluster
+		WantError(t, Must(cluster.Client("test").Acquire(background, "x")).Release(background), nil)
+	}
+}
+
+func TestEmptyKeyFileAllowsAPlainNode(t *testing.T) {
+	ClearEnvironment(t)
+	t.Setenv("HOLDFAST_KEY_FILE", os.DevNull)
+	_, err := New(Config{Nodes: []string{"http://a", "https://b"}})
+	WantError(t, err, nil)
 }

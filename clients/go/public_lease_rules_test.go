@@ -8,6 +8,7 @@ package holdfast_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -56,7 +57,7 @@ func forEachVariation(t *testing.T, rule func(h *holder), options ...Option) {
 		if v.transport == "stream" {
 			s.OpenStreams()
 		}
-		h.locks = s.Hold(v.count, options...)
+		h.locks = s.Hold(v.count, append(options, WithWait(math.MaxInt64))...)
 		h.affected, h.others = h.locks[v.count/2:], h.locks[:v.count/2]
 		WantEqual(s.T, "the client has waited", s.Now() >= v.wait, true)
 		rule(h)

@@ -98,6 +98,39 @@ func TestMinimumHoldThatTheClusterRejectsFailsBeforeTheAcquire(t *testing.T) {
 	})
 }
 
+func TestMinimumHoldWaitsByDefaultOnlyInAnElectionOrASemaphore(t *testing.T) {
+	hold, idle := WithAtLeast(time.Second), func(context.Context, *Lock) error { return nil }
+	type test struct {
+		call func(*Simulation) error
+		want error
+	}
+	SimulateEach(t, map[string]test{
+		"Do":      {func(s *Simulation) error { return s.Do(background, "x", idle, hold) }, ErrLockHeld},
+		"DoAll":   {func(s *Simulation) error { return s.DoAll(background, []string{"x"}, nil, hold) }, ErrLockHeld},
+		"Acquire": {func(s *Simulation) error { _, err := s.Acquire(background, "x", hold); return err }, ErrLockHeld},
+
+		"explicit wait": {func(s *Simulation) error { return s.Do(background, "x", idle, WithWait(time.Hour), hold) }, nil},
+		"no hold":       {func(s *Simulation) error { return s.Do(background, "x", idle, WithAtLeast(0)) }, nil},
+		"semaphore":     {func(s *Simulation) error { return s.Do(background, "pool", idle, hold, WithPermits(2)) }, nil},
+		"election":      {func(s *Simulation) error { return s.Lead(background, "x", idle, hold) }, nil},
+	}, func(s *Simulation, test test) {
+		held := []*Lock{Must(s.Acquire(background, "x")), Must(s.Acquire(background, "pool", WithPermits(2), WithTake(2)))}
+		time.AfterFunc(time.Second, func() { _, _ = held[0].Release(background), held[1].Release(background) })
+		WantError(s.T, test.call(s), test.want)
+	})
+}
+
+func TestTokenOfARestoredClusterIsExact(t *testing.T) {
+	const token = 1_800_000_000_000_001
+	OnBothTransports(t, func(s *Simulation) {
+		s.Intercept("acquire", Returning(Fields{"status": 200, "token": token, "expiresInMs": 12000}))
+		WantEqual(s.T, "token", s.MustAcquire().Token(), token)
+		s.Intercept("check", Returning(Fields{"status": 200, "valid": true}))
+		Must(s.Check(background, "x", token))
+		WantEqual(s.T, "checked token", s.Sent("check")[0].Token, token)
+	})
+}
+
 func TestResigningLeaderIsRenewedWhileItsWorkReportsProgress(t *testing.T) {
 	Simulate(t, func(s *Simulation) {
 		ctx, resign := context.WithCancel(background)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -155,16 +156,15 @@ func TestLocksAreRenewedSinglyIfAGatewayAnswersTheBatch(t *testing.T) {
 	}
 }
 
-func TestNodeThatReportsAnOlderAPIGetsNoBatch(t *testing.T) {
+func TestNodeOfAnUnsupportedReleaseFailsTheCallButAMissingVersionDoesNot(t *testing.T) {
 	h := NewHarness(t)
 	serve := func(_ *http.Request, serve func() (*http.Response, error)) (*http.Response, error) { return serve() }
-	h.Inject("abc", WithHeader("Holdfast-Api", "3", serve))
-	locks := h.Hold(3)
-	h.SetClock(20 * time.Minute)
-	h.AwaitRenewals(locks)
-	if h.Count("/renew-many") > 0 {
-		t.Fatal("the client sent a batch")
-	}
+	h.Inject("abc", WithHeader("Holdfast-Api", "5", serve))
+	_, err := h.Acquire(background, "x")
+	WantError(t, err, ErrNodeTooOld)
+	WantEqual(t, "names the release", strings.Contains(err.Error(), "runs a release before 0."), true)
+	h.Inject("abc", WithHeader("Holdfast-Api", "", serve))
+	h.MustAcquire("x")
 }
 
 func TestRejectedKeyEndsEveryLockOfABatch(t *testing.T) {

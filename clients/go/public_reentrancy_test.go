@@ -243,3 +243,16 @@ func TestDeadlockNamesTheReentrantOptionOnlyIfItWouldEnterTheLock(t *testing.T) 
 		}
 	}
 }
+
+func TestContextOfALockEnclosesCallsOnlyWhileItsOwnBlockRuns(t *testing.T) {
+	h := NewHarness(t)
+	outer, inner := startNested(t, h)
+	WantEqual(t, "token", Must(tryReentrant(h.Client, outer.Context())), outer.Token())
+	WantError(t, outer.end(), nil)
+	_, err := tryReentrant(h.Client, outer.Context())
+	WantError(t, err, ErrLockHeld)
+	WantEqual(t, "token", Must(tryReentrant(h.Client, inner.Context())), outer.Token())
+	WantError(t, inner.end(), nil)
+	_, err = tryReentrant(h.Client, h.MustAcquire("x").Context())
+	WantError(t, err, ErrLockHeld)
+}

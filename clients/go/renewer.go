@@ -105,12 +105,33 @@ func (r *renewer) renewNoticed(ids map[string]bool) {
 	r.idle.sweepWith(ids)
 }
 
-// close rejects further sessions, and ends the goroutine. The caller must stop the existing sessions.
-func (r *renewer) close() {
+// close rejects further sessions, and closes and returns the existing ones. The goroutine ends with the last block.
+func (r *renewer) close() []*session {
 	r.mu.Lock()
 	r.isClosed = true
 	r.mu.Unlock()
+	sessions := r.all()
+	for _, s := range sessions {
+		s.close()
+	}
 	r.scanBy(-forever)
+	return sessions
+}
+
+// hasLease reports whether any session is still being renewed.
+func (r *renewer) hasLease() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.hasLeaseLocked()
+}
+
+func (r *renewer) hasLeaseLocked() bool {
+	for s := range r.sessions {
+		if s.ctx.Err() == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // scanBy schedules a scan for this time at the latest. The caller must not hold the mutex of a session.
@@ -129,7 +150,7 @@ func (r *renewer) scanBy(at time.Duration) {
 func (r *renewer) run() {
 	for {
 		r.mu.Lock()
-		if len(r.sessions) == 0 || r.isClosed {
+		if len(r.sessions) == 0 || (r.isClosed && !r.hasLeaseLocked()) {
 			r.isRunning = false
 			r.mu.Unlock()
 			return

@@ -28,9 +28,9 @@ func TestSessionThatIsAlmostDueJoinsTheBatch(t *testing.T) {
 	h.awaitRenewals(locks)
 }
 
-func TestBatchIsSplitIfTheNodeRejectsItsRouteOrSize(t *testing.T) {
+func TestBatchIsSplitIfAProxyRejectsItsRouteOrSize(t *testing.T) {
 	for name, inject := range map[string]fault{
-		"0.2.0":     withHeader("Holdfast-Api", "3", responding(404, `{"type": "/problems/not-found"}`)),
+		"blocked":   responding(404, "<html>"),
 		"too large": responding(413, "<html>"),
 	} {
 		inject := inject

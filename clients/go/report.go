@@ -17,8 +17,7 @@ const (
 	maxIdentityLength = 1024
 	maxQueuedLosses   = 1000
 	maxReportSize     = 16
-	maxDetailLength   = 500 // In UTF-16 code units, as nodes count.
-	reportAPIVersion  = 6
+	maxDetailLength   = 500                   // In UTF-16 code units, as nodes count.
 	reportWriteTime   = 50 * time.Millisecond // How long Close keeps a connection open for a report.
 )
 
@@ -100,17 +99,11 @@ func (d *driver) reportLosses() {
 // response removes the batch from the queue.
 func (c *connection) sendReport(wasServed bool) {
 	d := c.driver
-	if c != d.active || c.reported != nil {
+	if c != d.active || c.reported != nil || (c.stream == nil && d.transport.custom != nil) {
 		return
 	}
 	batch, end := d.losses.oldest(maxReportSize, d.now)
 	if batch == nil {
-		return
-	} else if !c.acceptsReports() {
-		if wasServed { // Before its first response, the version of a node is unknown.
-			_, end = d.losses.oldest(maxQueuedLosses, d.now)
-			d.losses.removeUpTo(end)
-		}
 		return
 	}
 	c.reported = make(chan struct{})
@@ -129,13 +122,6 @@ func (c *connection) sendReport(wasServed bool) {
 		resp, _ := d.transport.send(c.ctx, c.node, request{method: opReport, body: body})
 		d.locked(func() { onEnd(resp) })
 	})
-}
-
-func (c *connection) acceptsReports() bool {
-	if c.stream != nil {
-		return c.stream.state.Load().Limits.Losses != nil
-	}
-	return c.driver.transport.custom == nil && c.node.api.Load() >= reportAPIVersion
 }
 
 // reportBeforeClose gives the reports the time to be written.

@@ -85,12 +85,7 @@ func (r *response) isProblem() bool { return strings.HasPrefix(r.Type, "/problem
 const loadLimit = "load"
 
 // isLoadRejection reports whether an "overloaded" problem is due to the node's load, and not to another limit.
-func (r *response) isLoadRejection() bool {
-	if r.Limit == "" { // Nodes of release 0.7.0 name no limit. Remove this case when they are no longer supported.
-		return strings.HasPrefix(r.Detail, "There is more to do")
-	}
-	return r.Limit == loadLimit
-}
+func (r *response) isLoadRejection() bool { return r.Limit == loadLimit }
 
 func (r *response) rejection() *RejectedError {
 	detail := r.Detail

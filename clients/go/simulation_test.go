@@ -36,7 +36,7 @@ type simulation struct {
 	server    memory.Server
 	lockCount atomic.Int64
 
-	acceptsReports bool // Of losses and of backlogs.
+	acceptsReports bool // Of backlogs.
 	leader         string
 	clusterIDs     map[string]string // By node.
 
@@ -260,11 +260,10 @@ func (s *simulation) openStreams() {
 		case err != nil || items[0].Status != http.StatusNoContent:
 			return nil, dialError{errStreamClosed, manager.Unreachable}
 		}
-		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, ClusterID: s.clusterIDs[pipe.node], Ready: true}
+		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, Ready: true}
+		s.locked(func() { state.ClusterID = s.clusterIDs[pipe.node] })
 		state.Limits.MessageBytes, state.Limits.MessageRequests, state.Limits.IdleMs = 1<<20, 1024, 30000
-		if s.acceptsReports {
-			state.Limits.Losses, state.BacklogReports = new(int), true
-		}
+		state.BacklogReports = s.acceptsReports
 		return &socket{messageConn: pipe, state: state, close: func() {}}, nil
 	}
 }

@@ -64,7 +64,7 @@ func (s *stream) setState(event manager.EventType, state *nodeState) {
 	previous := s.state.Swap(state)
 	if s.ctx.Err() == nil {
 		s.driver.observer.setState(s.connection, state)
-		s.compareClusters()
+		s.driver.clusters.record(s.node, state.cluster())
 	}
 	s.report(manager.Event{Type: event, NodeState: manager.NodeState{
 		Node: state.NodeID, Leader: state.LeaderID, IsReady: state.Ready, IdleMillis: state.Limits.IdleMs,
@@ -73,22 +73,6 @@ func (s *stream) setState(event manager.EventType, state *nodeState) {
 	if d := s.driver; hasNewLeader && d.active == s.connection {
 		resend(d.requests, (*call).isBackingOff)
 		resend(d.waits, (*call).isBackingOff)
-	}
-}
-
-// compareClusters warns once per client if another open stream reaches a different cluster. A changed ID alone is no
-// error, because a restore changes it.
-func (s *stream) compareClusters() {
-	d, id := s.driver, s.state.Load().ClusterID
-	for _, other := range d.connections {
-		if d.hasWarnedOfClusters || id == "" || other.stream == nil || !other.isManaged() || !s.isManaged() {
-			continue
-		}
-		if otherID := other.stream.state.Load().ClusterID; otherID != "" && otherID != id {
-			d.hasWarnedOfClusters = true
-			go d.logf("holdfast: the addresses reach different clusters, which grant the same lock independently: "+
-				"%v is in cluster %s, and %v is in cluster %s", other.node, otherID, s.node, id)
-		}
 	}
 }
 
@@ -221,6 +205,7 @@ func (s *stream) refreshCredentials() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel() // A reload must not block the driver. The next tick uses its result.
 	switch loaded, err := d.transport.credentialsFor(ended, s.node); {
+	case err == errRequiresTLS: // The key applies to new connections.
 	case err != nil:
 		s.fail(err)
 	case loaded == s.socket.credentials || s.offeredAt == forever:

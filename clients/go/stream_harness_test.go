@@ -28,7 +28,6 @@ type script struct {
 	lastID  atomic.Int64
 
 	// Tests set these fields before they call start.
-	api       string
 	leader    string
 	limits    fields
 	config    Config
@@ -73,7 +72,7 @@ func (p *peer) push(item fields) {
 func newScript(t *testing.T) *script {
 	t.Parallel()
 	limits := fields{"messageBytes": 1 << 16, "messageRequests": 100, "idleMs": 30000}
-	return &script{harness: &harness{t: t}, api: "5", limits: limits}
+	return &script{harness: &harness{t: t}, limits: limits}
 }
 
 // start takes one string per address. Its letters are the nodes that the handshakes at that address reach in turn.
@@ -114,9 +113,8 @@ func (s *script) newServer(nodes string) *httptest.Server {
 			return
 		}
 		node := string(nodes[int(dials.Add(1)-1)%len(nodes)])
-		if s.record(&received{Op: "dial", node: node}); s.api != "5" {
-			http.NotFound(w, r)
-		} else if s.handshake == nil || !s.handshake(w, r, node) {
+		s.record(&received{Op: "dial", node: node})
+		if s.handshake == nil || !s.handshake(w, r, node) {
 			s.serveStream(w, r, node)
 		}
 	}))
@@ -136,7 +134,7 @@ func (s *script) serveHTTP(w http.ResponseWriter, r *http.Request, node string) 
 	s.serve(req)
 	select {
 	case body := <-responses:
-		w.Header().Set("Holdfast-Api", s.api)
+		w.Header().Set("Holdfast-Api", "6")
 		w.WriteHeader(body["status"].(int))
 		_ = json.NewEncoder(w).Encode(body)
 	case <-r.Context().Done():

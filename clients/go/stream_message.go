@@ -24,13 +24,13 @@ type messageConn interface {
 // A nodeState is the content of a node event.
 type nodeState struct {
 	NodeID, LeaderID string
-	ClusterID        string // Empty if the node has not confirmed it, or runs a release before 0.6.0.
+	ClusterID        string // Empty if the node has not confirmed it.
 	Ready            bool
 	BacklogReports   bool // Whether a ping may report the held-back and failed acquires.
 	Limits           struct {
 		MessageBytes, MessageRequests int
 		IdleMs                        int64
-		Sessions, Losses              *int
+		Sessions                      *int
 	}
 }
 

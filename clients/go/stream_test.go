@@ -123,7 +123,6 @@ func TestClientUsesHTTPAndLogsOnceIfItCannotStream(t *testing.T) {
 		}
 	}
 	for name, prepare := range map[string]func(*script){
-		"older node":       func(s *script) { s.api = "4" },
 		"custom transport": func(s *script) { s.config.Transport = &http.Transport{} },
 		"rejected upgrade": proxy(http.NotFound),
 		"dropped upgrade":  proxy(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }),

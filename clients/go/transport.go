@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,11 +24,15 @@ const maxDiscardDelay = 250 * time.Millisecond
 
 const maxRetryAfter = time.Minute
 
+// The oldest supported nodes, and the Holdfast-Api header that they send.
+const oldestRelease, oldestAPI = "0.8.0", 6
+
 // A transport sends one request to one node, with the current credentials.
 type transport struct {
 	credentials *credentialCache
 	custom      http.RoundTripper // Config.Transport.
 	expectsTLS  bool              // Whether a CA file is configured.
+	isInProcess bool              // Whether the transport is that of package holdfasttest, which has no network to secure.
 	closed      <-chan struct{}   // Closed when the client is.
 	identity    string
 	hasWarned   atomic.Bool
@@ -37,20 +42,26 @@ func newTransport(config Config) (*transport, error) {
 	cache := &credentialCache{
 		load: config.loadCredentials, now: leaseClock, logf: config.Logf, maxDelay: maxReloadDelay, startedAt: -forever,
 	}
-	_, isInProcess := config.Transport.(interface{ InProcess() }) // Package holdfasttest has no network to secure.
+	_, isInProcess := config.Transport.(interface{ InProcess() })
 	if server, ok := config.Transport.(interface{ UseLeaseClock(func() time.Duration) }); ok {
 		server.UseLeaseClock(leaseClock)
 	}
-	t := &transport{credentials: cache, custom: config.Transport, expectsTLS: config.caPath() != "" && !isInProcess}
-	t.identity = newIdentity(config.Label)
+	t := &transport{
+		credentials: cache, custom: config.Transport, identity: newIdentity(config.Label),
+		expectsTLS: config.caPath() != "", isInProcess: isInProcess,
+	}
+	if isInProcess {
+		return t, nil
+	} else if !config.hasNode("https:") {
+		cache.load = config.loadKey
+	}
 	var err error
-	if config.usesTLS() {
-		cache.current, err = cache.load()
-	} else if t.expectsTLS {
-		cache.load, cache.alwaysReloads = config.loadForPlaintext, true
-		if cache.current, _ = cache.load(); cache.current.isToken {
-			err = fmt.Errorf("holdfast: %w: node URLs must start with https://", errUnverified)
-		}
+	switch cache.current, err = cache.load(); {
+	case err != nil:
+	case cache.current.isAccessKey() && config.hasNode("http:"):
+		err = errRequiresTLS
+	case cache.current.isToken && t.expectsTLS && !config.hasNode("https:"):
+		err = fmt.Errorf("holdfast: %w: node URLs must start with https://", errUnverified)
 	}
 	return t, err
 }
@@ -94,9 +105,11 @@ func (t *transport) send(ctx context.Context, node *node, req request) (*respons
 // admitPlaintext decides whether to use a node that cannot be verified. With an identity token, the CA file identifies
 // the cluster, and a lock from any other would exclude nobody. Without a token, the file may be meant for a proxy.
 func (t *transport) admitPlaintext(ctx context.Context, node *node) error {
-	switch {
-	case !t.expectsTLS:
-	case t.credentials.get(ctx).isToken:
+	switch current := t.credentials.get(ctx); {
+	case current.isAccessKey(): // The key file was empty when the client was created.
+		return errRequiresTLS
+	case !t.expectsTLS || t.isInProcess:
+	case current.isToken:
 		return errUnverified
 	case !t.hasWarned.Swap(true):
 		t.credentials.logf("holdfast: %s is not verified: the CA file applies only to https:// URLs", node.url)
@@ -139,7 +152,20 @@ func (t *transport) retireHTTP2Connection(ctx context.Context, node *node) {
 	}
 }
 
-func (t *transport) exchange(ctx context.Context, node *node, req request, c credentials) (*response, error) {
+var errOldNode = errors.New("the node is too old")
+
+func rejectOldNode(node *node) *response {
+	detail := "The node at %s runs a release before %s, the oldest that this client supports. Upgrade the node."
+	detail = fmt.Sprintf(detail, node.url, oldestRelease)
+	return &response{status: http.StatusConflict, Type: "/problems/node-too-old", Detail: detail}
+}
+
+func (t *transport) exchange(ctx context.Context, node *node, req request, c credentials) (resp *response, err error) {
+	defer func() {
+		if err == errOldNode {
+			resp, err = rejectOldNode(node), nil
+		}
+	}()
 	if req.is(opWatch) {
 		return t.openEvents(ctx, node, req, c)
 	}
@@ -200,9 +226,12 @@ func (t *transport) roundTrip(ctx context.Context, node *node, req request, c cr
 		return nil, err
 	}
 	node.isHTTP2.Store(raw.ProtoMajor == 2)
-	// A proxy's error page has no version, and says nothing about the node.
-	if apiVersion(raw) > 0 {
-		node.api.Store(apiVersion(raw))
+	// A missing version says nothing, because a proxy may drop the header.
+	if version := apiVersion(raw); version >= oldestAPI {
+		node.isHoldfast.Store(true)
+	} else if version > 0 {
+		raw.Body.Close()
+		return nil, errOldNode
 	}
 	return raw, nil
 }

@@ -181,10 +181,11 @@ func TestPlaintextNodeIsRejectedWithATokenAndACAFile(t *testing.T) {
 	wantError(t, err, errUnverified)
 }
 
-func TestPlaintextNodeIsUsedWithAWarningUntilTheKeyFileHasAToken(t *testing.T) {
+func TestPlaintextNodeIsUsedWithAWarningUntilTheKeyFileHasAKey(t *testing.T) {
 	clearEnvironment(t)
 	file := filepath.Join(t.TempDir(), "key")
 	t.Setenv("HOLDFAST_KEY_FILE", file)
+	wantError(t, os.WriteFile(file, nil, 0o600), nil)
 	transport := must(newTransport(Config{Nodes: []string{"http://a"}, CAFile: systemCA}))
 	var now time.Duration
 	var warnings []string
@@ -193,7 +194,7 @@ func TestPlaintextNodeIsUsedWithAWarningUntilTheKeyFileHasAToken(t *testing.T) {
 	for _, step := range []struct {
 		key  string
 		want error
-	}{{"", nil}, {otherKey, nil}, {token, errUnverified}} {
+	}{{"", nil}, {token, errUnverified}, {otherKey, errRequiresTLS}} {
 		wantError(t, os.WriteFile(file, []byte(step.key), 0o600), nil)
 		now += tokenMaxAge
 		wantError(t, transport.admitPlaintext(background, &node{url: "http://a"}), step.want)

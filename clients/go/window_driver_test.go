@@ -225,12 +225,9 @@ func TestOnlyARejectionForLoadShrinksTheWindowAndOtherLimitsLeaveIt(t *testing.T
 		rejection fields
 		isLoad    bool
 	}
-	const loadText = "There is more to do than the limits allow."
 	simulateEach(t, map[string]test{
-		"load":                {overloaded("load", "Any text."), true},
-		"another limit":       {overloaded("sessions", loadText), false},
-		"load in 0.7.0":       {overloaded("", loadText), true},
-		"other text in 0.7.0": {overloaded("", "The account has too many sessions."), false},
+		"load":          {overloaded("load", "Any text."), true},
+		"another limit": {overloaded("sessions", "Any text."), false},
 	}, func(s *simulation, test test) {
 		s.openStreams()
 		s.setNetwork(func(o *operation, apply func() fields) fields {

@@ -60,6 +60,7 @@ func (c *Client) DoAll(
 // Lead campaigns for leadership, and calls work when elected. After a loss, it waits for work to return and campaigns
 // again. It returns the result of the first term that ends without a loss.
 func (c *Client) Lead(ctx context.Context, name string, work Work, options ...Option) error {
+	options = append([]Option{WithWait(forever)}, options...) // A candidate waits, even with a minimum hold.
 	for {
 		lock, err := c.Acquire(ctx, name, options...)
 		if err != nil {
@@ -158,28 +159,33 @@ func enclosing(ctx context.Context) lockSet {
 
 // run calls work and releases the locks. It returns the loss, if there was one, and otherwise the error of work.
 func (set lockSet) run(ctx context.Context, work func(context.Context) error) (lost *LostError, err error) {
-	release := (*Lock).ReleaseNow // The minimum hold applies only if the work has started.
+	var hasStarted, hasSucceeded bool
 	set.setBlockState(blockRunning)
 	defer func() {
 		set.setBlockState(blockEnded)
-		set.release(release)
+		set.release(func(lock *Lock, ctx context.Context) error {
+			// Another host may run a job that has not started, or that Close has interrupted.
+			isUnfinished := !hasStarted || (!hasSucceeded && isClosed(lock.session.lifetime.closed))
+			return lock.release(ctx, isUnfinished && !lock.isInner)
+		})
 		for _, lock := range set {
-			if _, reason := lock.session.status(); reason != "" && reason != ReasonReleased && lost == nil {
-				lost = &LostError{Name: lock.Name(), Token: lock.token, Reason: reason, WorkErr: err}
-				lost.Diagnosis, err = lock.session.diagnosis, lost
+			if _, loss := lock.session.holderStatus(); loss != nil && loss.Reason != ReasonReleased && lost == nil {
+				loss.WorkErr = err
+				lost, err = loss, loss
 			}
 		}
 	}()
 	ctx, cancel := set.context(ctx)
 	defer cancel(nil)
-	if set.err() == nil {
-		release = (*Lock).Release
+	if hasStarted = set.err() == nil; hasStarted {
 		err = work(ctx)
+		hasSucceeded = err == nil
 	}
 	return nil, err
 }
 
-// context returns a copy of ctx that is also canceled when a lock is lost.
+// context returns a copy of ctx that is also canceled when a lock is lost. Both it and the locks' own contexts enclose
+// later calls.
 func (set lockSet) context(ctx context.Context) (context.Context, func(error)) {
 	all := append(lockSet(nil), set...)
 	for _, lock := range enclosing(ctx) {
@@ -189,6 +195,8 @@ func (set lockSet) context(ctx context.Context) (context.Context, func(error)) {
 	}
 	ctx, cancel := withCancelCause(context.WithValue(ctx, enclosingLocks{}, all))
 	for _, lock := range set {
+		nested := context.WithValue(lock.session.holderCtx, enclosingLocks{}, all)
+		lock.ctx = &leaseContext{Context: nested, cancel: lock.session.signal, locks: lockSet{lock}}
 		go lock.cancelOnLoss(ctx, cancel)
 	}
 	return &leaseContext{Context: ctx, cancel: cancel, locks: set}, cancel
@@ -197,7 +205,7 @@ func (set lockSet) context(ctx context.Context) (context.Context, func(error)) {
 // cancelOnLoss calls cancel if the lock is lost before ctx is done.
 func (l *Lock) cancelOnLoss(ctx context.Context, cancel func(error)) {
 	select {
-	case <-l.session.ctx.Done():
+	case <-l.session.holderCtx.Done():
 		cancel(l.Err())
 	case <-ctx.Done():
 	}

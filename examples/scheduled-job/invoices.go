@@ -48,7 +48,7 @@ func run() error {
 			lock.ReleaseNow(context.Background()) // Drops the minimum hold, so that a late host runs the job.
 		}
 		return err
-	}, holdfast.WithTTL(time.Minute), holdfast.WithWait(0), holdfast.WithAtLeast(10*time.Minute))
+	}, holdfast.WithTTL(time.Minute), holdfast.WithAtLeast(10*time.Minute))
 	if errors.Is(err, holdfast.ErrLockHeld) {
 		fmt.Println("another host runs the job")
 		return nil

@@ -57,7 +57,7 @@ func run(marker string, customers []string) error {
 		if err := sendStatements(ctx, customers); err != nil {
 			return err
 		}
-		return client.Do(ctx, marker, noWork, holdfast.WithWait(0), holdfast.WithAtLeast(markerHold))
+		return client.Do(ctx, marker, noWork, holdfast.WithAtLeast(markerHold))
 	}, holdfast.WithWait(30*time.Minute))
 }
 

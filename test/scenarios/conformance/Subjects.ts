@@ -37,7 +37,7 @@ export const subjects: ReadonlyArray<Subject> = [
     name: "Go that releases on close",
     library: "go",
     needs: [go],
-    program: goAdapter({ file: "client.go", from: "s.stop(ReasonClosed)", to: "s.stop(ReasonClosed); s.end(0)" }),
+    program: goAdapter({ file: "renewer.go", from: "s.close()", to: "s.stop(ReasonClosed); s.end(0)" }),
     mustFail: { scenario: Locking.shutdown, message: /released while the work was running/ }
   },
   {

@@ -78,7 +78,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	resp := s.serve(r.Context(), r.URL.Path, &req)
 	recorder := httptest.NewRecorder()
-	recorder.Header().Set("Holdfast-Api", "4")
+	recorder.Header().Set("Holdfast-Api", "6")
 	recorder.WriteHeader(resp.status)
 	if resp.body != nil {
 		if err := json.NewEncoder(recorder).Encode(resp.body); err != nil {
