@@ -61,7 +61,7 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
     "has public tests that need no private test",
     Effect.flatMap(withPublicTestsOf(root, "python"), (copy) => pytest(python, copy, { args: ["--setup-plan"] }))
   )
-  itSucceeds("passes the tests of each release", checkReleasedPythonTests(python), previousRelease)
+  itSucceeds("passes the tests of the previous release", checkReleasedPythonTests(python), previousRelease)
 })
 
 describe.runIf(has(go))("The Go package", () => {
@@ -78,7 +78,7 @@ describe.runIf(has(go))("The Go package", () => {
     goFrom(25)
   )
   itSucceeds("has public tests that need no private test", Effect.flatMap(withPublicTestsOf(root, "go"), vet))
-  itSucceeds("passes the tests of each release", checkReleasedGoTests("."), previousRelease)
+  itSucceeds("passes the tests of the previous release", checkReleasedGoTests("."), previousRelease)
 })
 
 describe.runIf(has(go, pythonWith(...modules)))("Python and Go", () => {
@@ -88,7 +88,7 @@ describe.runIf(has(go, pythonWith(...modules)))("Python and Go", () => {
 
 describe.runIf(has(goFrom(26)))("The Kubernetes adapter", () => {
   itSucceeds("passes go test", goTest(kubernetesModule))
-  itSucceeds("passes the tests of each release", checkReleasedGoTests("kubernetes"), previousRelease)
+  itSucceeds("passes the tests of the previous release", checkReleasedGoTests("kubernetes"), previousRelease)
   itSucceeds("has the API of its snapshot", checkSurface(kubernetesSurface))
   itSucceeds("passes go vet", vet(kubernetesModule, controllerModule))
 })
