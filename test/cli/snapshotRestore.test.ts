@@ -77,8 +77,8 @@ describe("holdfast snapshot restore", () => {
         `Tokens continue above ${micros}; the last token in the backup is 1.`,
         "No locks are granted until the node has run for 1m, the longest known TTL.",
         "Authentication is disabled, as in the old cluster: clients need no key.",
-        `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081; ` +
-        "start additional nodes with --join."
+        `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081 --cluster-key-file FILE; ` +
+        "start additional nodes on empty data directories."
       ])
     }))
 

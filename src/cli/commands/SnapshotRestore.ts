@@ -61,6 +61,7 @@ const jsonOf = (restored: Restored, { snapshot: { index } }: Backup.Backup, { da
 const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir, nodeId, raft }: Options): string => {
   const { clusterId, grantsAfterMillis, isClosed, locksFreed, locksKept, sessionsEnded, tokensBefore, tokensFrom } =
     restored
+  const host = hostFlag(raft)
   const grants = grantsAfterMillis === 0
     ? "Locks are granted immediately."
     : `No locks are granted until the node has run for ${duration(grantsAfterMillis)}, the longest known TTL.`
@@ -79,9 +80,9 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
     isClosed
       ? "Authentication is enabled, as in the old cluster: every client needs a key."
       : "Authentication is disabled, as in the old cluster: clients need no key.",
-    `Start with --node-id ${nodeId}${hostFlag(raft)} --data-dir ${quoteIfNeeded(dataDir)} --peers ${nodeId}@${raft}${
-      isClosed ? " --cluster-key-file FILE" : ""
-    }; start additional nodes with --join.`
+    `Start with --node-id ${nodeId}${host} --data-dir ${quoteIfNeeded(dataDir)} --peers ${nodeId}@${raft}${
+      isClosed || host !== "" ? " --cluster-key-file FILE" : ""
+    }; start additional nodes on empty data directories.`
   ].join("\n")
 }
 
