@@ -2,11 +2,12 @@
 import { NodeServices } from "@effect/platform-node"
 import { Effect } from "effect"
 import assert from "node:assert/strict"
-import { writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { mkdirSync, writeFileSync } from "node:fs"
+import { delimiter, dirname, join } from "node:path"
 import { vi } from "vitest"
 import { connect } from "../../../src/cli/kubernetes/Kubectl.ts"
 import { find } from "../../../src/cli/kubernetes/StatefulSet.ts"
+import { find as findProgram } from "../../support/Process.ts"
 import { kubectl, run, timeoutSeconds } from "./Commands.ts"
 import type { ControlPlane } from "./ControlPlane.ts"
 import type { Step } from "./Step.ts"
@@ -55,11 +56,14 @@ export const checkRestoreTarget = (step: Step<ControlPlane>): void => {
   })
   step("a restore deletes objects although kubectl's preferences ask for a confirmation", async ({ directory }) => {
     const defaults = [{ command: "delete", options: [{ name: "interactive", default: "true" }] }]
-    const file = join(directory, "kuberc")
+    const file = join(directory, ".kube/kuberc")
+    mkdirSync(dirname(file))
     writeFileSync(file, JSON.stringify({ apiVersion: "kubectl.config.k8s.io/v1beta1", kind: "Preference", defaults }))
     await kubectl("create", "configmap", "doomed")
     const remaining = () => kubectl("get", "configmap/doomed", "--ignore-not-found", "--output=name")
-    vi.stubEnv("KUBERC", file)
+    vi.stubEnv("HOME", directory)
+    // Preferences need kubectl 1.34, like the one next to the API server. The machine may also have an older one.
+    vi.stubEnv("PATH", [dirname(findProgram("kube-apiserver")!), process.env["PATH"]].join(delimiter))
     try {
       await kubectl("delete", "configmap/doomed")
       assert.notEqual(await remaining(), "")
