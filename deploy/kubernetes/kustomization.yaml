@@ -8,8 +8,14 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   - network.yaml
+  # Creates the cluster once. Omit it to install for a restore.
+  - init.yaml
   # For clusters with the Prometheus Operator.
   # - monitor.yaml
+patches:
+  # The image of a Job cannot be changed, so the finished Job must be gone before the next release is applied.
+  - target: { kind: Job, name: holdfast-init-.* }
+    patch: '[{ "op": "add", "path": "/spec/ttlSecondsAfterFinished", "value": 60 }]'
 configMapGenerator:
   - name: holdfast
     files: [node.sh]

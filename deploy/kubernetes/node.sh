@@ -13,21 +13,14 @@ key=/etc/holdfast-key/cluster.pem
 if [ -e "$key" ]; then export HOLDFAST_CLUSTER_KEY_FILE="$key"; fi
 
 peers=
-others=
 for at in $(seq 0 $((founders - 1))); do
   peers="$peers${peers:+,}$service-$at@$service-$at.$domain:9081"
-  others="$others${others:+,}$service-$at.$domain:7081"
 done
 
 members=
 look() { members=$(holdfast members list --json --nodes "$nodes" 2>/dev/null); }
 has_leader() { echo "$members" | grep -q '"leaderId": *"'; }
 is_member() { echo "$members" | grep -q "\"nodeId\": *\"$HOSTNAME\""; }
-# A node restored from a backup has entries, but no leader until the other pods join it. Additional pods count too: if
-# pods 0 to 2 have lost their volumes, a new cluster would make those pods delete the last copies of the log.
-has_cluster() {
-  has_leader || holdfast status --json --nodes "$others,$nodes" 2>/dev/null | grep -q '"lastLogIndex": *[1-9]'
-}
 
 # Removes the additional members whose pods are gone. A pod cannot leave without a quorum, as when all pods stop at
 # once, and three nodes that share five votes tolerate no failure. Only existing pods have DNS records.
@@ -55,17 +48,15 @@ remove_absent_members() {
 }
 
 start() {
-  look
-  join=--join
+  join=
   if [ "$number" -ge "$founders" ]; then
+    join=--join
     peers="$peers,$HOSTNAME@$HOSTNAME.$domain:9081"
+    look
     # A node that was removed rejoins without its log. The issuers' keys are kept, because the issuers may be down.
     if has_leader && ! is_member; then
       find "$data" -mindepth 1 -maxdepth 1 ! -name issuer-keys.json ! -name lost+found -exec rm -rf {} +
     fi
-  elif [ ! -e "$data/join" ] && ! has_cluster; then
-    # There is no cluster to join yet. A restore creates the file `join` on the volumes that it leaves empty.
-    join=
   fi
   if [ "$number" -eq 0 ]; then remove_absent_members & fi
   if [ -d "$restored" ]; then export HOLDFAST_DATA_DIR="$restored"; fi

@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: d38aed4eb925899dfcde365a8f5d66440a352c8cedaf650cdb23c73954d23f71
+        checksum/script: 356cd06ea7da0e240241f355ed1215320f9dc64072326f65d59e71a448effdc1
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten after it has drained its clients.
       terminationGracePeriodSeconds: 65
@@ -99,7 +99,7 @@ spec:
       volumes:
         - name: scripts
           configMap: { name: holdfast }
-        # No pod starts until this Secret exists, because a new cluster without it has authentication disabled.
+        # No pod starts until this Secret exists, because a node without it does not listen beyond loopback.
         - name: key
           secret:
             secretName: holdfast-cluster-key

@@ -15,7 +15,7 @@ export const copies: Readonly<Record<string, string>> = {
   "deploy/helm/holdfast/files/alerts.yml": "deploy/prometheus/alerts.yml"
 }
 
-const templates = ["disruption.yaml", "monitor.yaml", "network.yaml", "services.yaml", "statefulset.yaml"]
+const templates = ["disruption", "init", "monitor", "network", "services", "statefulset"].map((name) => `${name}.yaml`)
 
 /** These values keep the behavior of the released manifests. The kustomization replaces the image. */
 const values = [
@@ -31,7 +31,7 @@ const render = (template: string): string => {
   const flags = ["--show-only", `templates/${template}`, "--set", values.join()]
   const rendered = execFileSync("helm", ["template", "holdfast", chart, ...flags], { encoding: "utf8" })
   // The kustomization sets the namespace.
-  const documents = rendered.replace(/^ {2}namespace: .*\n/gm, "").split(/^---\n# Source: .*\n/m).slice(1).map((
+  const documents = rendered.replace(/^ +namespace: .*\n/gm, "").split(/^---\n# Source: .*\n/m).slice(1).map((
     document
   ) => document.trim())
   return `# Generated from deploy/helm/holdfast by \`${regenerate}\`.\n${documents.join("\n---\n")}\n`

@@ -26,6 +26,13 @@ image:
 # 3 or 5. Each node needs its own machine.
 replicas: 3
 
+init:
+  # Runs a Job that creates the cluster, unless this installation has had one. Disable it to install for a restore.
+  enabled: true
+
+# An upgrade fails while a node is not ready, unless it creates this revision of the release. The error has the number.
+allowUnreadyRevision: 0
+
 # Node settings, by their keys in docs/reference/settings.md, except for the addresses, ports and paths that the chart sets.
 # For example:
 #   metricsPrefixes: [billing/, deploy/]
@@ -51,7 +58,8 @@ workloadIdentity:
   # Additional OIDC issuers, as in the setting `oidcIssuers`.
   extraIssuers: []
 
-# Applied after every install and upgrade, in the format of `holdfast accounts apply`. For example:
+# Applied after every install and upgrade, in the format of `holdfast accounts apply`. An account that you delete here is
+# removed, with its access keys. For example:
 #   billing:
 #     permissions: ["acquire:billing/*"]
 #     limits: { locks: 1000 }
@@ -59,7 +67,7 @@ workloadIdentity:
 #       - { issuer: kubernetes, subject: "system:serviceaccount:billing:worker" }
 #       - { issuer: kubernetes, subjectPrefix: "system:serviceaccount:invoices:" }
 accounts: {}
-# Removes the accounts that `accounts` does not list, with their access keys.
+# Also removes the accounts that `accounts` has never listed, such as those of `holdfast key new`.
 pruneAccounts: false
 
 redis:
@@ -96,8 +104,8 @@ ingress:
   annotations: {}
   # The Secret with the certificate for `host`. The default is the controller's certificate.
   tlsSecret: ""
-  # Set this if your annotations make the controller use HTTPS. Otherwise the nodes get `plainHttp: proxied`, and accept
-  # credentials over plain HTTP from every pod that can reach them.
+  # Confirms that your annotations make the controller use HTTPS to the nodes. Required, unless `settings.plainHttp` is
+  # `proxied`, with which the nodes accept credentials in plaintext from every pod that can reach them.
   backendTls: false
   # Required with `networkPolicy.enabled`: the namespace of the controller's pods.
   controllerNamespace: ""
@@ -160,7 +168,7 @@ resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 1Gi }
 
-# For the setup, backup and test pods.
+# For the init, setup, backup and test pods.
 jobResources:
   requests: { cpu: 100m, memory: 128Mi }
   limits: { memory: 1Gi }
@@ -181,7 +189,7 @@ priorityClassName: ""
 podLabels: {}
 # For the nodes, with the same exception.
 podAnnotations: {}
-# For the setup, backup and test pods, which never finish if they have a classic sidecar.
+# For the init, setup, backup and test pods, which never finish if they have a classic sidecar.
 jobPodLabels: {}
 # For the same pods.
 jobPodAnnotations: {}

@@ -63,8 +63,6 @@ export interface Volume {
   readonly activate: Step
   /** Deletes the node's data. */
   readonly clear: Step
-  /** Prevents the node from bootstrapping an empty cluster. */
-  readonly requireJoin: Step
 }
 
 export interface Target {

@@ -8,8 +8,6 @@ import type { Claim, Installation, Step } from "./Installation.ts"
 import type { Plan } from "./Plan.ts"
 
 export interface Progress {
-  /** Whether every volume has been read, so that no empty volume can bootstrap a cluster. */
-  areVolumesRead: boolean
   /** Whether this restore or an earlier one may have replaced the data of only some volumes. */
   isUnfinished: boolean
 }
@@ -21,11 +19,6 @@ export const missingClaims = (installation: Installation, plan: Plan): Step<Read
     (claims) => plan.claims.filter(({ uid }) => !claims.some((claim) => claim.uid === uid && !claim.isTerminating))
   )
 
-/** Pods that start on empty volumes could form a new cluster, whose tokens start at 1. */
-const isRestartSafe = Effect.fnUntraced(function*(installation: Installation, plan: Plan, progress: Progress) {
-  return (progress.areVolumesRead || plan.size.ready > 0) && (yield* missingClaims(installation, plan)).length === 0
-})
-
 /** Restores the replica count of the plan if that is safe. Returns a description of the resulting state. */
 export const rollBack = (installation: Installation, plan: Plan, progress: Progress): Effect.Effect<string> => {
   const { replicas } = plan.size
@@ -33,7 +26,8 @@ export const rollBack = (installation: Installation, plan: Plan, progress: Progr
   if (progress.isUnfinished || replicas === 0) return state
   return Effect.gen(function*() {
     const isStopped = (yield* installation.size).replicas === 0
-    if (!isStopped || !(yield* isRestartSafe(installation, plan, progress))) return yield* state
+    // A pod would get a new claim in place of a missing one, whose volume may still exist.
+    if (!isStopped || (yield* missingClaims(installation, plan)).length > 0) return yield* state
     // This write fails if another restore has taken over, which needs the nodes to stay stopped.
     yield* installation.writeJournal(plan.journal)
     yield* installation.scale(replicas)

@@ -27,7 +27,7 @@ import { continues, identify } from "./RestorePlanner.ts"
 
 /** Returns the token counter of the running cluster. */
 export const restore = Effect.fnUntraced(function*(installation: Installation, plan: Plan) {
-  const progress: Progress = { areVolumesRead: false, isUnfinished: plan.journal.restored?.isComplete === false }
+  const progress: Progress = { isUnfinished: plan.journal.restored?.isComplete === false }
   return yield* runSteps(installation, plan, progress).pipe(
     Effect.catch(({ message }) =>
       Effect.flatMap(rollBack(installation, plan, progress), (state) => fail(`${message}\n${state}`))
@@ -54,7 +54,6 @@ const runSteps = Effect.fnUntraced(function*(installation: Installation, plan: P
 const prepareVolumes = Effect.fnUntraced(function*(installation: Installation, plan: Plan, progress: Progress) {
   const { journal, request, resumed, running } = plan
   const { contents, volumes } = yield* Effect.raceFirst(readVolumes(installation, plan), failOnScaleUp(installation))
-  progress.areVolumesRead = true
   yield* requireStopped(installation)
   yield* requireExported(volumes.filter((_, at) => contents[at]!._tag === "Unreadable"), request)
   const exports = exportsOf(contents)
@@ -100,7 +99,6 @@ const exportVolume = Effect.fnUntraced(function*(volume: Volume) {
       return contents
     }
     case "Empty":
-      yield* volume.requireJoin
       return yield* Effect.as(Console.error(`${claim} is empty.`), contents)
     case "Unreadable":
       return yield* Effect.as(Console.error(`${claim} cannot be exported: ${contents.reason}`), contents)
@@ -176,7 +174,7 @@ const failOnScaleUp = (installation: Installation): Step<never> =>
   )
 
 const clear = Effect.fnUntraced(function*(installation: Installation, volumes: ReadonlyArray<Volume>) {
-  for (const volume of volumes) yield* Effect.all([requireStopped(installation), volume.clear, volume.requireJoin])
+  for (const volume of volumes) yield* Effect.andThen(requireStopped(installation), volume.clear)
 })
 
 const complete = Effect.fnUntraced(function*(installation: Installation, { journal }: Plan, restored: Restored) {

@@ -1,8 +1,7 @@
 /**
  * Reads and changes a node's volume through a pod that mounts it.
  *
- * Two names are shared with the pods' `node.sh`: a node uses the directory `restored` if it exists, and starts with
- * `--join` if the file `join` exists.
+ * The pods' `node.sh` starts a node in the directory `restored` if that exists.
  */
 import { DateTime, Effect, FileSystem, Path, Schema, Stream } from "effect"
 import { writeAtomically } from "../AtomicFile.ts"
@@ -34,8 +33,7 @@ export const makeFactory = Effect.fnUntraced(function*(kubectl: Kubectl, exportD
       export: Effect.provideContext(exportData(kubectl, mount, file), services),
       stage: (backup, options) => Effect.provideContext(stage(kubectl, mount, backup, options), services),
       activate: change(activateScript),
-      clear: change("delete_data"),
-      requireJoin: change(": >join")
+      clear: change("delete_data")
     }
   }
 })

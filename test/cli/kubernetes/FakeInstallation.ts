@@ -32,7 +32,6 @@ export class FakeInstallation implements Installation {
   /** Each operation has two points at which it can fail. */
   pointsUntilFailure = Infinity
   readonly activated: Array<Backup> = []
-  readonly joining = new Set<number>()
   readonly #exported = new Set<Data>(["empty", "corrupt"])
   #journal: Journal | null = null
 
@@ -96,8 +95,7 @@ export class FakeInstallation implements Installation {
         replace(staged)
         this.activated.push(staged)
       }),
-      clear: this.#step(() => replace("empty")),
-      requireJoin: this.#step(() => void this.joining.add(at))
+      clear: this.#step(() => replace("empty"))
     }
   }
 

@@ -37,7 +37,6 @@ describe("A Kubernetes restore that fails at any point", () => {
           yield* run(fake, request)
           assert.deepStrictEqual(fake.disks, [...fake.activated, "empty", "empty", "empty", "empty"])
           assert.deepStrictEqual([fake.activated[0]!.file, fake.replicas], [file, 5])
-          assert.sameMembers([...fake.joining], [1, 2, 3, 4])
         }
       })
   )
@@ -116,7 +115,6 @@ describe("A Kubernetes restore", () => {
         const fake = new FakeInstallation(...disks)
         assert.match(yield* errorOf(fake, request), expected)
         assert.deepStrictEqual([fake.disks, fake.replicas], [disks, 3])
-        assert.isTrue(disks.every((data, at) => data !== "empty" || fake.joining.has(at)))
       }))
   }
 
@@ -157,7 +155,6 @@ describe("A Kubernetes restore", () => {
 
   const noRestart: ReadonlyArray<readonly [string, (fake: FakeInstallation) => object, RegExp]> = [
     ["a claim disappears", (fake) => ({ awaitStopped: Effect.sync(() => fake.disks.pop()) }), /deleted.*: data-2/],
-    ["unready nodes may have empty volumes", () => ({ isResponsive: false, mount: () => fail("quota") }), /quota/],
     [
       "another restore has taken over",
       (fake) => ({ writeJournal: () => fake.stops === 0 ? Effect.void : fail("conflict"), mount: () => fail("gone") }),

@@ -23,9 +23,6 @@ const manifests = files.flatMap((file) =>
 
 interface Answers {
   readonly members?: string
-  readonly status?: string
-  /** The status of the additional pods, which only the name of the Service reaches. */
-  readonly additionalStatus?: string
   /** The status of the pod's own node on 127.0.0.1. Without it, the node is unreachable. */
   readonly ownStatus?: string
   readonly pods?: ReadonlyArray<number>
@@ -41,14 +38,12 @@ const run = (
   const place = mkdtempSync(join(tmpdir(), "holdfast-pod-"))
   const program = (called: string, script: string) =>
     writeFileSync(join(place, called), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
-  const { additionalStatus = "", members = "", ownStatus = "", pods = [], status = "" } = answers
+  const { members = "", ownStatus = "", pods = [] } = answers
   program(
     "holdfast",
     `case "$*" in
       "members list"*) echo '${members}';;
       status*127.0.0.1:7081) echo '${ownStatus}' | grep .;;
-      status*[,\\ ]holdfast.locks.svc:*) echo '${status} ${additionalStatus}';;
-      status*) echo '${status}';;
       *) echo "$@";;
     esac`
   )
@@ -112,23 +107,9 @@ describe("deploy/kubernetes", () => {
     assert.deepStrictEqual([...said.matchAll(/^members remove (\S+)/gm)].map(([, name]) => name), [...removed])
   })
 
-  it.each([
-    ["a pod bootstraps a cluster if no node has log entries", "", "\"lastLogIndex\": 0", false],
-    ["a pod joins the cluster if it has a leader", "\"leaderId\": \"holdfast-0\"", "", true],
-    ["a pod joins a restored node that has no leader yet", "\"leaderId\": null", "\"lastLogIndex\": 42", true]
-  ])("%s", (_title, members, status, joins) => {
-    const { said } = run("holdfast-1", "start", { members, status })
-    assert.match(said, /^start --node-id holdfast-1 --peers holdfast-0@holdfast-0.holdfast.locks.svc:9081,/)
-    assert.strictEqual(said.includes("--join"), joins)
-  })
-
-  it("a pod whose volume a restore has emptied joins, even if no other node is reachable", () => {
-    assert.match(run("holdfast-1", "start", {}, ["join"]).said, / --join$/)
-  })
-
-  it("a pod with an empty volume does not bootstrap a cluster while an additional pod has log entries", () => {
-    const answers = { status: "\"lastLogIndex\": 0", additionalStatus: "\"lastLogIndex\": 42" }
-    assert.match(run("holdfast-1", "start", answers).said, / --join$/)
+  it("pods 0 to 2 start without --join, so that they can take part in init", () => {
+    const peers = [0, 1, 2].map((number) => `holdfast-${number}@holdfast-${number}.holdfast.locks.svc:9081`)
+    assert.strictEqual(run("holdfast-2", "start").said, `start --node-id holdfast-2 --peers ${peers.join()}`)
   })
 
   it.each([

@@ -4,14 +4,13 @@
  */
 import { afterAll, assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parse } from "yaml"
 import { podman } from "../../support/Podman.ts"
 import { has } from "../../support/Prerequisite.ts"
 import { outputSync } from "../../support/Process.ts"
-import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
 import { type Container, holdfast, makeHost, settled } from "./Host.ts"
 import { prerequisites } from "./Image.ts"
@@ -27,13 +26,6 @@ const { command, lifecycle, readinessProbe }: {
 
 const nameOf = (number: number) => `holdfast-${number}`
 
-/** The script with the host names of the first releases, which do not resolve from other namespaces. */
-const makeOldScript = Effect.map(tempDir, (place) => {
-  const file = join(place, "node.sh")
-  writeFileSync(file, readFileSync(script, "utf8").replace(/^domain=.*$/m, "domain=$service"))
-  return file
-})
-
 const outside = mkdtempSync(join(tmpdir(), "holdfast-outside-"))
 chmodSync(outside, 0o777)
 
@@ -43,20 +35,22 @@ afterAll(() => rmSync(outside, { recursive: true }))
 const secret = join(outside, "secret")
 mkdirSync(secret)
 
+const keyFile = join(secret, "cluster.pem")
+
 const makeClusterKey = Effect.sync(() => {
-  const file = join(secret, "cluster.pem")
-  outputSync(process.execPath, [join(directory, "../../bin/holdfast.js"), "cluster-key", "new", file])
-  chmodSync(file, 0o444)
+  outputSync(process.execPath, [join(directory, "../../bin/holdfast.js"), "cluster-key", "new", keyFile])
+  chmodSync(keyFile, 0o444)
 })
 
 const script = join(directory, "node.sh")
 
-const podOf = (number: number, node = script): Container => ({
+const podOf = (number: number): Container => ({
   name: nameOf(number),
   names: ["holdfast", "holdfast.locks.svc"].flatMap((service) => [`${nameOf(number)}.${service}`, service]),
   flags: [
     "--env=POD_NAMESPACE=locks",
-    `--volume=${node}:/etc/holdfast/node.sh:ro`,
+    ...existsSync(keyFile) ? [] : ["--env=HOLDFAST_INSECURE=true"],
+    `--volume=${script}:/etc/holdfast/node.sh:ro`,
     `--volume=${secret}:/etc/holdfast-key:ro`,
     `--entrypoint=${command[0]}`
   ],
@@ -92,10 +86,9 @@ it.live.runIf(has(...prerequisites))(
       const { loseVolume, remove, restart, start } = yield* makeHost
       const update = (number: number) =>
         Effect.andThen(Effect.andThen(stop(number), restart(podOf(number))), untilReady(number))
-      const oldScript = yield* makeOldScript
-      yield* Effect.forEach([0, 1, 2], (number) => start(podOf(number, oldScript)), together)
+      yield* Effect.forEach([0, 1, 2], (number) => start(podOf(number)), together)
+      yield* holdfast(nameOf(0), "init", "--wait=2m")
       yield* settled(nameOf(0), 3)
-      assert.deepStrictEqual(yield* addresses, [0, 1, 2].map((number) => `holdfast-${number}.holdfast:9081`))
       yield* start({
         name: "holder",
         names: ["holder"],
@@ -109,10 +102,10 @@ it.live.runIf(has(...prerequisites))(
       // A volume is lost.
       yield* remove(nameOf(1))
       yield* loseVolume(nameOf(1))
-      yield* start(podOf(1, oldScript))
+      yield* start(podOf(1))
       yield* settled(nameOf(0), 3)
 
-      // A rolling update that also introduces the cluster key, and names that resolve in all namespaces.
+      // A rolling update that also introduces the cluster key.
       yield* makeClusterKey
       yield* Effect.forEach([2, 1, 0], update, { discard: true })
       yield* settled(nameOf(0), 3)

@@ -23,10 +23,7 @@ holdfast() { "${process.execPath}" "${launcher}" "$@"; }`
 
 /** Runs commands in the scenario's directory, and returns their output. */
 export const shell = ({ directory }: Cluster, commands: string): Promise<string> => {
-  const adapted = commands.replaceAll("deploy/helm/holdfast", chart).replaceAll(
-    "--namespace holdfast",
-    "--namespace locks"
-  )
+  const adapted = commands.replaceAll("deploy/helm/holdfast", chart)
     .replaceAll("--timeout 5m", `--timeout ${timeoutSeconds}s`)
   return run("bash", ["-ec", `${prelude}\n${adapted}`, directory])
 }

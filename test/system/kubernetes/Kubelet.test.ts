@@ -3,7 +3,8 @@
  *
  * - `features`: an install, a rollout, a backup and a restore, while programs in all four languages hold locks; the
  *   Services; alerts in a real Prometheus. `.ci/run` omits the alerts.
- * - `operations`: an upgrade from the chart of 0.2.0 and scaling, with the same programs; larger volumes; a reinstall.
+ * - `operations`: an upgrade from the previous chart and scaling, with the same programs; larger volumes; a reinstall;
+ *   the plain manifests.
  * - `restore`: restores with failures, retries and lost volumes.
  *
  * The last two run only in the nightly tier, and `rendering` is in `Chart.test.ts`. The steps of a scenario build on
@@ -15,7 +16,7 @@
 import { describe } from "vitest"
 import * as Browser from "../../support/Browser.ts"
 import { has } from "../../support/Prerequisite.ts"
-import { commitOf, released } from "../../support/Release.ts"
+import { commitOf, previous } from "../../support/Release.ts"
 import { nightly } from "../Options.ts"
 import { checkAlerts } from "./alerts.ts"
 import { checkClients } from "./clients.ts"
@@ -23,6 +24,7 @@ import { clusterPrerequisites, startCluster } from "./Cluster.ts"
 import { holderPrerequisites } from "./Holders.ts"
 import { checkFeatures, checkInstall, checkUpgrade } from "./lifecycle.ts"
 import { checkOperations } from "./operations.ts"
+import { checkPlainInstall } from "./plainManifests.ts"
 import { checkRestore, checkRestoreWithHolders } from "./restore.ts"
 import { stepsOn } from "./Step.ts"
 
@@ -39,10 +41,12 @@ describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, ...clients))
 })
 
 nightly(() => {
-  describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, commitOf(released["0.2.0"])))(
+  describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, commitOf(previous)))(
     "operations",
     () => {
-      checkOperations(stepsOn(startCluster))
+      const step = stepsOn(startCluster)
+      checkOperations(step)
+      checkPlainInstall(step)
     }
   )
 

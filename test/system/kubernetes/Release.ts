@@ -19,20 +19,27 @@ const billing: object = parse(codeBlock("kubernetes.md", "Install", "yaml")).acc
 
 const wholeNamespace = { issuer: "kubernetes", subjectPrefix: "system:serviceaccount:billing:" }
 
+/** An upgrade moves it from the account `retired` to `oncall`. */
+const pager = { issuer: "kubernetes", subject: "system:serviceaccount:oncall:pager" }
+
 /** The defaults for one machine, with accounts, and with election timeouts long enough for a busy machine. */
 export const basicValues = {
   image: { repository: image, tag: "latest", pullPolicy: "Never" },
   antiAffinity: "preferred",
   settings: { heartbeatMillis: 250, electionMillisMin: 3000, electionMillisMax: 4000 },
   clusterKey: { extraHosts: ["locks.example.com"] },
-  accounts: { billing, retired: { permissions: ["see"] } }
+  accounts: { billing, retired: { permissions: ["see"], identities: [pager] } }
 }
 
 /** Enables every optional feature. */
 export const fullValues = {
   ...basicValues,
-  settings: { ...basicValues.settings, metricsPrefixes: ["billing/"] },
-  accounts: { billing: { ...billing, identities: [wholeNamespace] }, oncall: { permissions: ["see", "free:*"] } },
+  settings: { ...basicValues.settings, metricsPrefixes: ["billing/"], plainHttp: "proxied" },
+  accounts: {
+    billing: { ...billing, identities: [wholeNamespace] },
+    oncall: { permissions: ["see", "free:*"], identities: [pager] }
+  },
+  jobPodAnnotations: { team: "platform" },
   redis: { enabled: true },
   etcd: { enabled: true },
   service: { type: "LoadBalancer" },
@@ -45,6 +52,10 @@ export const fullValues = {
 /** Runs a command of Helm that takes the release's name, the chart and values. */
 export const helm = (command: string, values: object, ...flags: ReadonlyArray<string>): Promise<string> =>
   run("helm", [command, "holdfast", chart, "--namespace=locks", "--values=-", ...flags], JSON.stringify(values))
+
+/** Runs the rest of a shell command in pod 0, as an operator. */
+export const inPod =
+  "kubectl --namespace locks exec holdfast-0 -- env HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast-key/cluster.pem"
 
 export const timeout = `--timeout=${timeoutSeconds}s`
 
@@ -98,6 +109,24 @@ export const asOperator = async <A>(cluster: Cluster, method: string, path: stri
   assert.ok(response.statusCode < 300, `${method} ${path}: ${content}`)
   return JSON.parse(content)
 }
+
+export const createAccount = (cluster: Cluster, account: string): Promise<unknown> =>
+  eventually(() => asOperator(cluster, "POST", "/access/keys", { account, may: ["see"] }))
+
+/** Waits until the release's only init Job has finished, and returns its output. */
+export const initLog = async (): Promise<string> => {
+  const job = await eventually(async () => {
+    const [only, ...others] = (await kubectl("get", "jobs", "--namespace=locks", "--output=name")).match(/.*-init-.*/g)!
+    assert.deepEqual(others, [])
+    return only
+  })
+  await kubectl("wait", job, "--for=condition=complete", "--namespace=locks", timeout)
+  return await kubectl("logs", job, "--namespace=locks")
+}
+
+/** The cluster ID in the marker of the init Job. */
+export const markedCluster = async ({ api }: ControlPlane): Promise<string | undefined> =>
+  (await readData(api, "locks", "configmaps", "holdfast-initialized"))["clusterId"]
 
 export const accountNames = async (cluster: Cluster): Promise<ReadonlyArray<string>> => {
   const { accounts } = await eventually(() => asOperator<Accounts>(cluster, "GET", "/access/accounts"))

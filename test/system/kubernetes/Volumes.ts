@@ -19,7 +19,7 @@ const nodeAffinity = {
 
 export const createVolumes = async ({ api, directory }: ControlPlane): Promise<void> => {
   await api.request("POST", "/apis/storage.k8s.io/v1/storageclasses", storageClass)
-  await Promise.all(Array.from({ length: 20 }, (_, number) => {
+  await Promise.all(Array.from({ length: 24 }, (_, number) => {
     const name = `volume-${number}`
     const local = { path: join(directory, name) }
     mkdirSync(join(local.path, "lost+found"), { recursive: true, mode: 0o700 })

@@ -4,11 +4,13 @@ import { kubectl, run } from "./Commands.ts"
 import type { ControlPlane } from "./ControlPlane.ts"
 import { basicValues, helm, secret } from "./Release.ts"
 import type { Step } from "./Step.ts"
+import { setReadyReplicas } from "./upgradeCheck.ts"
 
 export const checkKeyProtection = (step: Step<ControlPlane>): void => {
   const name = "holdfast-cluster-key"
   step("a key rendered without cluster access cannot replace the installed key", async () => {
     await helm("install", basicValues, "--no-hooks")
+    await setReadyReplicas(3)
     const rendered = await helm("template", basicValues, "--show-only=templates/cluster-key.yaml")
     await assert.rejects(run("kubectl", ["apply", "--namespace=locks", "--filename=-"], rendered), /immutable/)
   })
@@ -26,6 +28,7 @@ export const checkKeyProtection = (step: Step<ControlPlane>): void => {
     const key = await secret(cluster, name)
     await run("helm", ["uninstall", "holdfast", "--namespace=locks"])
     await helm("install", basicValues, "--no-hooks")
+    await setReadyReplicas(3)
     assert.deepEqual(await secret(cluster, name), key)
   })
   step("an upgrade fails instead of generating a new key if the Secret was deleted", async () => {

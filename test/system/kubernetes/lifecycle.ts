@@ -12,9 +12,12 @@ import {
   accountNames,
   asOperator,
   basicValues,
+  createAccount,
   fullValues,
   helm,
   httpAddress,
+  initLog,
+  markedCluster,
   podUids,
   secret,
   timeout
@@ -33,6 +36,9 @@ export const checkInstall = (step: Step<Cluster>): void => {
     assert.equal((await podUids(cluster)).length, 3)
     assert.equal((await fetch(`http://${await httpAddress(cluster)}/metrics`)).status, 401)
     assert.deepEqual(await accountNames(cluster), ["billing", "holdfast-test", "retired"])
+  })
+  step("the init Job has created the cluster, and recorded it", async (cluster) => {
+    assert.match(await initLog(), new RegExp(`the cluster ${await markedCluster(cluster)}\\.`))
   })
   step("the disruption budget allows one node to be evicted", (cluster) =>
     eventually(async () => {
@@ -68,12 +74,22 @@ export const checkUpgrade = (step: Step<Cluster>): void => {
     "an upgrade that enables all features replaces the pods, and keeps the key, data and holders",
     async (cluster) => {
       const [key, pods] = [await secret(cluster, "holdfast-cluster-key"), await podUids(cluster)]
+      await createAccount(cluster, "ann")
       await assertHoldersSurvive(cluster, () => helm("upgrade", fullValues, "--wait", timeout))
       assert.deepEqual(await secret(cluster, "holdfast-cluster-key"), key)
       assert.deepEqual((await podUids(cluster)).filter((uid) => pods.includes(uid)), [])
-      assert.ok((await accountNames(cluster)).includes("retired"))
     }
   )
+  step(
+    "the upgrade has removed the account that left the values, and kept one that was never in them",
+    async (cluster) => {
+      const expected = ["ann", "billing", "holdfast-backup", "holdfast-metrics", "holdfast-test", "oncall"]
+      assert.deepEqual(await accountNames(cluster), expected)
+    }
+  )
+  step("the upgrade has replaced the init Job, which does not run init again", async () => {
+    assert.match(await initLog(), /has had a cluster/)
+  })
   step("the hook annotates the ServiceMonitor, so that the operator loads the new key", async (cluster) => {
     assert.match((await monitorAnnotations(cluster))?.["checksum/credentials"] ?? "", /^[0-9a-f]{64}$/)
   })

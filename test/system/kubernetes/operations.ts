@@ -1,15 +1,27 @@
-/** Upgrades a release of an earlier chart, and checks that each routine operation keeps its state. */
+/** Upgrades a release of the previous chart, and checks that each routine operation keeps its state. */
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { released, unpack } from "../../support/Release.ts"
+import { previous, unpack } from "../../support/Release.ts"
 import { prepareNamespace } from "./ClientPods.ts"
 import type { Cluster } from "./Cluster.ts"
 import { eventually, kubectl, run } from "./Commands.ts"
 import { codeBlock, shell } from "./Guide.ts"
 import { assertHoldersSurvive, buildHolders, startHolders } from "./Holders.ts"
 import type { Claim, List } from "./Objects.ts"
-import { asOperator, awaitVoters, basicValues, helm, killNodes, podUids, scale, timeout } from "./Release.ts"
+import {
+  asOperator,
+  awaitVoters,
+  basicValues,
+  helm,
+  initLog,
+  inPod,
+  killNodes,
+  markedCluster,
+  podUids,
+  scale,
+  timeout
+} from "./Release.ts"
 import type { Step } from "./Step.ts"
 
 const claims = async ({ api }: Cluster): Promise<ReadonlyArray<Claim>> => {
@@ -26,12 +38,15 @@ const heldTokens = (cluster: Cluster): Promise<ReadonlyArray<number>> =>
 /** Waits for this many voters, and checks that the lock is still held with the same fencing token. */
 type ExpectIntact = (voters: number) => Promise<void>
 
-/** The chart of 0.2.0 runs the current image: `npm run check -- upgrade` covers the nodes of older releases. */
+/** The previous chart runs the current image: `npm run check -- upgrade` covers the nodes of that release. */
 const installPrevious = async (cluster: Cluster): Promise<ExpectIntact> => {
-  unpack(released["0.2.0"], cluster.directory, "deploy/helm")
+  unpack(previous, cluster.directory, "deploy/helm")
   const source = join(cluster.directory, "deploy/helm/holdfast")
   const flags = ["--namespace=locks", "--values=-", "--wait", timeout]
-  await run("helm", ["install", "holdfast", source, ...flags], JSON.stringify(basicValues))
+  await Promise.all([
+    run("helm", ["install", "holdfast", source, ...flags], JSON.stringify(basicValues)),
+    eventually(() => shell(cluster, `${inPod} holdfast init`))
+  ])
   await eventually(async () => {
     if ((await heldTokens(cluster)).length > 0) return
     await asOperator(cluster, "POST", "/v1/locks/kept/acquire", { ttlMs: 86_400_000, waitMs: 0 })
@@ -106,7 +121,7 @@ const checkVolumes = (step: Step<Cluster>, expectIntact: ExpectIntact): void => 
 
 export const checkOperations = (step: Step<Cluster>): void => {
   let expectIntact: ExpectIntact
-  step("helm upgrade from 0.2.0 with its values keeps the StatefulSet and the lock", async (cluster) => {
+  step("helm upgrade from the previous chart with its values keeps the StatefulSet and the lock", async (cluster) => {
     await buildHolders(cluster)
     expectIntact = await installPrevious(cluster)
     await prepareNamespace(cluster)
@@ -116,6 +131,7 @@ export const checkOperations = (step: Step<Cluster>): void => {
     await assertHoldersSurvive(cluster, () => helm("upgrade", {}, "--reuse-values", "--wait", timeout))
     await expectIntact(3)
     assert.equal(await uid(), before)
+    assert.match(await initLog(), new RegExp(`Found the cluster ${await markedCluster(cluster)}\\.`))
   })
   checkScaling(step, (voters) => expectIntact(voters))
   checkVolumes(step, (voters) => expectIntact(voters))

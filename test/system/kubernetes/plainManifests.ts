@@ -1,10 +1,16 @@
-/** Applies the plain manifests over those of an early release. Their pods are tested by `npm run check -- deploy`. */
+/** Installs and upgrades the plain manifests. `npm run check -- deploy` tests the lifecycle of their pods. */
 import assert from "node:assert/strict"
+import { cpSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { released, unpack } from "../../support/Release.ts"
+import { parse } from "yaml"
+import { previous, unpack } from "../../support/Release.ts"
+import { image } from "../deploy/Image.ts"
+import type { Cluster } from "./Cluster.ts"
 import { kubectl, root } from "./Commands.ts"
 import type { ControlPlane } from "./ControlPlane.ts"
+import { codeBlock, shell } from "./Guide.ts"
 import type { List } from "./Objects.ts"
+import { timeout } from "./Release.ts"
 import type { Step } from "./Step.ts"
 
 const apply = async (project: string): Promise<void> => {
@@ -26,13 +32,41 @@ const identities = async (): Promise<ReadonlyArray<object>> => {
 }
 
 export const checkPlainManifests = (step: Step<ControlPlane>): void => {
-  const { version } = released["0.1.0+5a4fc2e"]
-  step(`the plain manifests apply over ${version}, and keep its objects, selectors and claims`, async (cluster) => {
-    unpack(released["0.1.0+5a4fc2e"], cluster.directory, "deploy/kubernetes")
+  step("the plain manifests apply over the previous ones, and keep their objects and claims", async (cluster) => {
+    unpack(previous, cluster.directory, "deploy/kubernetes")
     await apply(cluster.directory)
     const before = await identities()
     assert.equal(before.length, 6)
     await apply(root)
     assert.deepEqual(await identities(), before)
   })
+}
+
+/** Copies the manifests, with the local image, for a single machine. */
+const customize = (directory: string): void => {
+  cpSync(join(root, "deploy/kubernetes"), directory, { recursive: true })
+  const file = join(directory, "kustomization.yaml")
+  const { patches, ...kustomization } = parse(readFileSync(file, "utf8"))
+  const pod = "/spec/template/spec"
+  const patch = (kind: string, operation: object) => ({ target: { kind }, patch: JSON.stringify([operation]) })
+  patches.push(
+    patch("StatefulSet|Job", { op: "add", path: `${pod}/containers/0/imagePullPolicy`, value: "Never" }),
+    patch("StatefulSet", { op: "remove", path: `${pod}/affinity` })
+  )
+  writeFileSync(file, JSON.stringify({ ...kustomization, patches, images: [{ name: "holdfast", newName: image }] }))
+}
+
+export const checkPlainInstall = (step: Step<Cluster>): void => {
+  step(
+    "the guide's commands create a cluster from the plain manifests, and the init Job disappears",
+    async (cluster) => {
+      customize(join(cluster.directory, "plain/deploy/kubernetes"))
+      assert.match(
+        await shell(cluster, `cd plain\n${codeBlock("kubernetes.md", "Plain Kubernetes manifests")}`),
+        /leader/
+      )
+      await kubectl("wait", "--for=delete", "jobs", "--all", "--namespace=holdfast", timeout)
+      await kubectl("get", "configmap/holdfast-initialized", "--namespace=holdfast")
+    }
+  )
 }

@@ -25,6 +25,7 @@ const values = {
   extraEnv: [{ name: "HOLDFAST_NODES", value: "mutex:7081" }],
   image: { repository: "holdfast", tag: "1", digest },
   service: { type: "NodePort", annotations: { internal: "true" }, ipFamilyPolicy: "PreferDualStack" },
+  settings: {},
   ingress: { ...fullValues.ingress, className: "nginx", tlsSecret: "certificate", backendTls: true },
   affinity: { nodeAffinity },
   topologySpreadConstraints: [zone],
@@ -47,7 +48,8 @@ const checkValues = async (): Promise<void> => {
   }
   const only = (wanted: string) => objects.find(({ kind }) => kind === wanted)
   const node = only("StatefulSet").spec.template
-  const jobs = [only("Job").spec.template, only("CronJob").spec.jobTemplate.spec.template, only("Pod")]
+  const templates = objects.filter(({ kind }) => kind === "Job").map(({ spec }) => spec.template)
+  const jobs = [...templates, only("CronJob").spec.jobTemplate.spec.template, only("Pod")]
   for (const { metadata, spec } of [node, ...jobs]) {
     assert.partialDeepStrictEqual(metadata, { labels: { ...noSidecar, team: "platform" }, annotations: noSidecar })
     assert.deepEqual(Object.keys(spec.securityContext), ["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"])

@@ -35,7 +35,9 @@ const invalidValues: ReadonlyArray<readonly [object, RegExp]> = [
   [{ commonLabels: { app: "other" } }, /commonLabels|invalid propertyName/],
   [{ image: { repository: "holdfast", digest: "latest" } }, /\/image\/digest/],
   [{ ingress: { enabled: true, controllerNamespace: "ingress" } }, /requires ingress\.host/],
-  [{ ingress: { enabled: true, host: "example.com" } }, /requires ingress\.controllerNamespace/],
+  [{ ingress: { enabled: true, host: "example.com", backendTls: true } }, /requires ingress\.controllerNamespace/],
+  [{ ingress: fullValues.ingress }, /access keys to the nodes in plaintext/],
+  [{ settings: { bootstrap: "auto" } }, /bootstrap/],
   [{ backup: { enabled: true } }, /requires backup\.existingClaim/]
 ]
 
@@ -47,7 +49,8 @@ const otherValues = {
   settings: { snapshotBytesMin: 67_108_864 },
   clusterKey: { existingSecret: "own-key" },
   workloadIdentity: { enabled: false },
-  accounts: { oncall: fullValues.accounts.oncall },
+  accounts: { oncall: { permissions: ["see"] } },
+  ingress: { ...fullValues.ingress, backendTls: true },
   alerts: {
     enabled: true,
     longHeldPrefixes: ["leaders/"],
@@ -99,8 +102,13 @@ export const checkRendering = (step: Step<ControlPlane>): void => {
     Promise.all(
       invalidValues.map(([values, cause]) => assert.rejects(helm("template", { ...basicValues, ...values }), cause))
     ))
-  step("dashboardUrl may be null, as in 0.2.0", async () => {
+  step("dashboardUrl may be null", async () => {
     assert.doesNotMatch(await helm("template", { ...basicValues, dashboardUrl: null }), /HOLDFAST_OWN_ORIGINS/)
+  })
+  step("the init Job is omitted only on request", async () => {
+    const hasJob = async (init: unknown) =>
+      /name: holdfast-init-/.test(await helm("template", { ...basicValues, init }))
+    assert.deepEqual(await Promise.all([{}, null, { enabled: false }].map(hasJob)), [true, true, false])
   })
   step("with an existing Secret and other values, the output is valid and reproducible", checkOtherValues)
 }

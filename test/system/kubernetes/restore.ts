@@ -4,17 +4,27 @@ import { globSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Status } from "../../../src/api/ClusterEndpoints.ts"
 import type { Cluster } from "./Cluster.ts"
-import { eventually, kubectl } from "./Commands.ts"
+import { eventually, kubectl, run } from "./Commands.ts"
 import { codeBlock, shell } from "./Guide.ts"
 import { awaitGrants } from "./Holders.ts"
-import { accountNames, asOperator, awaitVoters, basicValues, helm, httpAddress, scale, timeout } from "./Release.ts"
+import {
+  accountNames,
+  asOperator,
+  awaitVoters,
+  basicValues,
+  createAccount,
+  helm,
+  httpAddress,
+  initLog,
+  inPod,
+  scale,
+  timeout
+} from "./Release.ts"
 import type { Step } from "./Step.ts"
 import { claimDirectory, createClaim } from "./Volumes.ts"
 
 const fromBackup = codeBlock("kubernetes.md", "Restore a backup").trim()
 const fromVolumes = codeBlock("kubernetes.md", "Recover from lost volumes").trim()
-
-const inPod = "kubectl --namespace locks exec holdfast-0 -- env HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast-key/cluster.pem"
 
 /** The clock's microseconds when the latest restore began. */
 let restoredAt = Infinity
@@ -36,9 +46,6 @@ const assertRestored = async (cluster: Cluster, voters: number, accounts: Readon
   )
   assert.deepEqual([await accountNames(cluster), isFromRestore(token)], [accounts, true])
 }
-
-const createAccount = (cluster: Cluster, account: string): Promise<unknown> =>
-  eventually(() => asOperator(cluster, "POST", "/access/keys", { account, may: ["see"] }))
 
 /** Waits until every node has the entries that any node has now. */
 const awaitReplication = (cluster: Cluster): Promise<void> => {
@@ -135,6 +142,20 @@ export const checkRestore = (step: Step<Cluster>): void => {
     // A claim that remains from five replicas is mounted too.
     await createClaim(cluster, "data-holdfast-4")
     await restore(cluster, `${fromBackup} --replace ${clusterId}`)
+    await assertRestored(cluster, 3, accounts)
+  })
+  step("an install after the loss of all volumes creates no cluster, and waits for a restore", async (cluster) => {
+    await loseVolumes(cluster, 0, 1, 2)
+    await run("helm", ["uninstall", "holdfast", "--namespace=locks"])
+    await kubectl("delete", "configmap/holdfast-restore", "--namespace=locks")
+    await helm("install", basicValues, "--no-hooks")
+    assert.match(await initLog(), /has had a cluster/)
+    await eventually(async () => {
+      const response = await fetch(`http://${await httpAddress(cluster)}/readyz`)
+      assert.match(await response.text(), /holdfast init/)
+    })
+    await restore(cluster, fromBackup)
+    await helm("upgrade", basicValues, "--force-conflicts", timeout)
     await assertRestored(cluster, 3, accounts)
   })
 }

@@ -8,9 +8,9 @@ import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
+import { get, patch, record } from "./kubernetes.mjs"
 
-const { CA_CONFIG_MAP, KEY_ACCOUNTS, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT, PRUNE, SERVICE_MONITOR } =
-  process.env
+const { ACCOUNTS_CONFIG_MAP, CA_CONFIG_MAP, KEY_ACCOUNTS, PRUNE, SERVICE_MONITOR } = process.env
 
 /** The exit codes for an unavailable cluster, which is expected while its pods start. */
 const retriedCodes = new Set([69, 75])
@@ -19,27 +19,39 @@ const retriedCodes = new Set([69, 75])
 const rejected = 64
 
 /** Returns the command's output. The Job's deadline limits the retries. */
-const holdfast = async (...args) => {
-  const child = spawn("holdfast", args, { stdio: ["ignore", "pipe", "inherit"] })
+const run = async (args, input) => {
+  const child = spawn("holdfast", args, { stdio: [input === undefined ? "ignore" : "pipe", "pipe", "inherit"] })
+  child.stdin?.end(input)
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "exit")])
   if (code === 0) return output
   if (!retriedCodes.has(code)) process.exit(rejected)
   await setTimeout(2000)
-  return holdfast(...args)
+  return run(args, input)
 }
+
+const holdfast = (...args) => run(args)
 
 const holdfastJson = async (...args) => JSON.parse(await holdfast(...args, "--json"))
 
-const credential = (name) => readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, "utf8")
+/** The accounts that an earlier run declared, and this one does not. */
+const findDropped = async (declared) => {
+  const earlier = (await get(`configmaps/${ACCOUNTS_CONFIG_MAP}`))?.data.names.split(",") ?? []
+  const names = earlier.filter((name) => !Object.hasOwn(declared, name))
+  if (names.length === 0) return []
+  return (await holdfastJson("key", "list")).accounts.filter(({ account }) => names.includes(account))
+}
 
-/** Reads an object in this namespace, or merges a patch into it. */
-const kubernetes = async (path, patch, api = "api/v1") => {
-  const host = KUBERNETES_SERVICE_HOST.includes(":") ? `[${KUBERNETES_SERVICE_HOST}]` : KUBERNETES_SERVICE_HOST
-  const url = `https://${host}:${KUBERNETES_SERVICE_PORT}/${api}/namespaces/${credential("namespace")}/${path}`
-  const headers = { authorization: `Bearer ${credential("token")}`, "content-type": "application/merge-patch+json" }
-  const response = await fetch(url, { headers, ...patch && { method: "PATCH", body: JSON.stringify(patch) } })
-  if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
-  return response.json()
+const applyAccounts = async () => {
+  const declared = JSON.parse(readFileSync("/etc/holdfast/accounts.json", "utf8"))
+  const [flags, dropped] = PRUNE === "true" ? [["--prune"], []] : [[], await findDropped(declared)]
+  const accounts = { ...declared }
+  // A dropped account loses its identities in the same change, so that a declared one can take them over.
+  for (const { account, identities, limits, may } of dropped) {
+    if (identities?.length > 0) accounts[account] = { permissions: may, limits }
+  }
+  process.stdout.write(await run(["accounts", "apply", "-", ...flags], JSON.stringify({ accounts }, null, 2)))
+  for (const { account } of dropped) process.stdout.write(await holdfast("key", "revoke", account))
+  await record(ACCOUNTS_CONFIG_MAP, { names: Object.keys(declared).join() })
 }
 
 /**
@@ -47,21 +59,20 @@ const kubernetes = async (path, patch, api = "api/v1") => {
  * key. A replaced key stays valid until the next run, because its user needs time to load the new one.
  */
 const ensureKey = async ({ account, keys }, clusterPin) => {
-  const { data } = await kubernetes(`secrets/${account}`)
+  const { data } = await get(`secrets/${account}`)
   const stored = keys.find(({ id }) => btoa(id) === data?.id)
   await Promise.all(keys.filter((key) => key !== stored).map(({ id }) => holdfast("key", "revoke", account, id)))
   if (stored !== undefined && clusterPin.startsWith(stored.pin)) return
   const { id, key } = await holdfastJson("key", "new", account)
-  await kubernetes(`secrets/${account}`, { data: { id: btoa(id), key: btoa(key) } })
+  await patch(`secrets/${account}`, { data: { id: btoa(id), key: btoa(key) } })
   console.log(`Stored key ${id} in the Secret ${account}.`)
 }
 
 const { keys: clusterKeys } = await holdfastJson("cluster-key", "show")
 const certificates = clusterKeys.map(({ certificate }) => certificate).join("")
-await kubernetes(`configmaps/${CA_CONFIG_MAP}`, { data: { "ca.crt": certificates } })
+await patch(`configmaps/${CA_CONFIG_MAP}`, { data: { "ca.crt": certificates } })
 
-const flags = PRUNE === "true" ? ["--prune"] : []
-process.stdout.write(await holdfast("accounts", "apply", "/etc/holdfast/accounts.yaml", ...flags))
+await applyAccounts()
 
 if (KEY_ACCOUNTS) {
   const clusterPin = Buffer.from(clusterKeys[0].pin.replace("sha256//", ""), "base64").toString("hex")
@@ -73,7 +84,7 @@ if (KEY_ACCOUNTS) {
 // The Prometheus Operator rejects a monitor whose Secret is empty, and by default does not watch that Secret. A changed
 // annotation makes the operator read the monitor again.
 if (SERVICE_MONITOR) {
-  const { data } = await kubernetes(`secrets/${SERVICE_MONITOR}-metrics`)
+  const { data } = await get(`secrets/${SERVICE_MONITOR}-metrics`)
   const annotations = { "checksum/credentials": hash("sha256", data.id + certificates) }
-  await kubernetes(`servicemonitors/${SERVICE_MONITOR}`, { metadata: { annotations } }, "apis/monitoring.coreos.com/v1")
+  await patch(`servicemonitors/${SERVICE_MONITOR}`, { metadata: { annotations } }, "apis/monitoring.coreos.com/v1")
 }

@@ -55,7 +55,6 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- with .Values.ingress }}{{ if .enabled -}}
 {{- /* Alerts link to the first origin. */ -}}
 {{- $origins = prepend $origins (print "https://" .host) -}}
-{{- if not .backendTls }}{{ $_ := merge $settings (dict "plainHttp" "proxied") }}{{ end -}}
 {{- end }}{{ end -}}
 {{- with compact $origins }}{{ $_ := set $lists "ownOrigins" . }}{{ end -}}
 {{- if .Values.alerts.enabled }}{{ $_ := set $lists "metricsPrefixes" .Values.alerts.longHeldPrefixes }}{{ end -}}
@@ -119,7 +118,7 @@ imagePullSecrets:
 {{- end }}
 {{- end -}}
 
-{{/* The labels of the setup, backup and test pods. The network policy requires `holdfast-client`. */}}
+{{/* The labels of the init, setup, backup and test pods. The network policy requires `holdfast-client`. */}}
 {{- define "holdfast.jobLabels" -}}
 {{- $optOut := include "holdfast.sidecarOptOut" .Values.podLabels | fromYaml -}}
 {{- toYaml (merge (dict "holdfast-client" "true") (include "holdfast.labels" . | fromYaml) (.Values.jobPodLabels | default dict) $optOut) -}}

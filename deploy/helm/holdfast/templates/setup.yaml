@@ -23,9 +23,9 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 data:
-  accounts.yaml: |
-    {{- toYaml (dict "accounts" $accounts) | nindent 4 }}
-  {{- (.Files.Glob "files/setup.mjs").AsConfig | nindent 2 }}
+  accounts.json: |
+    {{- toPrettyJson $accounts | nindent 4 }}
+  {{- (.Files.Glob "files/{kubernetes,setup}.mjs").AsConfig | nindent 2 }}
 ---
 # The hook stores the cluster's certificate here, as `ca.crt`.
 apiVersion: v1
@@ -64,6 +64,7 @@ metadata:
     {{- include "holdfast.labels" . | nindent 4 }}
 rules:
   - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-ca], verbs: [patch] }
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-accounts], verbs: [get, create, patch] }
   {{- with $secrets }}
   - { apiGroups: [""], resources: [secrets], resourceNames: {{ toJson . }}, verbs: [get, patch] }
   {{- end }}
@@ -121,6 +122,7 @@ spec:
             - { name: HOLDFAST_NODES, value: {{ include "holdfast.nodes" . | quote }} }
             - { name: HOLDFAST_CLUSTER_KEY_FILE, value: /etc/holdfast-key/cluster.pem }
             - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+            - { name: ACCOUNTS_CONFIG_MAP, value: {{ $name }}-accounts }
             - { name: CA_CONFIG_MAP, value: {{ $name }}-ca }
             - { name: KEY_ACCOUNTS, value: {{ join "," $secrets | quote }} }
             {{- if .Values.metrics.enabled }}

@@ -1,10 +1,17 @@
 {{- $name := include "holdfast.name" . -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- /* The API server would reject the StatefulSet only after the upgrade has changed other objects. */ -}}
-{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) -}}
+{{- range dig "spec" "volumeClaimTemplates" list $installed -}}
   {{- $size := .spec.resources.requests.storage -}}
   {{- if ne (include "holdfast.bytes" $size) (include "holdfast.bytes" $.Values.persistence.size) -}}
     {{- fail (printf "persistence.size: the StatefulSet has %v, which an upgrade cannot change. docs/operate/kubernetes.md has the steps to enlarge the volumes" $size) -}}
   {{- end -}}
+{{- end -}}
+{{- /* A rolling update ignores the disruption budget, and with `Parallel` also the unready pods with lower ordinals. */ -}}
+{{- $ready := dig "status" "readyReplicas" 0 $installed | int -}}
+{{- $replicas := dig "spec" "replicas" 0 $installed | int -}}
+{{- if and (lt $ready $replicas) (ne (int .Values.allowUnreadyRevision) .Release.Revision) -}}
+  {{- fail (printf "only %d of %d nodes are ready, so restarting another one could cost the cluster its quorum. Wait until all are ready. If this upgrade repairs them, or restarts no node, add --set allowUnreadyRevision=%d" $ready $replicas .Release.Revision) -}}
 {{- end -}}
 {{- $affinity := .Values.affinity | default dict -}}
 {{- $extraNames := list -}}
@@ -127,7 +134,7 @@ spec:
       volumes:
         - name: scripts
           configMap: { name: {{ $name }} }
-        # No pod starts until this Secret exists, because a new cluster without it has authentication disabled.
+        # No pod starts until this Secret exists, because a node without it does not listen beyond loopback.
         {{- include "holdfast.keyVolume" . | nindent 8 }}
         - name: tmp
           emptyDir: {}
