@@ -2,7 +2,7 @@
  * Host names that resolve to several nodes, with a fake resolver and a client that resolves a name repeatedly.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Layer } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import { LockClient } from "../../src/client/LockClient.ts"
@@ -10,6 +10,12 @@ import { expandNodes } from "../../src/client/transport/DnsDiscovery.ts"
 import { CurrentHostNames, HostNames, type Resolve } from "../../src/net/HostNames.ts"
 import { RealNode } from "../cli/support/RealNode.ts"
 import * as Node from "../cli/support/RealNode.ts"
+import { tempDir } from "../support/TempDir.ts"
+
+const named = Layer.effect(
+  RealNode,
+  Effect.flatMap(tempDir, (directory) => Node.start(directory, { ownOrigins: "http://holdfast.internal" }))
+)
 
 const names: Readonly<Record<string, ReadonlyArray<string>>> = {
   "holdfast.internal": ["10.0.0.1", "10.0.0.2", "10.0.0.3"],
@@ -67,7 +73,7 @@ describe("A host name", () => {
     }))
 })
 
-layer(Node.layer, { excludeTestServices: true, timeout: 60_000 })("A client that is given a host name", (it) => {
+layer(named, { excludeTestServices: true, timeout: 60_000 })("A client that is given a host name", (it) => {
   it.effect("a client resolves a host name repeatedly and tries all addresses until it finds a node", () =>
     Effect.gen(function*() {
       const port = (yield* RealNode).rpc.split(":")[1]
