@@ -51,7 +51,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
 
   it.effect("members list shows the advertised IPv6 addresses in brackets", () =>
     Effect.gen(function*() {
-      const elsewhere = { host: "0.0.0.0", peers: "solo@[fd00::2]:9" }
+      const elsewhere = { host: "0.0.0.0", insecure: "true", peers: "solo@[fd00::2]:9" }
       const { rpc } = yield* RealNode.start(yield* tempDir, elsewhere)
       const listed = JSON.parse((yield* holdfast("members", "list", "--json", `--nodes=${rpc}`)).stdout)
       assert.match(listed.members[0].raft, /^\[fd00::2\]:9$/)
