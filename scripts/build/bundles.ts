@@ -16,6 +16,7 @@ import { builtinsWithoutFacade } from "./builtinsWithoutFacade.ts"
 import { effectStartup } from "./effectStartup.ts"
 import { externalizeStable } from "./externalizeStable.ts"
 import { inlineAssets } from "./inlineAssets.ts"
+import { inlineThread } from "./inlineThread.ts"
 
 const root = join(import.meta.dirname, "../..")
 
@@ -67,7 +68,15 @@ const write = async (
     input,
     platform: "node",
     tsconfig: false,
-    plugins: [builtinHttp, builtinsOfWs, format === "esm" && builtinsWithoutFacade, effectStartup, asciiOnly, plugin],
+    plugins: [
+      builtinHttp,
+      builtinsOfWs,
+      format === "esm" && builtinsWithoutFacade,
+      effectStartup,
+      inlineThread(root),
+      asciiOnly,
+      plugin
+    ],
     // Effect keeps its property names in constants, and V8 looks up a literal name much faster than a computed one.
     optimization: { inlineConst: { mode: "all", pass: 3 } },
     // Only bundlers for browsers define this.

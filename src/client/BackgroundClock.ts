@@ -40,6 +40,7 @@ export const clockWith = (timers: Timers): Clock.Clock => {
 
 export interface BackgroundClock {
   readonly clock: Clock.Clock
+  readonly isRealTime: boolean
   /** From now on, no timer of `clock` keeps the process alive. */
   readonly unref: () => void
   /** Keeps the process alive until it is interrupted. */
@@ -48,7 +49,7 @@ export interface BackgroundClock {
 
 export const backgroundClockOf = (clock: Clock.Clock): BackgroundClock => {
   const timers = timersByClock.get(clock)
-  if (timers === undefined) return { clock, unref: () => {}, keepAlive: Effect.void }
+  if (timers === undefined) return { clock, isRealTime: false, unref: () => {}, keepAlive: Effect.void }
   const pending = new Set<NodeJS.Timeout>()
   let isUnrefed = false
   // In some runtimes, a timer is a number.
@@ -70,6 +71,7 @@ export const backgroundClockOf = (clock: Clock.Clock): BackgroundClock => {
         clearTimeout(timer)
       }
     }),
+    isRealTime: true,
     unref: () => {
       isUnrefed = true
       pending.forEach(unref)

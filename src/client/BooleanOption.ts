@@ -5,7 +5,8 @@ import { InvalidRequest } from "../api/Problems.ts"
 const options = {
   streaming: { variable: "HOLDFAST_STREAMING", byDefault: true },
   spare: { variable: "HOLDFAST_SPARE", byDefault: true },
-  nodesOrdered: { variable: "HOLDFAST_NODES_ORDERED", byDefault: false }
+  nodesOrdered: { variable: "HOLDFAST_NODES_ORDERED", byDefault: false },
+  renewalThread: { variable: "HOLDFAST_RENEWAL_THREAD", byDefault: true }
 }
 
 /** Returns the given value, or else that of the variable. An invalid variable causes only a warning. */

@@ -11,6 +11,7 @@ import { processLabel } from "./DefaultLabel.ts"
 import { Client } from "./engine/Client.ts"
 import { LeaseClock } from "./LeaseClock.ts"
 import type { DurationInput } from "./LockOptionsValidation.ts"
+import * as Routes from "./thread/Routes.ts"
 import { environmentKey, isPlainHttp, withEnvironmentKey } from "./transport/AccessKeyFromEnv.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
 import { credentialsOf, type KeySource, withCredentials } from "./transport/Credentials.ts"
@@ -64,6 +65,11 @@ export interface ClientOptions {
    */
   readonly nodesOrdered?: boolean | undefined
   /**
+   * Whether a worker thread renews the locks while synchronous work blocks the event loop. With `false`, such work
+   * loses its lock after the TTL. Default: `HOLDFAST_RENEWAL_THREAD`, or true.
+   */
+  readonly renewalThread?: boolean | undefined
+  /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
    * `HOLDFAST_KEY_FILE`. An identity token (a JWT) can take the place of the key; `ca` then verifies the node.
@@ -83,7 +89,7 @@ export interface ClientOptions {
   readonly label?: string | undefined
 }
 
-export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "ca" | "streaming">
+export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "ca" | "streaming" | "renewalThread">
 
 /** Creates the client engine, with a transport that connects to the configured nodes. */
 export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidRequest> => {
@@ -95,7 +101,8 @@ export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidReq
   return isWorkerd ? withRequestGuard(engine) : engine
 }
 
-const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, streaming }: ClientOptions, label: string) {
+const transportTo = Effect.fnUntraced(function*(options: ClientOptions, label: string) {
+  const { ca, headers, key, nodes, renewalThread, streaming } = options
   const isList: unknown = Array.isArray(nodes) && nodes.length > 0 && nodes.every((node) => typeof node === "string")
   if (isList !== true) return yield* invalidNodes("must be an array of at least one address")
   const given = nodes.map((node) => node.trim())
@@ -106,18 +113,24 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, strea
   yield* checkHeaders(headers)
   yield* checkCa(ca)
   const mayStream = yield* booleanOption("streaming", streaming)
+  // A function computes its headers for each request, which only this thread can do.
+  const mayUseThread = (yield* booleanOption("renewalThread", renewalThread)) && typeof headers !== "function" &&
+    !isWorkerd
   const credentials = key === undefined ? null : yield* credentialsOf(key, ca)
   const identity = yield* makeIdentity("holdfast-typescript", label)
-  const withAuth = (transport: Layer.Layer<ClientTransport>) =>
-    credentials === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, credentials)
+  const complete = (plain: Layer.Layer<ClientTransport>, routeOf: Routes.RouteOf) => {
+    const transport = mayUseThread ? Routes.withRoutes(plain, routeOf) : plain
+    return credentials === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, credentials)
+  }
   if (urls.length > 0) {
     if (urls.some(isPlainHttp) && (key !== undefined || (yield* environmentKey()) !== null)) return yield* keyWithoutTls
     const parsed = yield* parseAll(urls, (url) => parseNode(url, headers, identity))
     // The `node:http` of workerd cannot upgrade a connection.
-    return withAuth(HttpTransport.layer(parsed, { streaming: !isWorkerd && mayStream }))
+    return complete(HttpTransport.layer(parsed, { streaming: !isWorkerd && mayStream }), Routes.overHttp(parsed))
   }
   if (headers !== undefined) return yield* headersWithoutHttp
-  return withAuth(RpcTransport.layer(yield* parseAll(given, parseAddress), identity))
+  const addresses = yield* parseAll(given, parseAddress)
+  return complete(RpcTransport.layer(addresses, identity), Routes.overRpc(addresses))
 })
 
 const keyWithoutTls = Effect.fail(

@@ -74,7 +74,10 @@ export const bench = Command.make(
 const openClients = Effect.fnUntraced(function*(nodes: ReadonlyArray<string>, count: number) {
   const scope = yield* Scope.fork(yield* Scope.Scope, "parallel")
   // With HTTP URLs, a client would otherwise use a WebSocket.
-  const open = Layer.buildWithScope(Layer.fresh(engineOf({ nodes, label: "holdfast bench", streaming: false })), scope)
+  const open = Layer.buildWithScope(
+    Layer.fresh(engineOf({ nodes, label: "holdfast bench", streaming: false, renewalThread: false })),
+    scope
+  )
   return yield* Effect.replicateEffect(Effect.map(open, Context.get(Client)), count)
 })
 

@@ -22,6 +22,7 @@ import {
   millisOf,
   ttlMillisDefault
 } from "../LockOptionsValidation.ts"
+import { RenewalThread } from "../thread/RenewalThread.ts"
 import { ClientTransport } from "../transport/ClientTransport.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { type AcquireListener, Acquisition } from "./Acquisition.ts"
@@ -215,7 +216,8 @@ const start = Effect.fnUntraced(
       return () => fiber.interruptUnsafe()
     }
     const keepProcessAlive = () => fork(background.keepAlive)
-    const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, keepProcessAlive })
+    const thread = background.isRealTime ? yield* Scope.provide(RenewalThread.make(dispatcher, fork), scope) : undefined
+    const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, keepProcessAlive, thread })
     const driver: Driver = new Driver(dispatcher, sessions, transport, fork, options)
     driver.wake()
     return { dispatcher, driver, sessions, fork, shutdown: new Shutdown(dispatcher, sessions, background, scope) }

@@ -11,15 +11,17 @@
 import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import { OutcomeUnknown, SessionExpired } from "../../api/Problems.ts"
-import type { Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
+import type { Notice, Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { unsupportedNode } from "../../api/SupportedReleases.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { isProxyRejection, type LossReason } from "../ClientErrors.ts"
 import type { SessionFacts } from "../LossDiagnosis.ts"
+import type { RenewalThread, SharedLease } from "../thread/RenewalThread.ts"
 import { endSession, endSurplusSession, isUnprocessed, outageMillisMax } from "./Cleanup.ts"
 import type { Dispatcher } from "./Dispatcher.ts"
 import type { GrantId, Handle } from "./Handle.ts"
+import { jeopardyFraction, lostFraction, renewFraction } from "./LeaseFractions.ts"
 import type { Call, CallResult, CallSession } from "./PendingCall.ts"
 import { OwnedClaims, type PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import { RevocationNotices } from "./RevocationNotices.ts"
@@ -31,6 +33,7 @@ export type Fork = (effect: Effect.Effect<void>) => () => void
 export interface SessionOptions {
   readonly dispatcher: Dispatcher
   readonly fork: Fork
+  readonly thread?: RenewalThread | undefined
   readonly ttlMillis: number
   readonly label: string
   /** Set if the session is dedicated to one lock with this progress timeout. */
@@ -46,11 +49,6 @@ export interface SessionOptions {
   /** Called when the session is over, and again when it stops lingering. */
   readonly onOver: (session: ClientSession) => void
 }
-
-/** The fraction of the TTL after which a lock is lost. The rest allows for clock drift and for the holder to stop. */
-export const lostFraction = 0.9
-const jeopardyFraction = 2 / 3
-const renewFraction = 1 / 3
 
 /** The maximum interval between lease checks. Checks are frequent because timers stop during a system suspend. */
 const checkMillisMax = 250
@@ -102,6 +100,7 @@ export class ClientSession implements CallSession {
   #endProblem: Problem | null = null
   #openCall: Call | null = null
   #renewal: Call | null = null
+  #shared: SharedLease | undefined
   /** The send time of the last successful renewal. */
   #renewedAt = 0
   /** The time of the next lease check. A check that runs much later indicates a system suspend. */
@@ -220,7 +219,8 @@ export class ClientSession implements CallSession {
   get facts(): SessionFacts {
     const { dispatcher: { now, observations }, progressMillis, ttlMillis } = this.options
     const observed = observations.between(this.#renewedAt, now)
-    return { ...observed, ttlMillis, progressMillis, isRenewing: this.#renewal !== null, problem: this.#endProblem }
+    const facts = { ...observed, ttlMillis, progressMillis, isRenewing: this.#renewal !== null }
+    return { ...facts, ...this.#shared?.factsSince(this.#renewedAt), problem: this.#endProblem }
   }
 
   /**
@@ -246,6 +246,8 @@ export class ClientSession implements CallSession {
     this.#held.set(handle, true)
     this.#unreleased += 1
     if (this.options.progressMillis !== undefined) this.#beatAt = this.dispatcher.now
+    this.#shared ??= this.options.thread?.watch(this.#id!, this.ttlMillis, this.#renewedAt)
+    this.#shareHolding()
   }
 
   /** Registers a lock that has its own expiry time, so that the expiry is rechecked after a system suspend. */
@@ -256,6 +258,7 @@ export class ClientSession implements CallSession {
   handleLost(handle: Handle): void {
     this.#held.delete(handle)
     this.#expiring.delete(handle)
+    this.#shareHolding()
   }
 
   handleReleased(handle: Handle): void {
@@ -286,6 +289,7 @@ export class ClientSession implements CallSession {
   beat(): void {
     const wasStalled = this.#isStalled
     this.#beatAt = this.dispatcher.now
+    this.#shareHolding()
     if (wasStalled && this.#renewal !== null) this.dispatcher.resend(this.#renewal)
   }
 
@@ -402,10 +406,16 @@ export class ClientSession implements CallSession {
     return this.dispatcher.now - this.#beatAt >= (this.options.progressMillis ?? Infinity)
   }
 
+  #shareHolding(): void {
+    this.#shared?.renewUntil(this.#held.size === 0 ? null : this.#beatAt + (this.options.progressMillis ?? Infinity))
+  }
+
   #isOverAt(now: number): boolean {
-    if (!this.#isOver && now >= this.lostAt) {
-      this.#end(this.expiryReason, new SessionExpired({}))
-    }
+    const renewal = this.#isOver ? undefined : this.#shared?.take()
+    if (renewal?.expiry === null) this.#extend(renewal.sentAt, renewal.notices)
+    // Once a minimum hold has begun, the cluster rejects the thread's renewals.
+    else if (renewal && renewal.sentAt > this.#renewedAt && this.#onKept === null) this.expired(renewal.expiry)
+    if (!this.#isOver && now >= this.lostAt) this.#end(this.expiryReason, new SessionExpired({}))
     return this.#isOver
   }
 
@@ -472,18 +482,20 @@ export class ClientSession implements CallSession {
   /** Renews the session every third of its TTL, and detects its expiry. */
   readonly #keepAlive: Effect.Effect<void> = Effect.suspend(() => {
     if (this.#isClosing && this.#held.size === 0) this.#end("closed", new SessionExpired({}))
-    if (this.isOver) return Effect.void
+    if (this.isOver) return Effect.sync(() => this.#shared?.end())
     const { now } = this.dispatcher
+    this.#shared?.heartbeat(this.#renewedAt, now)
     const renewAt = this.#renewedAt + this.ttlMillis * renewFraction
     const isSurplus = this.seqDone === this.#checkedSeq && this.options.hasSurplus()
     this.#checkedSeq = this.seqDone
     if (this.#unreleased === 0 && (((this.isDedicated || isSurplus) && this.seqs.size === 0) || this.#isBlocked)) {
+      this.#shared?.end()
       return Effect.sync(() => this.close(this.options.endRequests))
     }
     if (now >= this.#checkAt + checkMillisMax) { for (const handle of this.#expiring.keys()) handle.checkExpiry() }
     if (now >= renewAt && this.#renewal === null && !this.#isStalled) this.#renew()
     const next = now >= renewAt ? this.lostAt : Math.min(renewAt, this.lostAt)
-    const millis = Math.ceil(Math.max(1, Math.min(next - now, checkMillisMax)))
+    const millis = Math.ceil(Math.max(1, Math.min(next - now, this.#shared?.heartbeatMillis ?? checkMillisMax)))
     this.#checkAt = now + millis
     return Effect.andThen(Effect.sleep(millis), this.#keepAlive)
   })
@@ -507,10 +519,14 @@ export class ClientSession implements CallSession {
     const { isOver } = this
     this.#renewal = null
     if (isOver) return
-    if (result._tag === "SessionRenewed") {
-      this.#renewedAt = Math.max(this.#renewedAt, call.sentAt)
-      this.notices.receive(result.notices ?? [], call.sentAt, this.#held.keys())
-    } else if (result._tag === "Failed") this.#end("session-ended", result.problem)
+    if (result._tag === "SessionRenewed") this.#extend(call.sentAt, result.notices ?? [])
+    else if (result._tag === "Failed") this.#end("session-ended", result.problem)
+    this.#shared?.heartbeat(this.#renewedAt, this.dispatcher.now)
+  }
+
+  #extend(sentAt: number, notices: ReadonlyArray<Notice>): void {
+    this.#renewedAt = Math.max(this.#renewedAt, sentAt)
+    this.notices.receive(notices, sentAt, this.#held.keys())
   }
 
   /** Replaces any pending renewal with a renewal that sets a new TTL. Calls `done` with null on success. */

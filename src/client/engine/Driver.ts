@@ -374,6 +374,7 @@ export class Driver {
     const dispatcher = this.#dispatcher
     if (type === "switch") this.#sessions.dropIdle()
     this.#active = connection
+    this.#sessions.thread?.connected(connection.link!)
     this.#isStarting = false
     // The streaming API sends a session's notices only on the connections that have used the session.
     if (connection.state.node !== "") { for (const session of this.#sessions.inUse) session.renewEarly() }

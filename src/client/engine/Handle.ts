@@ -16,6 +16,8 @@ export interface Handle {
   /** Checks the clock, and reports the lock as lost if it has expired. */
   readonly checkExpiry: () => void
   readonly release: (done: () => void) => void
-  /** Delivers a revocation notice. `sentAt` is the send time of the renewal whose response contained the notice. */
+  /** Records a revocation notice. `sentAt` is the send time of the renewal whose response contained the notice. */
   readonly notify: (notice: Notice, sentAt: number) => void
+  /** Calls the listeners of the recorded notice. */
+  readonly announceNotice: () => void
 }

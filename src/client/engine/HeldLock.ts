@@ -12,8 +12,9 @@ import { diagnose, type Diagnosis, type LossFacts, lostMessage } from "../LossDi
 import type { Notice } from "../RevocationNotice.ts"
 import { failedAfterLossMessage, notKeptMessage } from "./CallErrors.ts"
 import { releaseMillisMax } from "./Cleanup.ts"
-import { type ClientSession, lostFraction } from "./ClientSession.ts"
+import type { ClientSession } from "./ClientSession.ts"
 import type { GrantId, Handle } from "./Handle.ts"
+import { lostFraction } from "./LeaseFractions.ts"
 import type { CallResult } from "./PendingCall.ts"
 import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 
@@ -148,7 +149,10 @@ export class HeldLock implements Handle {
    * the async context of the first read, so that they can reenter the lock.
    */
   get notice(): AbortSignal {
-    this.#noticeController ??= controllerInThisContext()
+    if (this.#noticeController === null) {
+      this.#noticeController = controllerInThisContext()
+      checkOnRead(this.#noticeController.signal, () => this.checkExpiry())
+    }
     if (this.#notice !== null) this.#noticeController.abort(this.#notice)
     return this.#noticeController.signal
   }
@@ -220,6 +224,9 @@ export class HeldLock implements Handle {
     }
     this.#latestNotice = { by, reason: reason ?? null, endsInMs }
     this.#notice ??= this.#latestNotice
+  }
+
+  announceNotice(): void {
     this.#noticeController?.abort(this.#notice)
     // After an immediate force-release, the lock is already lost.
     this.checkExpiry()

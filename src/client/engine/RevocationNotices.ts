@@ -3,12 +3,7 @@
  * arrives after that response, because the renewal did not extend the revoked grant.
  */
 import type { Notice } from "../../api/rpc/StreamProtocol.ts"
-
-/** The part of a lock handle that receives notices. */
-interface Handle {
-  readonly grant: { readonly token: number }
-  readonly notify: (notice: Notice, sentAt: number) => void
-}
+import type { Handle } from "./Handle.ts"
 
 export class RevocationNotices {
   /** Maps the token of each revoked but unreleased grant to the function that acknowledges the revocation. */
@@ -18,15 +13,17 @@ export class RevocationNotices {
 
   /** Processes the revocation notices in the response to a renewal that was sent at `sentAt`. */
   receive(notices: ReadonlyArray<Notice>, sentAt: number, handles: Iterable<Handle>): void {
-    this.#latest = notices
-    this.#sentAt = sentAt
+    // The lease counts from the newest renewal, whose response may have overtaken this one.
+    if (sentAt >= this.#sentAt) {
+      this.#latest = notices
+      this.#sentAt = sentAt
+    }
     for (const { endsInMs, token } of notices) if (endsInMs === 0) this.#acknowledge(token)
-    if (notices.length > 0) { for (const handle of handles) this.deliverTo(handle) }
+    if (notices.length > 0) deliver(notices, sentAt, handles)
   }
 
   deliverTo(handle: Handle): void {
-    const notice = this.#latest.find(({ token }) => token === handle.grant.token)
-    if (notice !== undefined) handle.notify(notice, this.#sentAt)
+    if (this.#latest.length > 0) deliver(this.#latest, this.#sentAt, [handle])
   }
 
   /**
@@ -47,4 +44,14 @@ export class RevocationNotices {
     this.#acknowledgments.delete(token)
     acknowledge?.()
   }
+}
+
+/** Records all notices before it calls any listener, which may read another lock of the extended lease. */
+const deliver = (notices: ReadonlyArray<Notice>, sentAt: number, handles: Iterable<Handle>): void => {
+  const notified = [...handles].filter((handle) => {
+    const notice = notices.find(({ token }) => token === handle.grant.token)
+    if (notice !== undefined) handle.notify(notice, sentAt)
+    return notice !== undefined
+  })
+  for (const handle of notified) handle.announceNotice()
 }

@@ -16,7 +16,7 @@ import { ClientSession, type SessionOptions, ttlMillisMin } from "./ClientSessio
 import { WindowDriver } from "./WindowDriver.ts"
 import { Withdrawals } from "./Withdrawals.ts"
 
-interface PoolOptions extends Pick<SessionOptions, "dispatcher" | "fork" | "label"> {
+interface PoolOptions extends Pick<SessionOptions, "dispatcher" | "fork" | "label" | "thread"> {
   /** Keeps the process alive until the returned function is called. */
   readonly keepProcessAlive: () => () => void
 }
@@ -50,6 +50,10 @@ export class SessionPool {
     this.#options = options
     this.window = new WindowDriver(options.dispatcher, options.fork)
     this.withdrawals = new Withdrawals(options.fork)
+  }
+
+  get thread(): PoolOptions["thread"] {
+    return this.#options.thread
   }
 
   get isClosed(): boolean {

@@ -19,6 +19,7 @@ export const clientOptionNames: Known<ClientOptions> = {
   streaming: true,
   spare: true,
   nodesOrdered: true,
+  renewalThread: true,
   key: true,
   ca: true,
   ttl: true,

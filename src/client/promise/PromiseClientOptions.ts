@@ -42,6 +42,11 @@ export interface ClientOptions {
    */
   readonly nodesOrdered?: boolean | undefined
   /**
+   * Whether a worker thread renews the locks while synchronous work blocks the event loop. With `false`, such work
+   * loses its lock after the TTL. Default: `HOLDFAST_RENEWAL_THREAD`, or true.
+   */
+  readonly renewalThread?: boolean | undefined
+  /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
    * `HOLDFAST_KEY_FILE`. An identity token (a JWT) can take the place of the key; `ca` then verifies the node.

@@ -11,7 +11,7 @@ import { mutantsOf } from "./stryker/Mutants.ts"
 
 const areas = {
   "leases": {
-    files: ["client/LeaseClock", "client/engine/{ClientSession,HeldLock,RevocationNotices}"],
+    files: ["client/LeaseClock", "client/engine/{ClientSession,HeldLock,LeaseFractions,RevocationNotices}"],
     tests: [
       "client/{AbandonedSessions,Acquisition,AfterDelays,CanceledAcquires,CheckOnRead,ClientSession,HeldLock}",
       "client/{KeyRotation,LeaseClock,LossDiagnosis,Orphans,OwnedClaim,SessionCleanup,SlowLinks}",

@@ -36,7 +36,7 @@ export const slowNodeMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a client renews too late to survive a slow node",
-    file: "client/engine/ClientSession.ts",
+    file: "client/engine/LeaseFractions.ts",
     from: "const renewFraction = 1 / 3",
     to: "const renewFraction = 0.85",
     ...simulated

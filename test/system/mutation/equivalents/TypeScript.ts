@@ -11,7 +11,7 @@ export const equivalents: Readonly<Record<string, ReadonlyArray<Equivalent>>> = 
     },
     {
       file: "RevocationNotices.ts",
-      source: "this.deliverTo(handle)",
+      source: "deliver(notices, sentAt, handles)",
       change: "notices.length > 0 -> true",
       reason: "Without notices, the loop delivers nothing."
     }
