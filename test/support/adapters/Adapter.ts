@@ -14,6 +14,8 @@ export interface Program {
   readonly command: string
   readonly args: ReadonlyArray<string>
   readonly env?: Readonly<Record<string, string>>
+  /** Set if the adapter supports `block`. */
+  readonly canBlock?: true
 }
 
 export type Transport = "stream" | "http"
@@ -60,6 +62,8 @@ export type Command =
   | { readonly op: "verify"; readonly id: number; readonly name: string; readonly token: number }
   /** Reports the `memory` of the process. */
   | { readonly op: "memory"; readonly id: number }
+  /** Blocks the event loop of the process, and then reports `unblocked`. */
+  | { readonly op: "block"; readonly id: number; readonly millis: number }
   /** Reports the `leases` of all runs of the process that have been granted. */
   | { readonly op: "leases"; readonly id: number }
   /** Reports the `leader` of an election and each change, until `cancel`. Then reports `done`. */
@@ -86,6 +90,7 @@ export interface Lease {
 export type Event =
   | { readonly event: "opened" }
   | { readonly event: "closed" }
+  | { readonly event: "unblocked" }
   | { readonly event: "leader"; readonly value: string | null }
   | { readonly event: "verified"; readonly valid: boolean }
   /** The size of the live heap after a full collection. Only differences are meaningful. */
@@ -194,6 +199,8 @@ export interface Adapter {
   /** Returns null if the library rejects the configuration. */
   readonly tryOpen: (nodes: ReadonlyArray<string>) => Effect.Effect<Client | null, never, Scope.Scope>
   readonly signal: (signal: NodeJS.Signals) => Effect.Effect<void>
+  /** Blocks the event loop for this time. Absent unless the program `canBlock`. */
+  readonly block?: (millis: number) => Effect.Effect<unknown>
   /** Receives the warnings of all clients. */
   readonly events: Inbox
 }
@@ -205,7 +212,7 @@ export type Spawn = (
 ) => Effect.Effect<Adapter, never, Scope.Scope>
 
 /** Starts an adapter, which is killed when the scope closes. A failure keeps its standard error. */
-export const start = Effect.fnUntraced(function*({ args, command, env }: Program) {
+export const start = Effect.fnUntraced(function*({ args, canBlock, command, env }: Program) {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("HOLDFAST_"))
   const inboxes = new Map<number, Inbox>()
   const onLine = (line: string) => {
@@ -233,7 +240,10 @@ export const start = Effect.fnUntraced(function*({ args, command, env }: Program
         (client) => client === null ? Effect.die(new Error(`cannot open ${nodes.join()}`)) : Effect.succeed(client)
       ),
     tryOpen: (nodes) => open(channel, nodes),
-    signal: child.kill
+    signal: child.kill,
+    ...canBlock && {
+      block: (millis) => Effect.andThen(channel.send({ op: "block", id: 0, millis }), events.next("unblocked"))
+    }
   }
   return adapter
 })

@@ -30,7 +30,8 @@ const inject = (source: string, target: string, { file, from, to }: Bug): void =
 
 export const typescriptAdapter: Program = {
   command: process.execPath,
-  args: ["--no-warnings", "--expose-gc", join(adapters, "typescript/main.ts")]
+  args: ["--no-warnings", "--expose-gc", join(adapters, "typescript/main.ts")],
+  canBlock: true
 }
 
 export const pythonAdapter = Effect.fnUntraced(function*(style: "threads" | "tasks", bug?: Bug) {

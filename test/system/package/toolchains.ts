@@ -38,13 +38,18 @@ const runtimes: ReadonlyArray<readonly [command: string, ...args: ReadonlyArray<
 
 /**
  * The body of a test program, which prints a token from a lock over RPC. Its second client has no `fetch` and must
- * therefore stream. That client is idle and is never closed, which must not keep the program from exiting.
+ * therefore stream. That client is idle and is never closed, which must not keep the program from exiting. The
+ * work then blocks the event loop for longer than the TTL, so it needs the renewal thread.
  */
 const work = ({ http, rpc }: Nodes) => `
   globalThis.fetch = () => Promise.reject(new Error("the client has used plain HTTP"))
   createClient({ nodes: ${JSON.stringify(rpc)} }).then(async (client) => {
     const reader = await createClient({ nodes: ["http://${http[0]}"] })
-    await client.withLock("elsewhere", async () => console.log("token", (await reader.get("elsewhere")).lastToken))
+    const name = "elsewhere/" + process.pid
+    await client.withLock(name, { ttl: 10_000 }, async () => {
+      console.log("token", (await reader.get(name)).lastToken)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10_000)
+    })
     await client.close()
   })
 `
@@ -57,9 +62,10 @@ const writePrograms = ({ directory }: Project, nodes: Nodes): void => {
 /** Loads the package with both `import` and `require` on each runtime. */
 export const assertRunsOnRuntimes = Effect.fnUntraced(function*(project: Project, nodes: Nodes) {
   writePrograms(project, nodes)
-  for (const [command, ...args] of runtimes) {
-    for (const file of ["module.mjs", "common.cjs"]) yield* expectToken(project, command, ...args, file)
-  }
+  const runs = runtimes.flatMap(([command, ...args]) =>
+    ["module.mjs", "common.cjs"].map((file) => expectToken(project, command, ...args, file))
+  )
+  yield* Effect.all(runs, { concurrency: 5 })
 })
 
 const expectToken = Effect.fnUntraced(function*({ run }: Project, command: string, ...args: ReadonlyArray<string>) {
@@ -82,9 +88,8 @@ export const assertBundlesRun = Effect.fnUntraced(function*(project: Project, no
     yield* run(bin("esbuild"), "module.mjs", ...esbuild, `--outfile=esbuild/module.${ending}`)
     yield* run(bin("rollup"), "module.mjs", "--silent", "-p", "node-resolve", "-f", format, "-d", "rollup", ...names)
     yield* run(bin("vite"), "build", "--logLevel=error", "--mode", format, "--ssr", "module.mjs")
-    for (const bundler of ["esbuild", "rollup", "vite"]) {
-      yield* expectToken(project, "node", `${bundler}/module.${ending}`)
-    }
+    const runs = ["esbuild", "rollup", "vite"].map((tool) => expectToken(project, "node", `${tool}/module.${ending}`))
+    yield* Effect.all(runs, { concurrency: "unbounded" })
   }
 })
 

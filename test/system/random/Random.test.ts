@@ -3,8 +3,9 @@
  *
  * The workers of one long-lived client with default settings acquire, wait, hold, cancel and release, while another
  * client contends and an operator revokes locks. A proxy delays, reorders, splits and rejects requests and responses,
- * and resets, stalls and silences connections. The client's process is also paused, and at the end the client
- * is closed under running work. `Checker.ts` in `test/scenarios/conformance/random` lists the invariants.
+ * and resets, stalls and silences connections. The client's process is also paused, TypeScript's event loop is
+ * blocked, and at the end the client is closed under running work. `Checker.ts` in `test/scenarios/conformance/random`
+ * lists the invariants.
  *
  * A run continues until it has enough samples and results (`RandomRun.ts`), and fails without them. The default suite
  * takes up to about 25 minutes on a machine that runs one client at a time. A seed does not determine the interleaving,

@@ -193,6 +193,7 @@ const faults: Readonly<Record<string, Fault>> = {
     return onConnections((relay) => relay.breakOpen(fault), true)(context)
   },
   "an ended session": ({ operator }) => operator.endSession,
+  "a blocked event loop": ({ adapter, rng }) => adapter.block?.(rng.between(500, 2_500)) ?? Effect.void,
   "a paused client": ({ adapter, rng }) =>
     Effect.andThen(adapter.signal("SIGSTOP"), Effect.delay(adapter.signal("SIGCONT"), rng.between(100, 1_600)))
 }

@@ -100,11 +100,33 @@ export const run = Effect.fnUntraced(
       }
     })
     yield* Effect.all([Effect.map(parties, () => (doneAt = nowMillis())), checks], { concurrency: 2 })
+    yield* blockUnderWork(adapter, client, disruptions, `${prefix}blocking`, rng)
     yield* closeUnderWork(client, testbed.list(prefix), disruptions, `${prefix}closing`, rng)
     return countsAt(doneAt)
   },
   Effect.scoped
 )
+
+/** Blocks the event loop at a random age of a lease, and for longer than its TTL. */
+const blockUnderWork = Effect.fnUntraced(function*(
+  { block }: Adapter.Adapter,
+  client: Adapter.Client,
+  disruptions: Disruptions,
+  name: string,
+  rng: Rng
+) {
+  if (block === undefined) return
+  const [startedAt, ttlMs] = [nowMillis(), 6_000]
+  const job = yield* hold(client, { name, ttlMs })
+  yield* Effect.delay(block(ttlMs + 500), rng.between(0, ttlMs / 3))
+  const error = yield* job.finish
+  assert.ok(error === null || wasDisturbed(disruptions, startedAt), `synchronous work has ended with ${error}`)
+})
+
+const wasDisturbed = (disruptions: Disruptions, since: number): boolean => {
+  const now = nowMillis()
+  return disruptions.healthyMillis(since, now) < now - since - 500
+}
 
 /** Closes the client at a random age of a lease. The lock must outlast that lease, unless the machine has paused. */
 const closeUnderWork = Effect.fnUntraced(function*(
@@ -121,9 +143,7 @@ const closeUnderWork = Effect.fnUntraced(function*(
   const isHeld = (yield* disruptions.probe(list, sampleIntervalMillis)).some(({ holders }) =>
     holders[0]?.token === job.token
   )
-  const now = nowMillis()
-  const wasDisturbed = disruptions.healthyMillis(startedAt, now) < now - startedAt - 500
-  assert.ok(isHeld || wasDisturbed, "the lock of running work has ended after the close")
+  assert.ok(isHeld || wasDisturbed(disruptions, startedAt), "the lock of running work has ended after the close")
   assert.equal(yield* job.finish, "lock-lost")
 })
 

@@ -127,6 +127,9 @@ const handle = async (command: Command): Promise<void> => {
     case "memory":
       globalThis.gc!()
       return emit(id, { event: "memory", bytes: process.memoryUsage().heapUsed })
+    case "block":
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, command.millis)
+      return emit(id, { event: "unblocked" })
     case "leases":
       return emit(id, { event: "leases", leases: [...runs.values()].flatMap(({ lock }) => lock ? leaseOf(lock) : []) })
     case "run":
