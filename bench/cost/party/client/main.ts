@@ -3,13 +3,25 @@
  * of the bundled library, the leader's address, and the pattern and protocol of the load.
  */
 /* oxlint-disable no-await-in-loop -- a worker runs one operation at a time */
+import { EventEmitter } from "node:events"
 import { pathToFileURL } from "node:url"
+import threads from "node:worker_threads"
 import type * as Holdfast from "../../../../src/promise.ts"
 import type { Pattern, Protocol } from "../../Loads.ts"
 import * as Lockstep from "../Lockstep.ts"
 
 const [library, address, pattern, protocol] = process.argv.slice(2) as [string, string, Pattern, Protocol]
 
+/**
+ * Replaces the renewal thread, which runs in real time and would take the pauses between steps for a blocked event
+ * loop. The client's side of the thread is still measured.
+ */
+class IdleWorker extends EventEmitter {
+  postMessage(): void {}
+  unref(): void {}
+}
+
+Object.assign(threads, { Worker: IdleWorker })
 Lockstep.install()
 const { createClient }: typeof Holdfast = await import(pathToFileURL(library).href)
 
