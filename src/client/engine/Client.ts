@@ -22,7 +22,7 @@ import {
   millisOf,
   ttlMillisDefault
 } from "../LockOptionsValidation.ts"
-import { RenewalThread } from "../thread/RenewalThread.ts"
+import type { RoutedTransport } from "../thread/Routes.ts"
 import { ClientTransport } from "../transport/ClientTransport.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { type AcquireListener, Acquisition } from "./Acquisition.ts"
@@ -184,7 +184,7 @@ const warningIntervalMillis = 60_000
 /** Wires the engine's components together, and starts to connect. */
 const start = Effect.fnUntraced(
   function*(
-    transport: ClientTransport["Service"],
+    transport: RoutedTransport,
     label: string,
     options: ConnectionOptions
   ): Effect.fn.Return<Engine, never, LeaseClock> {
@@ -216,7 +216,8 @@ const start = Effect.fnUntraced(
       return () => fiber.interruptUnsafe()
     }
     const keepProcessAlive = () => fork(background.keepAlive)
-    const thread = background.isRealTime ? yield* Scope.provide(RenewalThread.make(dispatcher, fork), scope) : undefined
+    const makeThread = background.isRealTime ? transport.makeThread : undefined
+    const thread = makeThread && (yield* Scope.provide(makeThread(dispatcher, fork), scope))
     const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, keepProcessAlive, thread })
     const driver: Driver = new Driver(dispatcher, sessions, transport, fork, options)
     driver.wake()

@@ -13,6 +13,10 @@ import { accessTo } from "../transport/HttpOperations.ts"
 import { hostOf, type HttpNode } from "../transport/NodeUrl.ts"
 import { hasCustomFetch } from "../transport/streaming/CustomFetch.ts"
 import type { HttpTarget, Route, Target } from "./Protocol.ts"
+import { RenewalThread } from "./RenewalThread.ts"
+
+/** The engine gets the thread from its transport, so that the commands, which have none, need not load its code. */
+export type RoutedTransport = ClientTransport["Service"] & { readonly makeThread?: typeof RenewalThread.make }
 
 export interface RoutedLink extends Link {
   readonly route?: Route | null
@@ -24,14 +28,14 @@ export type RouteOf = (link: Link) => Effect.Effect<Route | null, unknown>
 export const withRoutes = (transport: Layer.Layer<ClientTransport>, routeOf: RouteOf): Layer.Layer<ClientTransport> =>
   Layer.effect(
     ClientTransport,
-    Effect.map(ClientTransport, (inner) =>
-      ClientTransport.of({
-        ...inner,
-        connect: Effect.fnUntraced(function*(...args) {
-          const link = yield* inner.connect(...args)
-          return { ...link, route: yield* Effect.orElseSucceed(routeOf(link), () => null) }
-        })
-      }))
+    Effect.map(ClientTransport, (inner): RoutedTransport => ({
+      ...inner,
+      makeThread: RenewalThread.make,
+      connect: Effect.fnUntraced(function*(...args) {
+        const link = yield* inner.connect(...args)
+        return { ...link, route: yield* Effect.orElseSucceed(routeOf(link), () => null) }
+      })
+    }))
   ).pipe(Layer.provide(transport))
 
 export const overRpc = (nodes: ReadonlyArray<HostAndPort>): RouteOf =>
