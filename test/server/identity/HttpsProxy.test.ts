@@ -8,6 +8,7 @@ import { pipeline } from "node:stream"
 import { proxyFor } from "../../../src/server/identity/HttpsProxy.ts"
 import { fetchKeys } from "../../../src/server/identity/IssuerClient.ts"
 import { listen } from "../../support/Listener.ts"
+import { untilTrue } from "../../support/Until.ts"
 import * as MockIssuer from "./MockIssuer.ts"
 
 const withEnv = (env: Record<string, string>) =>
@@ -61,10 +62,10 @@ it.effect("A rejection by the proxy names the proxy without its password, and ca
 
 it.effect("An interrupted download closes its connection to a proxy that does not respond", () =>
   Effect.gen(function*() {
-    const [connected, ended] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
-    const { port } = yield* listen(
+    const connected = Latch.makeUnsafe()
+    const { acceptedConnections, openConnections, port } = yield* listen(
       createServer().on("connect", (_, socket) => {
-        socket.on("error", () => {}).on("end", () => socket.destroy()).on("close", () => ended.openUnsafe()).resume()
+        socket.on("error", () => {}).on("end", () => socket.destroy()).resume()
         connected.openUnsafe()
       })
     )
@@ -76,7 +77,8 @@ it.effect("An interrupted download closes its connection to a proxy that does no
       trustsDefaultCas: true
     } as const
     yield* Effect.raceFirst(withEnv({ HTTPS_PROXY: `127.0.0.1:${port}` })(fetchKeys(issuer)), connected.await)
-    yield* ended.await
+    yield* untilTrue(() => openConnections() === 0)
+    assert.strictEqual(acceptedConnections(), 1)
   }))
 
 it.effect.each<readonly [string, string, boolean]>([
