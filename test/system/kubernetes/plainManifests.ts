@@ -10,7 +10,7 @@ import { kubectl, root } from "./Commands.ts"
 import type { ControlPlane } from "./ControlPlane.ts"
 import { codeBlock, shell } from "./Guide.ts"
 import type { List } from "./Objects.ts"
-import { timeout } from "./Release.ts"
+import { scale, timeout } from "./Release.ts"
 import type { Step } from "./Step.ts"
 
 const apply = async (project: string): Promise<void> => {
@@ -60,6 +60,8 @@ export const checkPlainInstall = (step: Step<Cluster>): void => {
   step(
     "the guide's commands create a cluster from the plain manifests, and the init Job disappears",
     async (cluster) => {
+      // The machine may lack the CPU that two installations request.
+      await scale(cluster, 0)
       customize(join(cluster.directory, "plain/deploy/kubernetes"))
       assert.match(
         await shell(cluster, `cd plain\n${codeBlock("kubernetes.md", "Plain Kubernetes manifests")}`),

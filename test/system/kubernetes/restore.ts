@@ -26,14 +26,16 @@ import { claimDirectory, createClaim } from "./Volumes.ts"
 const fromBackup = codeBlock("kubernetes.md", "Restore a backup").trim()
 const fromVolumes = codeBlock("kubernetes.md", "Recover from lost volumes").trim()
 
-/** The clock's microseconds when the latest restore began. */
+/** The clock's microseconds at the first attempt of the latest restore, whose counter a later attempt may keep. */
 let restoredAt = Infinity
+let isComplete = true
 
 /** Returns the ID of the restored cluster. */
 const restore = async (cluster: Cluster, command: string): Promise<string> => {
-  const startedAt = Date.now() * 1000
+  if (isComplete) restoredAt = Date.now() * 1000
+  isComplete = false
   const { clusterId } = JSON.parse(await shell(cluster, `${command} --grant-now --keep-keys --json`))
-  restoredAt = startedAt
+  isComplete = true
   return clusterId
 }
 
