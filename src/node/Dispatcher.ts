@@ -94,7 +94,8 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
       replica.healthExchange.connected(peer)
       shareAddresses(replica.outbox)
       batch.isRetryDue = true
-      batch.events.push(Event.PeerConnected({ peer, storeId, hasEntries, joins: joins ? raft : null, listed }))
+      const link = { storeId, hasEntries, joins: joins ? raft : null, listed: listed ?? [] }
+      batch.events.push(Event.PeerConnected({ peer, ...link }))
       break
     }
     case "Disconnected":

@@ -70,15 +70,15 @@ const isRestored = ({ configs, log, snapshot, votedFor }: RaftState): boolean =>
  */
 const isEmptyJoiner = (state: RaftState, link: Link | undefined): boolean =>
   link !== undefined && !link.hasEntries && link.joins !== null &&
-  (link.listed ?? []).every((id) => id === state.self || state.initialMembers.some(({ nodeId }) => nodeId === id))
+  link.listed.every((id) => id === state.self || state.initialMembers.some(({ nodeId }) => nodeId === id))
 
 /**
  * Whether a node with an empty log may vote for a candidate to bootstrap the cluster. Both nodes must have the same
- * peer list. The check is skipped for a candidate of an older release, which does not report its list.
+ * peer list.
  */
 export const mayBootstrapWith = (state: RaftState, candidate: NodeId): boolean => {
-  const listed = state.links.get(candidate)?.listed ?? null
-  return memberOf(state, state.self)?.voter === true && (listed === null || isSameList(state, listed))
+  const link = state.links.get(candidate)
+  return isEligible(state) && link !== undefined && isSameList(state, link.listed)
 }
 
 export const isSameList = ({ initialMembers }: RaftState, listed: ReadonlyArray<NodeId>): boolean =>

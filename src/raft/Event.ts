@@ -78,8 +78,8 @@ export type Event = Data.TaggedEnum<{
      * asking to join until a membership in its own log lists its store ID.
      */
     readonly joins: string | null
-    /** The node IDs in the peer's `peers` setting; null if not reported. */
-    readonly listed: ReadonlyArray<NodeId> | null
+    /** The node IDs in the peer's `peers` setting. */
+    readonly listed: ReadonlyArray<NodeId>
   }
   /** The connection to a peer is lost. If the peer was the leader, this is the first sign of a leader failure. */
   PeerDisconnected: { readonly peer: NodeId }

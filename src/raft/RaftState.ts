@@ -116,8 +116,8 @@ export interface Link {
   readonly hasEntries: boolean
   /** The peer's Raft address if the peer has a new disk and asks to join; otherwise null. */
   readonly joins: string | null
-  /** The node IDs in the peer's `peers` setting; null if not reported. */
-  readonly listed: ReadonlyArray<NodeId> | null
+  /** The node IDs in the peer's `peers` setting. */
+  readonly listed: ReadonlyArray<NodeId>
 }
 
 export interface RaftState {

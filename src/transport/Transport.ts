@@ -37,7 +37,7 @@ export const Hello = Schema.Struct({
   etcd: Schema.optionalKey(Schema.String),
   /** The sender's release, for `/cluster/members` and rolling upgrades. */
   version: Schema.String,
-  /** The node IDs in the sender's `peers` setting; null if not reported. */
+  /** The node IDs in the sender's `peers` setting. The wire format allows null, which no node sends. */
   listed: Schema.NullOr(Schema.Array(NodeId)),
   /** The sender's memory limit for lock state, in bytes; 0 if not reported. */
   memoryLimit: Schema.Natural.pipe(withWireName("room")),

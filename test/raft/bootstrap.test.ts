@@ -60,8 +60,8 @@ describe("Bootstrap", () => {
 })
 
 describe("An empty node", () => {
-  const answers = (listed: ReadonlyArray<string> | undefined, last: readonly [number, number] = [0, 0]) => {
-    const state = play(node({ self: "n2" }), disconnected("n1"), connected("n1", listed ? { listed } : {})).state
+  const answers = (listed: ReadonlyArray<string>, last: readonly [number, number] = [0, 0]) => {
+    const state = play(node({ self: "n2" }), disconnected("n1"), connected("n1", { listed })).state
     return [true, false].map((preVote) =>
       sent(play(state, from("n1", requestVote({ term: 1, last, preVote }))), "n1")
         .map((message) => message._tag === "Vote" && message.granted)[0]
@@ -73,10 +73,6 @@ describe("An empty node", () => {
     for (const other of [["n1", "n2"], [...all, "n4"], ["n1", "n2", "n4"]]) {
       assert.deepStrictEqual(answers(other), [false, false])
     }
-  })
-
-  it("an empty node votes as usual for a candidate of an older release, which sends no list", () => {
-    assert.deepStrictEqual(answers(undefined), [true, true])
   })
 
   it("an empty node ignores the peer lists when it votes in an existing cluster", () => {

@@ -115,7 +115,7 @@ const bootstrapObstacle = ({ peers }: Dependencies, state: RaftState, id: NodeId
   const link = state.links.get(id)
   const { rejection } = peers.get(id)
   if (link === undefined) return rejection === undefined ? "no connection" : `rejects this node: ${rejection.reason}`
-  return link.listed === null || Bootstrap.isSameList(state, link.listed)
+  return Bootstrap.isSameList(state, link.listed)
     ? null
     : `it lists different peers: ${link.listed.join(", ")}`
 }

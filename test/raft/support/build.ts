@@ -197,7 +197,7 @@ export const connected = (
     storeId: StoreId.make(link.store ?? storeOf(peer)),
     hasEntries: link.hasEntries ?? true,
     joins: link.joins ?? null,
-    listed: link.listed?.map((id) => NodeId.make(id)) ?? null
+    listed: (link.listed ?? ["n1", "n2", "n3"]).map((id) => NodeId.make(id))
   })
 
 export const disconnected = (peer: string): Event => Event.PeerDisconnected({ peer: NodeId.make(peer) })

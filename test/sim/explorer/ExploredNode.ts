@@ -50,7 +50,7 @@ export const contentOf = (node: ExploredNode): unknown => {
 
 /** The input by which a peer learns of the node's new connection. A node without a member list requests to join. */
 export const connectionTo = (to: NodeId, { disk: { log, storeId }, id, members }: ExploredNode): Input => {
-  const [joins, listed] = members.length === 0 ? [id, null] : [null, members.map(({ nodeId }) => nodeId)]
+  const [joins, listed] = members.length === 0 ? [id, []] : [null, members.map(({ nodeId }) => nodeId)]
   return { _tag: "Connect", to, from: id, link: { storeId, hasEntries: log.lastIndex > 0, joins, listed } }
 }
 
