@@ -33,6 +33,7 @@ export class LocalNode extends Context.Service<
     readonly sessionLimit: (caller: Caller) => number | null
     /** The number of changes to accounts and permissions. */
     readonly accessChanges: () => number
+    readonly requiresAuthentication: () => boolean
     /** Succeeds after a linearizable round trip to the leader. */
     readonly confirmLeader: Effect.Effect<void, Unreadable>
   }
@@ -56,5 +57,6 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   sessionLimit: (caller) =>
     node.access().account(accountOf(node.access(), caller) ?? anonymous)?.limits?.sessions ?? null,
   accessChanges: () => node.access().changes,
+  requiresAuthentication: () => node.access().requiresAuthentication,
   confirmLeader: Effect.asVoid(orUnreadable(node.syncAccess))
 })

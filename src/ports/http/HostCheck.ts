@@ -11,7 +11,7 @@ import type { IncomingMessage } from "node:http"
 import { NodeConfig } from "../../config/NodeConfig.ts"
 import { isLoopback } from "../../config/Warnings.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
-import { RaftNode } from "../../node/RaftNode.ts"
+import { LocalNode } from "../../server/LocalNodeState.ts"
 import { isAddress, isSafe, nameIn } from "./CrossOriginCheck.ts"
 
 export class HostCheck extends Context.Service<HostCheck, {
@@ -23,11 +23,11 @@ export class HostCheck extends Context.Service<HostCheck, {
 
 const make = Effect.gen(function*() {
   const { host, ownOrigins, peers } = yield* NodeConfig
-  const { access } = yield* RaftNode
+  const { requiresAuthentication } = yield* LocalNode
   const configured = ownOrigins.map((origin) => new URL(origin).hostname).filter((name) => !isAddress.test(name))
   const isChecked = isLoopback(host) || configured.length > 0
   const names = new Set([...configured, ...[{ host }, ...peers.values()].map((peer) => peer.host.toLowerCase())])
-  return HostCheck.of({ allows: (name) => !isChecked || names.has(name) || access().requiresAuthentication })
+  return HostCheck.of({ allows: (name) => !isChecked || names.has(name) || requiresAuthentication() })
 })
 
 /** Health checks are exempt, because load balancers send them under any name. */

@@ -5,8 +5,8 @@ import { Effect, Layer } from "effect"
 import { get } from "node:http"
 import { flags } from "../../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
-import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { HostCheck } from "../../../src/ports/http/HostCheck.ts"
+import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 
 const statusOf = (host: string, path: string) =>
@@ -38,9 +38,9 @@ layer(RealNode.layer, { excludeTestServices: true })("A node on loopback without
 describe("The accepted host names", () => {
   const names = ["locks.example", "node1", "foreign.example"]
   const acceptedWith = Effect.fnUntraced(function*(settings: Record<string, string>, requiresAuthentication = false) {
-    const node = { access: () => ({ requiresAuthentication }) } as RaftNode["Service"]
+    const node = { requiresAuthentication: () => requiresAuthentication } as LocalNode["Service"]
     const config = NodeConfig.layer([flags({ nodeId: "a", peers: "a@Node1:9081", insecure: "true", ...settings })])
-    const check = Layer.provide(HostCheck.layer, [config, Layer.succeed(RaftNode, node)])
+    const check = Layer.provide(HostCheck.layer, [config, Layer.succeed(LocalNode, node)])
     return names.filter((yield* Effect.provide(HostCheck, check)).allows)
   }, Effect.provide(NodeFileSystem.layer))
 
