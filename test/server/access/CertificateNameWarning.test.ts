@@ -9,7 +9,7 @@ import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { type Certificate, OwnCertificate } from "../../../src/transport/keys/OperatorCertificate.ts"
 
 const key = newKey(["10.0.0.1", "host1.internal"])
-const own = { isFor: (host) => host === "locks.example" } as Certificate
+const own = { isFor: (host: string): boolean => host === "locks.example" } as Certificate
 
 it.effect.each([
   ["10.0.0.4", true],
