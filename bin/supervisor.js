@@ -35,7 +35,7 @@ let job = null
 let commandEnd = null
 /** Why the command was stopped early. @type {"deadline" | "end-of-file" | "told" | null} */
 let cause = null
-/** The CLI has sent a signal that tells the command to stop. */
+/** A signal has told the command to stop. Resumed renewals do not take that back. */
 let isToldToStop = false
 let isWarned = false
 let isKilling = false
@@ -71,6 +71,7 @@ const checkDeadline = () => {
 /** Renewals have stopped. The command can clean up until the deadline. */
 const warn = () => {
   isWarned = true
+  isToldToStop = true
   if (commandEnd === null) cause = "deadline"
   job?.signal("SIGTERM")
 }

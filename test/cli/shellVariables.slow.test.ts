@@ -9,6 +9,9 @@ import { outputSync } from "../support/Process.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfastWith } from "./support/running.ts"
 
+const post = (path: string, body: object) =>
+  Effect.flatMap(RealNode.RealNode, ({ http }) => request("POST", `http://${http}/v1/${path}`, body))
+
 /** A shell, with the variables that it has inherited. */
 const shell = (inherited: Readonly<Record<string, string>> = {}) => {
   let variables = inherited
@@ -21,17 +24,14 @@ const shell = (inherited: Readonly<Record<string, string>> = {}) => {
   }
   return {
     variables: () => variables,
-    acquire: (name: string) =>
+    acquire: (name: string, ...flags: ReadonlyArray<string>) =>
       Effect.tap(
-        call("acquire", name, "--ttl=10m", "--wait=0", "--label=script", "--shell"),
+        call("acquire", name, "--ttl=10m", "--wait=0", "--label=script", "--shell", ...flags),
         ({ stdout }) => Effect.sync(() => evaluate(stdout))
       ),
     release: (name: string) => Effect.map(call("release", name), ({ code }) => code),
     isFree: (name: string) => Effect.map(call("explain", name), ({ stdout }) => stdout.startsWith(`${name}: free`)),
-    endSession: Effect.flatMap(
-      RealNode.RealNode,
-      ({ http }) => request("POST", `http://${http}/v1/sessions/end`, { session: variables["HOLDFAST_SESSION"] })
-    )
+    endSession: Effect.suspend(() => post("sessions/end", { session: variables["HOLDFAST_SESSION"] }))
   }
 }
 
@@ -58,6 +58,28 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The varia
       assert.deepInclude(yield* script.acquire("busy"), { code: 75 })
       assert.strictEqual(yield* script.release("third"), 0)
       assert.deepStrictEqual(yield* Effect.forEach(["first", "second", "third"], script.isFree), [true, false, true])
+    }))
+
+  it.effect("an acquire that is granted after its command has failed does not block the script's retry", () =>
+    Effect.gen(function*() {
+      const [script, other] = [shell(), shell()]
+      yield* Effect.andThen(script.acquire("outer"), other.acquire("late"))
+      assert.notStrictEqual((yield* script.acquire("late", "--permits=3")).code, 0)
+      yield* other.release("late")
+      const { HOLDFAST_GRANTS: record = "", HOLDFAST_SESSION: session } = script.variables()
+      const late = yield* post("locks/acquire", { ...JSON.parse(record).unsettled[0], session })
+      assert.strictEqual(late.status, 200)
+      assert.deepInclude(yield* script.acquire("late"), { code: 0 })
+      assert.deepStrictEqual(JSON.parse(script.variables()["HOLDFAST_GRANTS"]!).unsettled, [])
+    }))
+
+  it.effect("release finds a shared lock that has more holders than its history lists", () =>
+    Effect.gen(function*() {
+      const reader = post("locks/acquire", { name: "crowded", mode: "shared", ttlMs: 600_000 })
+      yield* Effect.replicateEffect(reader, 101, { concurrency: 20 })
+      const script = shell()
+      yield* Effect.andThen(script.acquire("crowded", "--shared"), script.acquire("next"))
+      assert.strictEqual(yield* script.release("crowded"), 0)
     }))
 
   it.effect("steps that inherit the variables exclude each other and their parent", () =>

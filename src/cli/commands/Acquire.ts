@@ -98,11 +98,25 @@ const acquireWithSession = Effect.fnUntraced(function*(send: Send, options: Opti
     Effect.catchIf((error) => record.isComplete && isProblem("SessionExpired")(error), () => Effect.succeed(false))
   )
   const earlier = yield* ScriptGrants.withoutReleased(send, record, isLive ? "live" : "ended")
-  if (isLive) return { grant: yield* acquireIn(send, options, session), earlier }
+  if (isLive) {
+    yield* ScriptGrants.withdrawUnsettled(send, session, record)
+    return { grant: yield* acquireInInherited(send, options, session), earlier }
+  }
   if (earlier.grants.length === 0) return yield* acquireInNewSession(send, options)
   const names = earlier.grants.map(({ name }) => JSON.stringify(name)).join(", ")
   const message = `the session has ended, and the cluster's history shows no release of ${names}`
   return yield* new ExitWith({ code: lost, message: escapeForTerminal(message) })
+})
+
+/** The session outlives a failure, so the script must remember an acquire whose outcome is unknown. */
+const acquireInInherited = Effect.fnUntraced(function*(send: Send, options: Options, session: SessionId) {
+  const { isOwnerNew, name, owner, permits, shared } = options
+  const inFlight = yield* ScriptGrants.InFlight
+  if (isOwnerNew) inFlight.acquire = { name, owner, permits, mode: shared ? "shared" : "exclusive" }
+  return yield* Effect.tapError(acquireIn(send, options, session), (error) =>
+    Effect.sync(() => {
+      if (isProblem("LockHeld")(error) || isProblem("WaitTimeout")(error)) inFlight.acquire = undefined
+    }))
 })
 
 const acquireInNewSession = Effect.fnUntraced(function*(send: Send, options: Options) {

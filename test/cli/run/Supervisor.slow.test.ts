@@ -211,6 +211,22 @@ describe.runIf(hasProcFs)("A descendant in another process session", { concurren
       })
   )
 
+  it.live("a descendant that was warned of the deadline is stopped, even if renewals have resumed", () =>
+    Effect.gen(function*() {
+      const [mark, warned] = [newMark(), newMark()]
+      yield* killMarked(mark)
+      const script =
+        `trap 'exit 0' USR1; trap 'sleep ${warned} & wait' TERM; setsid --fork ${stubborn}; sleep 600 & wait`
+      const { outcome, setDeadline, signal } = yield* started(withMark(script, mark))
+      yield* untilMarked(`sleep ${mark}`, 1)
+      setDeadline(deadlineAt(now(), 12_000, aMinute))
+      yield* until("the command is warned", Effect.sync(() => marked(warned).length > 1 || null))
+      setDeadline(deadlineAt(now(), aMinute, aMinute))
+      signal("SIGUSR1", false)
+      assert.include(yield* outcome, { cause: null })
+      assert.deepStrictEqual(marked(mark), [])
+    }))
+
   it.live("SIGTERM reaches a descendant for which the command waits, and spares the daemon of another job", () =>
     Effect.gen(function*() {
       const [mark, other] = [newMark(), newMark()]
