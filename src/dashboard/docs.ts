@@ -126,13 +126,10 @@ const requestSection = (operation: Operation, schemas: Schemas) => {
 /** Renders links to an operation's error types. Each problem `type` is the path of its documentation page. */
 const problemLinks = ({ content = {}, description }: ResponseSpec, schemas: Schemas): ComponentChildren => {
   const schema = Object.values(content)[0]?.schema ?? {}
-  const names = description.split(" | ")
-  return (schema.anyOf ?? [schema]).map((variant, index) => {
-    const type = resolve(variant, schemas).properties?.["type"]?.enum?.[0]
-    return [
-      index > 0 && ", ",
-      typeof type === "string" ? html`<a href=${type.slice(1)}>${names[index]}</a>` : names[index]
-    ]
+  const types = resolve(schema, schemas).properties?.["type"]?.enum ?? []
+  return description.split(" | ").map((name, index) => {
+    const type = types[index]
+    return [index > 0 && ", ", typeof type === "string" ? html`<a href=${type.slice(1)}>${name}</a>` : name]
   })
 }
 

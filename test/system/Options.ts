@@ -44,6 +44,7 @@ export const suites = {
   deploy: {},
   etcd: { sequences, seed },
   explorer: {},
+  generated: {},
   identity: {},
   java: {},
   kubernetes: {},

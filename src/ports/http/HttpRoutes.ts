@@ -9,6 +9,7 @@ import { HttpMiddleware, HttpRouter } from "effect/http"
 import { HttpApiBuilder, OpenApi } from "effect/http-api"
 import { type Api, makeApi } from "../../api/Api.ts"
 import { Limits } from "../../api/Limits.ts"
+import { forGenerators } from "../../api/OpenApiForGenerators.ts"
 import { Logins } from "../../server/access/BrowserLogins.ts"
 import { DevControl } from "../../server/DevControlEndpoint.ts"
 import { Events } from "../../server/events/Events.ts"
@@ -37,7 +38,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
     Layer.provide([EndpointMiddleware.layer, AuthMiddleware.layer])
   )
   // Generating this blocks the event loop long enough to trigger an election, so it is done at startup.
-  const description = StaticAsset.make("json", JSON.stringify(OpenApi.fromApi(api)))
+  const description = StaticAsset.make("json", JSON.stringify(forGenerators(OpenApi.fromApi(api))))
   const devRoutes = (yield* DevControl) === null ? [] : DevRoutes.routes
   const paths = makePaths([
     ...endpointsOf(api),

@@ -123,15 +123,14 @@ layer(server, live)("The OpenAPI description", (it) => {
     Effect.gen(function*() {
       const { components: { securitySchemes }, paths } = yield* readDescription
       assert.deepInclude(securitySchemes["key"], { type: "http", scheme: "bearer" })
-      assert.deepInclude(securitySchemes["login"], { type: "apiKey", in: "cookie", name: "__Host-holdfast" })
       const entries = Object.entries(paths)
       const inOrder = entries.flatMap(([path, operations]) =>
         Object.values(operations).map(({ security }) => [path, security] as const)
       )
       const isPublic = ([, security]: typeof inOrder[number]) => security.length === 0
       assert.deepStrictEqual(inOrder.filter(isPublic).map(([path]) => path), ["/healthz", "/readyz"])
-      // While authentication is disabled, neither is required.
-      const expected = [{ key: [] }, { login: [] }, {}]
+      // While authentication is disabled, no key is required.
+      const expected = [{ key: [] }, {}]
       for (const [path, security] of inOrder.filter((one) => !isPublic(one))) {
         assert.deepStrictEqual(security, expected, path)
       }

@@ -1,6 +1,8 @@
 /** The properties of `/openapi.json` that client generators and `/docs` rely on. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
+import { OpenApi } from "effect/http-api"
+import { Api } from "../../../src/api/Api.ts"
 import { operationDescriptions } from "../../../src/api/OperationDescriptions.ts"
 import { knownSession } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
@@ -45,7 +47,9 @@ const read = Effect.gen(function*() {
   const operations = Object.entries(description.paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({ method: method.toUpperCase(), path, ...operation }))
   )
-  const bodies = operations.map(({ requestBody }) => JSON.stringify(requestBody ?? "")).join()
+  // The served description merges the alternatives of a body, so only the exact one names them.
+  const exact = Object.values((OpenApi.fromApi(Api) as unknown as Description).paths).flatMap(Object.values)
+  const bodies = exact.map(({ requestBody }) => JSON.stringify(requestBody ?? "")).join()
   const isSent = (name: string) => bodies.includes(`schemas/${name}"`)
   return { description, isSent, operations, schemas: Object.entries(description.components.schemas) }
 })
@@ -98,6 +102,16 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The OpenAPI descri
           assert.strictEqual(takesNull || "$ref" in property, mayBeUnset || "$ref" in property, field)
         }
       }
+    }))
+
+  it.effect("the OpenAPI description types every integer that can exceed 32 bits as int64", () =>
+    Effect.gen(function*() {
+      const formats = new Set<unknown>()
+      JSON.stringify((yield* read).description, (_, value) => {
+        if ([value?.type].flat().includes("integer") && !(value.maximum < 2 ** 31)) formats.add(value.format)
+        return value
+      })
+      assert.deepStrictEqual([...formats], ["int64"])
     }))
 
   it.effect("the OpenAPI description allows additional fields in responses, but not in requests", () =>

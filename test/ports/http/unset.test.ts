@@ -49,11 +49,14 @@ interface Parameter {
   readonly schema: Property
 }
 
+interface Media {
+  readonly schema: Schemas[string]
+  readonly examples: { readonly default: { readonly value: object } }
+}
+
 interface Operation {
   readonly parameters: ReadonlyArray<Parameter>
-  readonly requestBody?: {
-    readonly content: Readonly<Record<string, { readonly examples: { readonly default: { readonly value: object } } }>>
-  }
+  readonly requestBody?: { readonly content: Readonly<Record<string, Media>> }
 }
 
 type Schemas = Readonly<Record<string, { readonly properties?: Readonly<Record<string, Property>> }>>
@@ -98,13 +101,14 @@ const fieldsOfBody = (
   schemas: Schemas
 ): ReadonlyArray<Field> => {
   const example = requestBody?.content["application/json"]!.examples.default.value ?? {}
-  const shapes = [...JSON.stringify(requestBody ?? "").matchAll(/schemas\/(\w+)/g)].map(([, name]) => schemas[name!]!)
-  const properties = new Map(shapes.flatMap((shape) => Object.entries(shape.properties ?? {})))
+  const schema = requestBody?.content["application/json"]!.schema ?? {}
+  const named = /schemas\/(\w+)/.exec(JSON.stringify(schema))?.[1] ?? ""
+  const properties = schema.properties ?? schemas[named]?.properties ?? {}
   const request = (body: object) => {
     const text = JSON.stringify(body).replace("the-session-of-the-grant", knownSession)
     return { ...post(targetOf(path), text), method }
   }
-  return [...properties].map(([name, property]) => {
+  return Object.entries(properties).map(([name, property]) => {
     const { [name]: _, ...others } = example as Readonly<Record<string, unknown>>
     const unset = { ...others, [name]: zeroOf(property) }
     const withNull = request({ ...others, [name]: null })
