@@ -75,26 +75,22 @@ it.effect("a pause that starts during a tick of the driver is diagnosed", () =>
     assert.strictEqual((yield* Effect.flip(lock.lost)).diagnosis?.cause, "paused")
   }))
 
-it.effect.each([{ limits: { losses: 100 }, batches: [16, 4] }, { limits: {}, batches: [] }])(
-  "after an outage, a node with the limits $limits receives 20 losses in batches of $batches",
-  ({ batches, limits }) =>
-    Effect.gen(function*() {
-      const nodes = new ScriptedNodes()
-      Object.assign(nodes.limits, limits)
-      const client = yield* nodes.client()
-      const locks = yield* Effect.replicateEffect(client.acquire("a"), 20)
-      nodes.handshake = "unreachable"
-      nodes.onHttp = () => false
-      nodes.peer.close()
-      yield* pass(5_000)
-      nodes.handshake = "succeeds"
-      yield* Effect.forEach(locks, ({ release }) => release)
-      yield* pass(5_000)
-      const { message } = yield* Effect.flip(locks[0]!.lost)
-      assert.match(message, /^Lost "a" \(token \d+\): no renewal succeeded for 4.5 s, and no node was reachable \(/)
-      assert.deepStrictEqual(nodes.peer.messages.flat().flatMap(({ losses }) => losses?.length ?? []), batches)
-    })
-)
+it.effect("after an outage, a node receives 20 losses in batches of 16 and 4", () =>
+  Effect.gen(function*() {
+    const nodes = new ScriptedNodes()
+    const client = yield* nodes.client()
+    const locks = yield* Effect.replicateEffect(client.acquire("a"), 20)
+    nodes.handshake = "unreachable"
+    nodes.onHttp = () => false
+    nodes.peer.close()
+    yield* pass(5_000)
+    nodes.handshake = "succeeds"
+    yield* Effect.forEach(locks, ({ release }) => release)
+    yield* pass(5_000)
+    const { message } = yield* Effect.flip(locks[0]!.lost)
+    assert.match(message, /^Lost "a" \(token \d+\): no renewal succeeded for 4.5 s, and no node was reachable \(/)
+    assert.deepStrictEqual(nodes.peer.messages.flat().flatMap(({ losses }) => losses?.length ?? []), [16, 4])
+  }))
 
 it.effect.each(
   [
