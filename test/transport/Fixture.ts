@@ -29,7 +29,7 @@ export interface Fixture {
 }
 
 /** n1 and n3 are linked. The fake peer n2 has not responded yet. */
-export const makeFixtureWith = Effect.fnUntraced(function*(
+const makeFixtureWith = Effect.fnUntraced(function*(
   versions: Versions
 ): Effect.fn.Return<Fixture, never, Scope.Scope> {
   const logs = makeLogs()

@@ -11,23 +11,28 @@ import { type Certificate, OwnCertificate } from "../../../src/transport/keys/Op
 const key = newKey(["10.0.0.1", "host1.internal"])
 const own = { isFor: (host: string): boolean => host === "locks.example" } as Certificate
 
-it.effect.each([
-  ["10.0.0.4", true],
-  ["host4.internal", true],
-  ["10.0.0.1", false],
-  ["host1.internal", false],
-  ["locks.example", false],
-  ["127.0.0.1", false]
-] as const)("a node warns only if no certificate lists its address, unless that is loopback: %s", ([host, warns]) =>
-  Effect.gen(function*() {
-    const lines: Array<string> = []
-    const nodeId = NodeId.make("a")
-    const peers: NodeConfig["Service"]["peers"] = new Map([[nodeId, { host, port: 9081 }]])
-    yield* Layer.build(Layer.provide(CertificateNameWarning.layer, [
-      Layer.succeed(NodeConfig, { host: "::", nodeId, peers } as NodeConfig["Service"]),
-      Layer.succeed(ClusterKeys, Effect.succeed([key])),
-      Layer.succeed(OwnCertificate, () => own),
-      Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
-    ]))
-    assert.strictEqual(lines.join().includes("missing from its certificate"), warns)
-  }))
+it.effect.each(
+  [
+    ["10.0.0.4", true],
+    ["host4.internal", true],
+    ["10.0.0.1", false],
+    ["host1.internal", false],
+    ["locks.example", false],
+    ["127.0.0.1", false]
+  ] as const
+)(
+  "a node warns only if no certificate lists its address, unless that is loopback: %s",
+  ([host, warns]) =>
+    Effect.gen(function*() {
+      const lines: Array<string> = []
+      const nodeId = NodeId.make("a")
+      const peers: NodeConfig["Service"]["peers"] = new Map([[nodeId, { host, port: 9081 }]])
+      yield* Layer.build(Layer.provide(CertificateNameWarning.layer, [
+        Layer.succeed(NodeConfig, { host: "::", nodeId, peers } as NodeConfig["Service"]),
+        Layer.succeed(ClusterKeys, Effect.succeed([key])),
+        Layer.succeed(OwnCertificate, () => own),
+        Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
+      ]))
+      assert.strictEqual(lines.join().includes("missing from its certificate"), warns)
+    })
+)
