@@ -147,6 +147,7 @@ const descriptions: Readonly<Record<string, string>> = {
   alsoEnds: "The other locks that also end, because the whole session is revoked.",
   words: "Has no effect. A node of 0.8.0 needs it to send `notice` events and the reason `freed`.",
   notices: "The revocation notices for the session's locks. Absent if there are none.",
+  "Lock.notices": "The grants that are being force-released. Present only in searches, for locks with such grants.",
   "Explanation.notices": "The grants that are being force-released, and when each ends at the latest. Absent if " +
     "there are none.",
   "OpenSession.notices": "Declares that the client reads `notices` in renewal responses, so that a force-release " +

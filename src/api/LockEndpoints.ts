@@ -26,6 +26,7 @@ import {
   unreadable,
   WaitTimeout
 } from "./Problems.ts"
+import { Notice } from "./SessionEndpoints.ts"
 
 const sequenceFields = (fields: Fields) => ({
   seq: Schema.optionalKey(fields.seq),
@@ -169,7 +170,9 @@ export const LockView = Schema.Struct({
   lastToken: Schema.NullOr(Schema.Natural),
   /** How long the first waiter has waited. Present only in searches, for locks with waiters. */
   longestWaitMs: Schema.optionalKey(Schema.Natural),
-  waitingOn
+  waitingOn,
+  /** The grants that are being force-released. Present only in searches, for locks that have such grants. */
+  notices: Schema.optionalKey(Schema.Array(Notice))
 }).annotate({ identifier: "Lock" })
 export type LockView = typeof LockView.Type
 

@@ -90,7 +90,8 @@ export const get = <A>(path: string): Query<A> => ({ key: path, load: () => send
 const post = async <A>(path: string, body: object, headers: Readonly<Record<string, string>> = {}): Promise<A> => {
   const init = {
     method: "POST",
-    headers: { "content-type": "application/json", ...headers },
+    // This identity keeps the page out of the list of clients.
+    headers: { "content-type": "application/json", "holdfast-client": "library=dashboard", ...headers },
     body: JSON.stringify(body)
   }
   return (await send<A>(path, writeTimeoutMs, init)).data

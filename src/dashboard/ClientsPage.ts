@@ -9,8 +9,8 @@ import { queries } from "./Api.ts"
 import { count, enumerate, shortDuration } from "./Format.ts"
 import { usePolling } from "./Polling.ts"
 import { replaceRoute, type Route, routeHref } from "./Router.ts"
-import { errorAlert, note, onValue, preventDefault } from "./SharedComponents.ts"
-import { Staleness } from "./Staleness.ts"
+import { note, onValue, preventDefault } from "./SharedComponents.ts"
+import { pollError, Staleness } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 
 type Query = Readonly<Record<"search" | "transport" | "nodeId" | "cursor", string>>
@@ -45,7 +45,7 @@ export const ClientsPage = ({ params }: Pick<Route, "params">) => {
       <label>Search <input type="search" value=${search} autocomplete="off" placeholder="label, library or address"
         onInput=${onValue((value) => replaceRoute("/clients", { ...query, cursor: "", search: value }))} /></label>
     </form>
-    ${errorAlert(source.error)}
+    ${pollError(source)}
     ${page ? h(Staleness, { source }, summary(page, query)) : source.error === undefined && note("Loading…")}
   </section>
   ${page?.backlog && h(Staleness, { source, isQuiet: true }, backlog(page.backlog, query))}
@@ -63,10 +63,8 @@ const summary = ({ missingNodes, summary: items }: ClientPage, query: Query) => 
     { name: "Clients", isNumeric: true, cell: (group) => count(group.count) }
   ]
   return [
-    missingNodes.map(({ nodeId, reason }) =>
-      html`<p class="warn" role="status">${nodeId} ${
-        reason === "too-old" ? "runs an older release" : "did not respond"
-      }, so its clients are missing.</p>`
+    missingNodes.map(({ nodeId }) =>
+      html`<p class="warn" role="status">${nodeId} did not respond, so its clients are missing.</p>`
     ),
     items.length === 0 ? note("No clients found.") : h(Table<ClientGroup>, { id: "client-summary", columns, items })
   ]

@@ -8,7 +8,7 @@ import type { LockView } from "../api/LockEndpoints.ts"
 import { queries } from "./Api.ts"
 import { Charts } from "./Charts.ts"
 import type { Rates } from "./ClusterHistory.ts"
-import type { ClusterState } from "./ClusterState.ts"
+import { type ClusterState, isCurrent } from "./ClusterState.ts"
 import { ClusterEventFeed } from "./EventFeed.ts"
 import { useForceRelease } from "./ForceRelease.ts"
 import { clientName, count, plural, shortDuration } from "./Format.ts"
@@ -19,9 +19,9 @@ import { describeRole, Timeline } from "./LeaderTimeline.ts"
 import { LockTable } from "./LockTable.ts"
 import { noLossesNote, RecentLosses, useRecentLosses } from "./Losses.ts"
 import { NodeList } from "./NodeList.ts"
-import { type Polled, usePolling } from "./Polling.ts"
-import { errorAlert, note } from "./SharedComponents.ts"
-import { nodeLink, Staleness } from "./Staleness.ts"
+import { type Polled, useNow, usePolling } from "./Polling.ts"
+import { note } from "./SharedComponents.ts"
+import { isStale, nodeLink, pollError, Staleness } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 import { type TopLocks, topLocks } from "./TopLocks.ts"
 
@@ -29,6 +29,7 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
   const nodes = overview.data
   const waits = usePolling(topLocks(queries.locks, "waited"), 1000)
   const losses = useRecentLosses()
+  const isKnown = isCurrent(overview, useNow())
   const banner = h(HealthBanner, { overview })
   if (nodes === undefined) return banner
   const views = viewsOf(nodes)
@@ -38,12 +39,14 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
   return html`
     ${banner}
     ${h(RecentLosses, { source: losses })}
-    <div class="top">${h(LongestWaits, { newest, isLoggedIn, waits })}${h(NodeList, { nodes })}</div>
+    <div class="top">${h(LongestWaits, { newest, isLoggedIn, waits })}${h(NodeList, { isKnown, nodes })}</div>
     ${noLossesNote(losses)}
-    ${isUsed && totals(newest, samples.at(-1)?.rates, waits.data)}
+    ${isUsed && (isKnown ? totals(newest, samples.at(-1)?.rates, waits.data) : totals())}
     ${isUsed && h(Charts, { samples })}
     ${h(Timeline, { nodes, samples })}
-    <section class="card"><h2>Raft state</h2>${
+    <section class=${isKnown ? "card" : "card old"}>
+      <h2>Raft state ${!isKnown && html`<small>as last reported</small>`}</h2>
+      ${
     h(Table<Member>, { id: "nodes", columns: raftColumns(nodes), items: nodes, keyOf: ({ nodeId }) => nodeId })
   }</section>
     ${h(ClusterEventFeed, {})}`
@@ -69,18 +72,21 @@ const LongestWaits = (
   const source = isCalm ? holds : waits
   const rows = isCalm ? holds.data?.locks : longWaits
   const [forceRelease, feedback] = useForceRelease()
+  const isKnown = !isStale(source, useNow())
   const heading = isCalm || rows === undefined
-    ? html`Longest holds <small>${isCalm && "no long waits"}</small>`
-    : html`Longest waits <small>${waitSummary(blockedCount(newest, waits.data), rows)}</small>`
-  const content = rows === undefined
-    ? source.error === undefined && note("Loading…")
-    : rows.length === 0
-    ? note(holds.data?.elections.length ? "Only leader elections are held." : "No locks are held.")
-    : h(Staleness, { source }, h(LockTable, { id: "waits", rows, forceRelease }))
-  const isEmpty = isIdle && rows?.length === 0
+    ? html`Longest holds <small>${isKnown && isCalm && "no long waits"}</small>`
+    : html`Longest waits <small>${isKnown && waitSummary(blockedCount(newest, waits.data), rows)}</small>`
+  const content = rows === undefined ? source.error === undefined && note("Loading…") : h(
+    Staleness,
+    { source },
+    rows.length === 0
+      ? note(holds.data?.elections.length ? "Only leader elections are held." : "No locks are held.")
+      : h(LockTable, { id: "waits", rows, forceRelease })
+  )
+  const isEmpty = isKnown && isIdle && rows?.length === 0
   return html`<section class="card waits">
     <h2>${isEmpty ? "Acquire a lock" : heading}</h2>
-    ${feedback}${errorAlert(source.error)}
+    ${feedback}${pollError(source)}
     ${isEmpty ? h(FirstLock, { needsKey: isLoggedIn }) : content}
     ${h(SampleTraffic, { isIdle })}
   </section>`
@@ -105,7 +111,7 @@ const waitSummary = (waitingCount: number, locks: ReadonlyArray<LockView>) => {
   }</strong>`
 }
 
-const totals = (view: View | undefined, rates: Rates | undefined, waits: TopLocks | undefined) =>
+const totals = (view?: View, rates?: Rates, waits?: TopLocks) =>
   html`<dl class="totals">
     ${total("Locks held", view?.heldCount, { href: "#/locks?order=held" })}
     ${

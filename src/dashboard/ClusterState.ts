@@ -16,6 +16,13 @@ export interface ClusterState {
 /** All members, as the serving node last reported them. */
 export const MembersContext = createContext<Members>([])
 
+/** The age at which the overview counts as stale. It is polled every second, and normally arrives at once. */
+const freshMsMax = 5000
+
+/** Whether the overview still describes the cluster. If not, the page must not claim any state of health. */
+export const isCurrent = ({ error, receivedAt }: Polled<Members>, now: number): boolean =>
+  error === undefined && now - receivedAt <= freshMsMax
+
 /** Polls the cluster overview and records its history. Sends no requests unless `isPermitted` is true. */
 export const useClusterState = (isPermitted: boolean): ClusterState => {
   const polled = usePolling(isPermitted ? queries.overview : null, 1000)

@@ -13,7 +13,7 @@ import {
   makeEventWindow,
   type RawEvent
 } from "./EventThrottle.ts"
-import { clientName, count, duration, timeOfDay } from "./Format.ts"
+import { clientName, count, duration, endReason, timeOfDay } from "./Format.ts"
 import { lockHref } from "./Router.ts"
 import { note } from "./SharedComponents.ts"
 
@@ -22,7 +22,8 @@ const batchMs = 250
 
 const rowsMax = 12
 
-export const useEvents = (prefix: string, capacity: number): EventThrottle => {
+/** `onAny` receives every event, including those from before the page was opened that the node still retains. */
+export const useEvents = (prefix: string, capacity: number, onAny?: (event: RawEvent) => void): EventThrottle => {
   const [current, setCurrent] = useState(emptyWindow)
   useEffect(() => {
     setCurrent(emptyWindow)
@@ -37,9 +38,10 @@ export const useEvents = (prefix: string, capacity: number): EventThrottle => {
       setCurrent(next)
     }
     const unsubscribe = subscribe(prefix, (event) => {
+      onAny?.(event)
       batch.push(event)
       timer ||= window.setTimeout(flush, batchMs)
-    })
+    }, onAny)
     return () => {
       unsubscribe()
       clearTimeout(timer)
@@ -115,7 +117,7 @@ const detailsOf = ({ data, event }: FeedEvent): ReadonlyArray<string> => {
       return [
         `token ${data.token}`,
         `held ${duration(data.heldMs)}`,
-        ...data.reason === "released" ? [] : [data.reason]
+        ...data.reason === "released" ? [] : [endReason(data.reason)]
       ]
     case "left":
       return [`waited ${duration(data.waitedMs)}`, data.reason]

@@ -12,21 +12,38 @@ import { eventKinds, type RawEvent } from "./EventThrottle.ts"
 /** The delay before reconnecting, with jitter so that open pages do not all reconnect at once. */
 const retryDelayMs = () => 1000 + 2000 * Math.random()
 
-/** Delivers the events of locks whose names start with `prefix`. Returns a function that unsubscribes. */
-export const subscribe = (prefix: string, onEvent: (event: RawEvent) => void): () => void => {
+/** Compares event IDs, which have the form `<log index>.<n>`. */
+const isAfter = (id: string, other: string) => id.localeCompare(other, "en", { numeric: true }) > 0
+
+type Listener = (event: RawEvent) => void
+
+/**
+ * Delivers the events of locks whose names start with `prefix`. If `onPast` is given, it first receives the earlier
+ * events that the node retains. Returns a function that unsubscribes.
+ */
+export const subscribe = (prefix: string, onEvent: Listener, onPast?: Listener): () => void => {
   let source: EventSource | undefined
   let timer = 0
   let lastId = ""
+  let firstId = ""
   const open = () => {
     const query = new URLSearchParams({ prefix, ...(lastId === "" ? {} : { lastEventId: lastId }) })
     source = new EventSource(`v1/events?${query}&words=2`)
     source.addEventListener("at", ({ lastEventId }) => {
       lastId = lastEventId
+      if (onPast === undefined || firstId !== "") return
+      // The first position separates past from new events. The stream then starts again from the oldest event.
+      firstId = lastEventId
+      lastId = "0.0"
+      restart()
     })
     for (const kind of eventKinds) {
       source.addEventListener(kind, ({ data, lastEventId }: MessageEvent<string>) => {
         lastId = lastEventId
-        onEvent({ kind, data, id: lastEventId })
+        // A stream that is ahead of the node, as after a restore, continues at a lower position.
+        if (kind === "gap" && data.includes(`"reason":"unknown"`)) firstId = "0.0"
+        const listener = onPast === undefined || isAfter(lastEventId, firstId) ? onEvent : onPast
+        listener({ kind, data, id: lastEventId })
       })
     }
     source.addEventListener("error", () => {

@@ -1,20 +1,32 @@
 /**
  * Force-releases a lock. A dry run first shows how long the holder may keep the lock and which other locks end with
- * it. After confirmation, the outcome is tracked until the holder has lost the lock.
+ * it. After confirmation, the outcome is tracked until the grant has ended. It states only facts that stay true, so the
+ * next holder is left to the tables.
  */
 import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
-import { useEffect, useState } from "preact/hooks"
+import { useEffect, useRef, useState } from "preact/hooks"
 import type { Holder } from "../api/Holder.ts"
 import type { Freed, LockView } from "../api/LockEndpoints.ts"
 import { commands, errorMessage, queries } from "./Api.ts"
-import { clientName, duration, timeOfDay } from "./Format.ts"
+import { clientName, dateTime, duration } from "./Format.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
-import { button, errorAlert, srOnly, useConfirm } from "./SharedComponents.ts"
+import { lockHref } from "./Router.ts"
+import { button, errorAlert, note, srOnly, useConfirm } from "./SharedComponents.ts"
+
+type Lock = Pick<LockView, "name" | "notices">
 
 /** Renders the button for one holder, or nothing if the user lacks permission. */
-export type ForceReleaseButton = (name: string, holder: Holder) => ComponentChildren
+export type ForceReleaseButton = (lock: Lock, holder: Holder) => ComponentChildren
+
+/** Describes a force-release that is in progress, whoever requested it. */
+export const pendingForceRelease = ({ notices = [] }: Lock, holder: Holder): ComponentChildren =>
+  notices.filter(({ token }) => token === holder.token).map(({ by, endsInMs, reason }) =>
+    html`<small class="warn">Force-release in ${duration(endsInMs)}${by && ` by ${by}`}${
+      reason && `: ${reason}`
+    }</small>`
+  )
 
 interface Requested {
   readonly name: string
@@ -22,11 +34,21 @@ interface Requested {
   readonly deadline: number
 }
 
-const describeImpact = (holder: Holder, { alsoEnds, endsInMs }: Freed) => {
-  const others = alsoEnds.map((name) => name ?? "a lock that you cannot view").join(", ")
-  return `${clientName(holder)} is asked to release the lock, and loses it in ${duration(endsInMs)} at the latest.${
-    others && ` These locks of the same session also end: ${others}.`
-  }`
+/** Quotes a word for a POSIX shell, if necessary. */
+const shellWord = (word: string) => /^[\w./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+
+const describeImpact = (name: string, holder: Holder, { alsoEnds, endsInMs }: Freed) => {
+  const others = alsoEnds.map((other) => other ?? "a lock that you cannot view").join(", ")
+  const command = `holdfast free --now --token ${holder.token} ${name.startsWith("-") ? "-- " : ""}${shellWord(name)}`
+  return [
+    html`<p>${clientName(holder)} is asked to release the lock, and loses it in ${duration(endsInMs)} at the latest.${
+      others && ` These locks of the same session also end: ${others}.`
+    }</p>`,
+    endsInMs > 0 && note([
+      "The holder gets a grace period, and may rely on the lock until its lease ends. ",
+      html`If you are sure that it has stopped, end the grant at once: <code>${command}</code>`
+    ])
+  ]
 }
 
 /** A hook that provides the force-release button. The caller must render `feedback`: the dialog and the outcome. */
@@ -44,18 +66,19 @@ export const useForceRelease = (): readonly [button: ForceReleaseButton, feedbac
     }
     confirm({
       title: `Force-release ${name}?`,
-      detail: describeImpact(holder, await commands.forceRelease(name, { ...body, dryRun: true })),
+      detail: describeImpact(name, holder, await commands.forceRelease(name, { ...body, dryRun: true })),
       verb: "Force-release",
       field: "Reason, shown to the holder (optional)",
       onConfirm: (reason) => attempt(() => release(reason))
     })
   }
   return [
-    (name, holder) =>
+    ({ name, notices = [] }, holder) =>
       permissions.allows("free", name) && button(
         ["Force-release", srOnly(`${name} from ${clientName(holder)}, token ${holder.token}`)],
         () => attempt(() => ask(name, holder)),
-        requested?.name !== name || requested.holder.token !== holder.token
+        !notices.some(({ token }) => token === holder.token) &&
+          (requested?.name !== name || requested.holder.token !== holder.token)
       ),
     [
       errorAlert(failure),
@@ -66,18 +89,18 @@ export const useForceRelease = (): readonly [button: ForceReleaseButton, feedbac
 }
 
 const Outcome = ({ deadline, holder, name }: Requested) => {
-  const [released, setReleased] = useState<LockView | null>(null)
-  const { data } = usePolling(released === null ? queries.lock(name) : null, 500)
+  const [hasEnded, setEnded] = useState(false)
+  const { data } = usePolling(hasEnded ? null : queries.lock(name), 500)
   useEffect(() => {
-    if (data?.holders.every(({ token }) => token !== holder.token)) setReleased(data)
+    if (data?.holders.every(({ token }) => token !== holder.token)) setEnded(true)
   }, [data])
-  const next = released?.holders[0]
-  const lock = html`<code>${name}</code>`
-  return html`<p class="outcome" role="status">${
-    released === null
-      ? html`${clientName(holder)} must release ${lock} by ${timeOfDay(deadline)}.`
-      : next === undefined
-      ? html`${lock} is now free.`
-      : html`${clientName(next)} now holds ${lock}.`
+  // The button that has the focus disappears with the grant.
+  const paragraph = useRef<HTMLElement>(null)
+  useEffect(() => paragraph.current?.focus({ preventScroll: true }), [])
+  const lock = html`<a href=${lockHref(name)}><code>${name}</code></a>`
+  return html`<p ref=${paragraph} class="outcome" role="status" tabindex="-1">${
+    hasEnded
+      ? html`The grant of ${lock} to ${clientName(holder)} (token ${holder.token}) has ended.`
+      : html`${clientName(holder)} was asked to release ${lock} by ${dateTime(deadline)}.`
   }</p>`
 }

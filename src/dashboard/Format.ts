@@ -37,6 +37,9 @@ export const expiry = (
   return expires ?? `if not renewed in ${duration(expiresInMs)}`
 }
 
+/** Why a grant ended. The API calls a force-release `freed`. */
+export const endReason = (reason: string): string => reason === "freed" ? "force-released" : reason
+
 const pad = (value: number) => String(value).padStart(2, "0")
 
 const isoDate = (date: Date) => [date.getFullYear(), pad(date.getMonth() + 1), pad(date.getDate())].join("-")

@@ -24,7 +24,14 @@ interface Onset {
 }
 
 export interface Fault {
-  readonly kind: "down" | "partitioned" | "writes-stalled" | "wrong-leader" | "link-down" | Diagnosis["cause"]
+  readonly kind:
+    | "down"
+    | "starting"
+    | "partitioned"
+    | "writes-stalled"
+    | "wrong-leader"
+    | "link-down"
+    | Diagnosis["cause"]
   readonly nodeId: string
   readonly summary: string
   readonly onset?: Onset | undefined
@@ -76,10 +83,25 @@ export const pairsOf = <A>(all: ReadonlyArray<A>): ReadonlyArray<readonly [A, A]
 const reaches = ({ peers }: View, { nodeId }: View) =>
   peers.some((peer) => peer.nodeId === nodeId && peer.linked && !peer.cut)
 
+const isCut = ({ peers }: View, { nodeId }: View) => peers.some((peer) => peer.nodeId === nodeId && peer.cut)
+
 const isLinkDown = (a: View, b: View) => a !== b && !(reaches(a, b) && reaches(b, a))
 
+/** How long after its start a node may lack a link or a leader without being faulty. Peers redial with a backoff. */
+const startingMsMax = 10_000
+
+/** Whether the node has just started, and has yet to find its peers or the leader. */
+const isStarting = (nodes: Members, view: View) =>
+  view.uptimeMs < startingMsMax && (view.leaderId === null || viewsOf(nodes).some((other) =>
+    // A missing link is attributed to the end that started later.
+    isLinkDown(view, other) && view.uptimeMs <= other.uptimeMs
+  )) && !viewsOf(nodes).some((other) => isCut(view, other) || isCut(other, view))
+
+const settledViewsOf = (nodes: Members) => viewsOf(nodes).filter((view) => !isStarting(nodes, view))
+
 export const isPartitioned = (nodes: Members, view: View): boolean =>
-  nodes.length > 1 && viewsOf(nodes).filter((other) => isLinkDown(view, other)).length === nodes.length - 1
+  nodes.length > 1 && !isStarting(nodes, view) &&
+  settledViewsOf(nodes).filter((other) => isLinkDown(view, other)).length === nodes.length - 1
 
 /** When the last peer lost its connection to the node. Undefined while any peer is still connected. */
 const disconnectedAt = (nodes: Members, nodeId: string): Onset | undefined => {
@@ -141,10 +163,13 @@ const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault
   )
   const views = viewsOf(nodes)
   const partitioned = views.filter((view) => isPartitioned(nodes, view))
-  const connected = views.filter((view) => !partitioned.includes(view))
+  const connected = settledViewsOf(nodes).filter((view) => !partitioned.includes(view))
   return [
     ...nodes.filter(({ view }) => view === null).map((node) =>
       fault("down", node.nodeId, `${node.nodeId} is ${describeAbsence(node)}`, disconnectedAt(nodes, node.nodeId))
+    ),
+    ...views.filter((view) => isStarting(nodes, view)).map(({ nodeId }) =>
+      fault("starting", nodeId, `${nodeId} is starting`)
     ),
     ...partitioned.map(({ nodeId }) =>
       fault("partitioned", nodeId, `${nodeId} is partitioned`, disconnectedAt(nodes, nodeId))
@@ -173,10 +198,25 @@ const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault
 /** Whether the fault keeps the node from acknowledging entries. */
 const affectsQuorum = ({ kind }: Fault) => kind === "down" || kind === "partitioned" || kind === "writes-stalled"
 
+/** The voters that can acknowledge entries. */
+const availableVoters = (nodes: Members, faults: ReadonlyArray<Fault>): ReadonlyArray<View> =>
+  viewsOf(nodes.filter(({ voter }) => voter)).filter((view) =>
+    !faults.some((fault) =>
+      fault.nodeId === view.nodeId && (affectsQuorum(fault) || fault.kind === "starting" && view.leaderId === null)
+    )
+  )
+
+/** A leader that has lost its quorum keeps its role until its next quorum check, but cannot grant anything. */
+const describeLeader = (nodes: Members, faults: ReadonlyArray<Fault>, leader: View) => {
+  const reached = availableVoters(nodes, faults).filter((view) => !isLinkDown(leader, view))
+  return reached.includes(leader) && reached.length >= quorumOf(nodes.filter(({ voter }) => voter).length)
+    ? `${leader.nodeId} is the leader and is granting locks.`
+    : `${leader.nodeId} reports that it is the leader, but may be unable to grant locks.`
+}
+
 const describeQuorum = (nodes: Members, faults: ReadonlyArray<Fault>) => {
   const voters = nodes.filter(({ voter }) => voter)
-  const failed = new Set(faults.filter(affectsQuorum).map(({ nodeId }) => nodeId))
-  const available = voters.filter(({ nodeId }) => !failed.has(nodeId)).length
+  const available = availableVoters(nodes, faults).length
   const quorum = quorumOf(voters.length)
   if (available === voters.length) return ""
   const text = `${available} of ${voters.length} voters available`
@@ -217,7 +257,7 @@ export const healthOf = (nodes: Members): Health => {
       : faults.map(({ summary }) => summary).join(", "),
     detail: detailOf(
       onsetSentence(first.onset),
-      `${leader.nodeId} is the leader and is granting locks.`,
+      describeLeader(nodes, faults, leader),
       ...isTruncated ? sentences.slice(1) : []
     ),
     faults
@@ -244,8 +284,9 @@ export const describeNode = (nodes: Members, node: Member): string => {
   const { nodeId, view } = node
   if (view === null) return withOnset(describeAbsence(node), disconnectedAt(nodes, nodeId))
   if (view.stalled !== null) return "cannot write"
+  if (isStarting(nodes, view)) return "starting"
   if (isPartitioned(nodes, view)) return withOnset("partitioned", disconnectedAt(nodes, nodeId))
-  const unreachable = viewsOf(nodes).filter((other) => isLinkDown(view, other) && !isPartitioned(nodes, other))
+  const unreachable = settledViewsOf(nodes).filter((other) => isLinkDown(view, other) && !isPartitioned(nodes, other))
   if (unreachable.length > 0) return `cannot reach ${enumerate(unreachable.map((other) => other.nodeId))}`
   const leader = leaderOf(nodes)
   const diagnosis = diagnosesOf(nodes).find((found) => found.nodeId === nodeId)

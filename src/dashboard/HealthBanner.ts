@@ -6,6 +6,7 @@ import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import { useEffect, useRef, useState } from "preact/hooks"
 import { queries } from "./Api.ts"
+import { isCurrent } from "./ClusterState.ts"
 import { isDev, StartButton } from "./DevControls.ts"
 import { shortDuration } from "./Format.ts"
 import { type Fault, type Health, healthOf, leaderOf, type Member, type Members } from "./Health.ts"
@@ -17,14 +18,12 @@ interface Props {
   readonly overview: Polled<Members>
 }
 
-/** The age at which the cluster overview counts as stale. It is polled every second, and normally arrives at once. */
-const freshMsMax = 5000
-
-/** Builds the health headline. If the data is stale, the headline is never green and shows the age of the data. */
+/** Builds the health headline. If the data is stale, the headline states only that, and the age of the data. */
 const headlineOf = (
-  { data, error, isUnreachable, receivedAt }: Polled<Members>,
+  overview: Polled<Members>,
   now: number
 ): Omit<Health, "tone"> & { readonly tone: Health["tone"] | "" } => {
+  const { data, error, isUnreachable, receivedAt } = overview
   const age = data === undefined ? "" : `The data shown is ${shortDuration(now - receivedAt)} old.`
   if (error !== undefined) {
     const self = data?.find((node) => node.self)?.nodeId
@@ -34,10 +33,9 @@ const headlineOf = (
       : { tone: "bad", title: `${subject} returned an error`, detail: `${error} ${age}`, faults: [] }
   }
   if (data === undefined) return { tone: "", title: "Loading…", detail: "", faults: [] }
-  const health = healthOf(data)
-  if (now - receivedAt <= freshMsMax) return health
-  const detail = `${age} The node has not responded since. ${health.detail}`
-  return { ...health, tone: health.tone === "bad" ? "bad" : "warn", detail }
+  if (isCurrent(overview, now)) return healthOf(data)
+  const detail = `${age} The node has not responded since.`
+  return { tone: "warn", title: "The health of the cluster is unknown", detail, faults: [] }
 }
 
 /**
@@ -112,13 +110,13 @@ const remedies: Readonly<Record<Fault["kind"], ((node: Member) => ComponentChild
     isDev ? "" : " If it is already running, check the network between it and this node.",
     " It catches up automatically. Remove and replace it only if its machine or disk is permanently lost."
   ],
+  starting: () => "The node is connecting to its peers, which normally takes a few seconds.",
   partitioned: () =>
     "The node is running, but no peer can reach its Raft port. Check its network and firewall. " +
     "Its clients fail over to other nodes.",
   "writes-stalled": ({ view }) => `The node reports: ${view?.stalled}`,
   "wrong-leader": () => "The next election normally resolves this. If it persists, check the node's network.",
-  "link-down": () =>
-    "Locks are still granted. Check the network: each node must be able to reach the other's Raft port.",
+  "link-down": () => "Check the network: each node must be able to reach the other's Raft port.",
   disk: () => "Move the data directory to a local SSD, or stop other programs that write to the disk.",
   cpu: () => "Give the node a full core, and remove any CPU limit that throttles it.",
   link: () => "Check the node's network for delay and packet loss.",

@@ -4,7 +4,7 @@
  */
 import { html } from "htm/preact"
 import { h } from "preact"
-import { useRef, useState } from "preact/hooks"
+import { useRef } from "preact/hooks"
 import { queries, type Query } from "./Api.ts"
 import { useForceRelease } from "./ForceRelease.ts"
 import { count } from "./Format.ts"
@@ -12,9 +12,9 @@ import { groupedLocks, type LockListing } from "./LocksByPrefix.ts"
 import { type LockOrder, LockTable, parseOrder } from "./LockTable.ts"
 import { usePermissions } from "./Permissions.ts"
 import { type Polled, usePolling } from "./Polling.ts"
-import { replaceRoute, type Route, routeHref } from "./Router.ts"
-import { button, errorAlert, note, onValue, preventDefault } from "./SharedComponents.ts"
-import { Staleness } from "./Staleness.ts"
+import { lockHref, replaceRoute, type Route, routeHref, useScrollRestoration } from "./Router.ts"
+import { button, note, onValue, preventDefault } from "./SharedComponents.ts"
+import { pollError, Staleness } from "./Staleness.ts"
 
 const initialLimit = 100
 
@@ -47,11 +47,13 @@ export const LockListPage = ({ params }: Pick<Route, "params">) => {
     order: parseOrder(params.get("order"))
   }
   const { prefixes } = usePermissions()
-  const [limit, setLimit] = useState(initialLimit)
+  const limit = params.has("more") ? limitMax : initialLimit
+  const showMore = () => replaceRoute("/locks", { ...filter, more: "1" })
   const polled = usePolling(prefixes.length > 0 ? listingOf(filter, limit) : null, 1000)
   // While the user types, the previous result stays until the next one arrives.
   const shown = useRef(polled)
   if (polled.data !== undefined || polled.error !== undefined) shown.current = polled
+  useScrollRestoration(polled.data !== undefined)
   const searchField = (label: string, field: "contains" | "holder", placeholder: string) =>
     html`<label>${label} <input type="search" value=${filter[field]} autocomplete="off" placeholder=${placeholder}
       onInput=${onValue((value) => replaceRoute("/locks", { ...filter, [field]: value }))} /></label>`
@@ -70,7 +72,7 @@ export const LockListPage = ({ params }: Pick<Route, "params">) => {
       prefixes.map((prefix, index) => html`${index > 0 && " or "}<code>${prefix}</code>`)
     }.</p>`
   }
-    ${h(Results, { listing: shown.current, filter, onMore: limit < limitMax ? () => setLimit(limitMax) : null })}
+    ${h(Results, { listing: shown.current, filter, onMore: limit < limitMax ? showMore : null })}
   </section>`
 }
 
@@ -78,22 +80,29 @@ const Results = (
   { filter, listing, onMore }: { filter: Filter; listing: Polled<LockListing>; onMore: (() => void) | null }
 ) => {
   const [forceRelease, feedback] = useForceRelease()
-  if (listing.data === undefined) return html`${errorAlert(listing.error) ?? note("Loading…")}`
+  const permissions = usePermissions()
+  if (listing.data === undefined) return html`${pollError(listing) ?? note("Loading…")}`
   const { hasMore, rows } = listing.data
+  const name = filter.contains.startsWith(filter.prefix) ? filter.contains : filter.prefix + filter.contains
+  const isUnlisted = filter.contains !== "" && !rows.some((row) => "name" in row && row.name === name)
   const sort = { order: filter.order, onChange: (order: LockOrder) => replaceRoute("/locks", { ...filter, order }) }
   const more = onMore === null
     ? note(`Showing the first ${count(rows.length)} rows. Search to find other locks.`)
     : html`<p>${button("Show more", onMore)}</p>`
-  return html`${feedback}${
+  return html`${feedback}${pollError(listing)}${
     h(
       Staleness,
       { source: listing },
       h(LockTable, { id: "locks", rows, sort, forceRelease }),
       rows.length === 0 && note(emptyMessage(filter)),
-      hasMore && more
+      hasMore && more,
+      isUnlisted && permissions.allows("look", name) && historyLink(name)
     )
   }`
 }
+
+const historyLink = (name: string) =>
+  note(html`Free locks are not listed. <a href=${lockHref(name)}>Show the history of <code>${name}</code></a>`)
 
 const emptyMessage = ({ contains, holder, order, prefix }: Filter) => {
   if (contains !== "" || holder !== "" || prefix !== "") return "No matching locks."

@@ -4,45 +4,43 @@
 import { html } from "htm/preact"
 import { h } from "preact"
 import { useState } from "preact/hooks"
-import type { Explanation, Hold } from "../api/ExplainAndHistorySchemas.ts"
+import type { Explanation } from "../api/ExplainAndHistorySchemas.ts"
 import type { Holder } from "../api/Holder.ts"
 import { queries } from "./Api.ts"
 import { isDev, LockControls } from "./DevControls.ts"
 import { EventFeed, useEvents } from "./EventFeed.ts"
-import { useForceRelease } from "./ForceRelease.ts"
-import { clientName, count, dateTime, duration, expiry, plural, shortDuration } from "./Format.ts"
+import { pendingForceRelease, useForceRelease } from "./ForceRelease.ts"
+import { clientName, count, duration, expiry, plural, shortDuration } from "./Format.ts"
+import { LockHistory, useRequests } from "./LockHistory.ts"
 import { ClientNetwork, lockLink, permitsTaken, waitChain } from "./LockTable.ts"
 import { LossesOfLock } from "./Losses.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
-import { button, errorAlert, note } from "./SharedComponents.ts"
-import { Staleness } from "./Staleness.ts"
-import { colored, type Column, Table } from "./Table.ts"
+import { button, note } from "./SharedComponents.ts"
+import { pollError, Staleness } from "./Staleness.ts"
+import { type Column, Table } from "./Table.ts"
 import { hasTimeout, newcomerEstimate, type Waiter, waiterEstimate } from "./WaitEstimate.ts"
 
 export const LockPage = ({ name }: { readonly name: string }) => {
-  const feed = useEvents(name, 50)
+  const [requests, record] = useRequests(name)
+  const feed = useEvents(name, 50, record)
   const events = feed.events.filter(({ data }) => !("name" in data) || data.name === name)
   // Each event of this lock triggers an immediate refresh.
   const source = usePolling(queries.explanation(name), 1000, events[0]?.id)
-  const holds = usePolling(queries.lockHistory(name), 3000, events[0]?.id).data?.history ?? []
+  const history = usePolling(queries.lockHistory(name), 3000, events[0]?.id)
   const canAcquire = usePermissions().allows("acquire", name)
   const lock = source.data
   return html`
     <section class="card">
       <p class="back"><a href="#/locks">All locks</a></p>
       <h1><code>${name}</code></h1>
-      ${errorAlert(source.error)}
+      ${pollError(source)}
       ${lock ? h(Staleness, { source }, summary(lock), blockers(lock), h(Holders, lock)) : note("Loading…")}
       ${isDev && canAcquire && h(LockControls, { name })}
     </section>
     ${lock && lock.queue.length > 0 && h(Staleness, { source, isQuiet: true }, h(Queue, lock))}
-    ${h(LossesOfLock, { name })}
-    <section class="card"><h2>History</h2>${
-    holds.length === 0
-      ? note("No recorded grants.")
-      : h(Table<Hold>, { id: "history", columns: historyColumns, items: holds, keyOf: ({ token }) => token })
-  }</section>
+    ${h(LossesOfLock, { name, hasHistory: Boolean(history.data?.history.length) })}
+    ${h(LockHistory, { requests, source: history })}
     ${h(EventFeed, { ...feed, events })}`
 }
 
@@ -85,18 +83,15 @@ const lockValue = (value: string) =>
     ? html`<br/><a href=${value} target="_blank" rel="noreferrer">${value}</a>`
     : html`<br/><code class="quiet">${value}</code>`
 
-const Holders = ({ holders, name, notices = [] }: Explanation) => {
+const Holders = (lock: Explanation) => {
+  const { holders } = lock
   const [forceRelease, feedback] = useForceRelease()
-  const noticesOf = (holder: Holder) =>
-    notices.filter(({ token }) => token === holder.token).map(({ by, endsInMs, reason }) =>
-      html`<br/><span class="warn">Force-release in ${duration(endsInMs)}${by && ` by ${by}`}${
-        reason && `: ${reason}`
-      }</span>`
-    )
   const columns: ReadonlyArray<Column<Holder>> = [
     {
       name: "Held by",
-      cell: (holder) => [h(ClientNetwork, holder), holder.value && lockValue(holder.value), noticesOf(holder)]
+      cell: (
+        holder
+      ) => [h(ClientNetwork, holder), holder.value && lockValue(holder.value), pendingForceRelease(lock, holder)]
     },
     { name: "Token", isNumeric: true, cell: ({ token }) => token },
     { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },
@@ -106,7 +101,7 @@ const Holders = ({ holders, name, notices = [] }: Explanation) => {
       cell: ({ renewedMs }) => renewedMs === undefined ? "–" : `${shortDuration(renewedMs)} ago`
     },
     { name: "Expires", isNumeric: true, cell: expiry },
-    { name: "Action", isNumeric: true, cell: (holder) => forceRelease(name, holder) }
+    { name: "Action", isNumeric: true, cell: (holder) => forceRelease(lock, holder) }
   ]
   return html`${
     holders.length > 0 && h(Table<Holder>, { id: "holders", columns, items: holders, keyOf: ({ token }) => token })
@@ -138,20 +133,3 @@ const Queue = (lock: Explanation) => {
       : queueLength > queue.length && note(`Showing the first ${count(queue.length)} of ${count(queueLength)}.`)
   }</section>`
 }
-
-const timestamp = (time: string | null) => html`<span title=${time}>${dateTime(time)}</span>`
-
-const historyColumns: ReadonlyArray<Column<Hold>> = [
-  { name: "Token", isNumeric: true, cell: ({ token }) => token },
-  { name: "Held by", cell: (hold) => h(ClientNetwork, hold) },
-  { name: "From", cell: ({ grantedAt }) => timestamp(grantedAt) },
-  { name: "To", cell: ({ ended, endedAt }) => ended === null ? "–" : timestamp(endedAt) },
-  { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },
-  {
-    name: "Outcome",
-    cell: ({ ended }) =>
-      ended === null
-        ? "still held"
-        : colored(ended, ended === "released" || ended === "session-ended" ? "quiet" : "bad")
-  }
-]

@@ -6,7 +6,7 @@ import { type ComponentChildren, h } from "preact"
 import type { Holder } from "../api/Holder.ts"
 import type { LockView } from "../api/LockEndpoints.ts"
 import type { LockSearch } from "./Api.ts"
-import type { ForceReleaseButton } from "./ForceRelease.ts"
+import { type ForceReleaseButton, pendingForceRelease } from "./ForceRelease.ts"
 import { clientName, count, shortDuration, visibleOwner } from "./Format.ts"
 import { groupCountMax, type LockGroup, type LockListing } from "./LocksByPrefix.ts"
 import { usePermissions } from "./Permissions.ts"
@@ -61,10 +61,10 @@ const lockRow = (lock: LockView, forceRelease: ForceReleaseButton) => {
   const { holders: [holder], name } = lock
   return html`<tr role="row" key=${name}>
     <td role="cell" class="name">${lockLink(name)}</td>
-    <td role="cell" class="holder">${holderCell(lock)}</td>
+    <td role="cell" class="holder">${holderCell(lock)}${holder && pendingForceRelease(lock, holder)}</td>
     <td role="cell" class="right held">${holder === undefined ? "–" : shortDuration(holder.heldMs)}</td>
     ${queueCells([lock])}
-    <td role="cell" class="right action">${holder && forceRelease(name, holder)}</td>
+    <td role="cell" class="right action">${holder && forceRelease(lock, holder)}</td>
   </tr>`
 }
 

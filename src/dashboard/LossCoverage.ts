@@ -18,10 +18,7 @@ export const coveredMillisOf = ({ coverage }: Losses): number =>
 
 /** Why even the latest losses may be missing. */
 export const nodeGapsOf = ({ coverage, missingNodes }: Losses): ReadonlyArray<string> => [
-  ...missingNodes.map(({ nodeId, reason }) =>
-    `${nodeId} ${reason === "too-old" ? "runs an older release" : "did not respond"}`
-  ),
-  ...coverage?.reportsMs === undefined ? ["a node of an older release does not state which period it covers"] : [],
+  ...missingNodes.map(({ nodeId }) => `${nodeId} did not respond`),
   ...coverage?.expiriesMs === 0 ? ["no node is known to have the latest expiries"] : []
 ]
 

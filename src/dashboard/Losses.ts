@@ -63,7 +63,7 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
   }</section>`
 }
 
-export const LossesOfLock = ({ name }: { readonly name: string }) => {
+export const LossesOfLock = ({ hasHistory, name }: { readonly hasHistory: boolean; readonly name: string }) => {
   const list = usePolling(queries.losses({ name }), intervalMs).data
   if (list === undefined) return null
   const [items, covered, gaps] = [latestLosses(list, limit), coveredMillisOf(list), nodeGapsOf(list)]
@@ -71,7 +71,7 @@ export const LossesOfLock = ({ name }: { readonly name: string }) => {
     items.length === 0 && `No losses ${within(covered)}.`,
     items.length > 0 && covered > 0 && `Losses older than ${shortDuration(covered)} may be missing.`,
     gaps.length > 0 && `The list may be incomplete: ${gaps.join("; ")}.`,
-    list.coverage?.expiriesMs !== null && "For expiries that are not listed here, see the history below."
+    hasHistory && list.coverage?.expiriesMs !== null && "For expiries that are not listed here, see the history below."
   ]
   return html`<section class="card"><h2>Losses</h2>
     ${items.length > 0 && h(Table<ListedLoss>, { id: "losses", columns: lossColumns, items })}

@@ -18,18 +18,20 @@ interface NodeProps {
   readonly nodes: Members
 }
 
-export const NodeList = ({ nodes }: { readonly nodes: Members }) => {
+/** If `isKnown` is false, `nodes` is out of date, and no node is shown with a state. */
+export const NodeList = ({ isKnown, nodes }: { readonly isKnown: boolean; readonly nodes: Members }) => {
   const [selectedId, select] = useState<string | null>(null)
   const selected = nodes.find(({ nodeId }) => nodeId === selectedId)
   return html`<section class="card nodes"><h2>Nodes</h2>
     <ul>${
     nodes.map((node) =>
-      html`<li key=${node.nodeId}><button type="button" class=${`node ${classOf(nodes, node)}`} data-node=${node.nodeId}
+      html`<li key=${node.nodeId}><button type="button" data-node=${node.nodeId}
+        class=${`node ${isKnown ? classOf(nodes, node) : "unknown"}`}
         aria-expanded=${node === selected} onClick=${() => select(node === selected ? null : node.nodeId)}>
-        <strong>${node.nodeId}</strong> <span>${describeNode(nodes, node)}</span></button></li>`
+        <strong>${node.nodeId}</strong> <span>${isKnown ? describeNode(nodes, node) : "unknown"}</span></button></li>`
     )
   }</ul>
-    ${selected && h(NodeDetails, { key: selectedId, node: selected, nodes })}
+    ${selected && h(NodeDetails, { key: selectedId, isKnown, node: selected, nodes })}
   </section>`
 }
 
@@ -39,7 +41,7 @@ const classOf = (nodes: Members, { view }: Member) => {
   return view.leaderId === null ? "leaderless" : ""
 }
 
-const NodeDetails = ({ node, nodes }: NodeProps) => {
+const NodeDetails = ({ isKnown, node, nodes }: NodeProps & { readonly isKnown: boolean }) => {
   const [confirm, dialog] = useConfirm()
   const [failure, setFailure] = useState("")
   const run: ActionContext["run"] = (command) =>
@@ -50,8 +52,8 @@ const NodeDetails = ({ node, nodes }: NodeProps) => {
   return html`<section class="node-details" aria-label=${`Actions on ${nodeId}`}>
     ${
     view &&
-    html`<p><strong>${nodeLink(node)}</strong> <span class="quiet">up ${duration(view.uptimeMs)}, last log index ${
-      count(view.lastLogIndex)
+    html`<p><strong>${nodeLink(node)}</strong> <span class="quiet">${
+      isKnown && `up ${duration(view.uptimeMs)}, last log index ${count(view.lastLogIndex)}`
     }</span></p>`
   }
     ${usePermissions().has("operate") && actions({ confirm, nodes, run }, node)}

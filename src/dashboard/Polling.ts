@@ -73,12 +73,12 @@ export const usePolling = <A>(query: Query<A> | null, intervalMs: number, refres
   return state.key === key ? state : pending
 }
 
-/** The current time, updated every second, for components that show an age. */
+/** The current time, for components that show an age. The component renders again every second. */
 export const useNow = (): number => {
-  const [now, setNow] = useState(Date.now())
+  const [, setTick] = useState(0)
   useEffect(() => {
-    const timer = setInterval(() => setNow(Date.now()), 1000)
+    const timer = setInterval(() => setTick((tick) => tick + 1), 1000)
     return () => clearInterval(timer)
   }, [])
-  return now
+  return Date.now()
 }

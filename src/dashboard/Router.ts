@@ -1,7 +1,7 @@
 /**
  * Client-side routing. The path and its filters live in the URL fragment, so links and the back button preserve them.
  */
-import { useEffect, useState } from "preact/hooks"
+import { useEffect, useLayoutEffect, useState } from "preact/hooks"
 
 export interface Route {
   readonly path: string
@@ -19,6 +19,24 @@ export const useRoute = (): Route => {
   }, [])
   const [path, query = ""] = hash.slice(1).split("?")
   return { path: path || "/", params: new URLSearchParams(query) }
+}
+
+/**
+ * Restores the scroll position when the user returns from a link. The browser cannot do that, because the page is
+ * short until its data has loaded.
+ */
+export const useScrollRestoration = (isLoaded: boolean): void => {
+  useLayoutEffect(() => {
+    const save = ({ target }: Event) => {
+      if (target instanceof Element && target.closest("a")) history.replaceState({ scrollY }, "")
+    }
+    addEventListener("click", save)
+    return () => removeEventListener("click", save)
+  }, [])
+  useLayoutEffect(() => {
+    const saved: unknown = history.state?.scrollY
+    if (isLoaded && typeof saved === "number") scrollTo(0, saved)
+  }, [isLoaded])
 }
 
 export const routeHref = (path: string, params: Params): string => {

@@ -8,8 +8,8 @@ import { queries } from "./Api.ts"
 import { count, duration, expiry, plural } from "./Format.ts"
 import { usePolling } from "./Polling.ts"
 import { replaceRoute, type Route, routeHref } from "./Router.ts"
-import { errorAlert, note, onValue, preventDefault, srOnly } from "./SharedComponents.ts"
-import { Staleness } from "./Staleness.ts"
+import { note, onValue, preventDefault, srOnly } from "./SharedComponents.ts"
+import { pollError, Staleness } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 
 type Session = SessionPage["sessions"][number]
@@ -55,13 +55,17 @@ export const SessionsPage = ({ params }: Pick<Route, "params">) => {
       <label>Label <input type="search" value=${label} autocomplete="off"
         onInput=${onValue((value) => replaceRoute("/sessions", { label: value }))} /></label>
     </form>
-    ${errorAlert(source.error)}
+    ${pollError(source)}
     ${
     items === undefined
       ? note("Loading…")
-      : items.length === 0
-      ? note(label === "" ? "There are no sessions." : "No matching sessions.")
-      : h(Staleness, { source }, h(Table<Session>, { id: "sessions", columns, items }))
+      : h(
+        Staleness,
+        { source },
+        items.length === 0
+          ? note(label === "" ? "There are no sessions." : "No matching sessions.")
+          : h(Table<Session>, { id: "sessions", columns, items })
+      )
   }
     ${source.data && source.data.cursor !== null && note(`Only the oldest ${count(pageSize)} sessions were searched.`)}
   </section>`

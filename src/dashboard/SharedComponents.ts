@@ -17,7 +17,7 @@ export const srOnly = (text: string): ComponentChildren => html`<span class="sr"
 export const errorAlert = (message: string | undefined): ComponentChildren =>
   message ? html`<p class="bad" role="alert">${message}</p>` : null
 
-export const note = (text: string): ComponentChildren => html`<p class="quiet">${text}</p>`
+export const note = (text: ComponentChildren): ComponentChildren => html`<p class="quiet">${text}</p>`
 
 /** An `input` handler that passes on the value of the field. */
 export const onValue = (listener: (value: string) => void) => ({ target }: Event): void => {
@@ -28,7 +28,7 @@ export const preventDefault = (event: Event): void => event.preventDefault()
 
 interface Confirmation {
   readonly title: string
-  readonly detail: string
+  readonly detail: ComponentChildren
   /** The label of the confirming button. */
   readonly verb: string
   /** The label of an optional text field, whose value is passed to `onConfirm`. */
@@ -59,7 +59,7 @@ const Dialog = (
   return html`<dialog ref=${dialog} onClose=${onClose} aria-labelledby="question" aria-describedby="question-detail">
     <form onSubmit=${submit}>
       <h2 id="question">${title}</h2>
-      <p id="question-detail">${detail}</p>
+      <div id="question-detail">${detail}</div>
       ${field && html`<label>${field} <input ref=${input} autocomplete="off" maxlength="120" /></label>`}
       <div class="row end">${button("Cancel", close)}<button type="submit" class="danger">${verb}</button></div>
     </form>

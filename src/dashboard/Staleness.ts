@@ -9,6 +9,7 @@ import { MembersContext } from "./ClusterState.ts"
 import { duration, timeOfDay } from "./Format.ts"
 import { fallbackNodes, type Member } from "./Health.ts"
 import { type Polled, useNow } from "./Polling.ts"
+import { errorAlert } from "./SharedComponents.ts"
 
 /** Whether the page is served through a proxy. If so, the URLs of other nodes are unknown or may be unreachable. */
 const isBehindProxy = location.pathname !== "/"
@@ -31,11 +32,20 @@ const stateAgeMsMax = 3000
 /** The age at which a response is marked stale. It allows for busy nodes and for queries that run every 10 seconds. */
 const responseAgeMsMax = 20_000
 
-const stalenessOf = (ageMs: number, sinceReceivedMs: number) => {
-  const totalMs = ageMs + sinceReceivedMs
-  if (ageMs > 0 && totalMs > stateAgeMsMax) return { millis: totalMs, cause: "has been out of date" }
-  return sinceReceivedMs > responseAgeMsMax ? { millis: sinceReceivedMs, cause: "has not responded" } : undefined
+const stalenessOf = ({ ageMs, data, error, isUnreachable, receivedAt }: Polled<unknown>, now: number) => {
+  if (data === undefined) return undefined
+  const millis = now - receivedAt
+  if (ageMs > 0 && ageMs + millis > stateAgeMsMax) return { millis: ageMs + millis, cause: "has been out of date" }
+  if (isUnreachable || millis > responseAgeMsMax) return { millis, cause: "has not responded" }
+  return error === undefined ? undefined : { millis, cause: "has sent no data" }
 }
+
+/** Whether the data may no longer be true: the last request failed, or the response or the node's state is old. */
+export const isStale = (source: Polled<unknown>, now: number): boolean => stalenessOf(source, now) !== undefined
+
+/** Renders the error of the last request, unless the warning of `Staleness` already says the same. */
+export const pollError = ({ data, error, isUnreachable }: Polled<unknown>): ComponentChildren =>
+  errorAlert(isUnreachable && data !== undefined ? undefined : error)
 
 interface Props {
   readonly source: Polled<unknown>
@@ -48,13 +58,12 @@ interface Props {
 export const Staleness = ({ children, isQuiet = false, source }: Props) => {
   const nodes = useContext(MembersContext)
   const now = useNow()
-  const stale = stalenessOf(source.ageMs, now - source.receivedAt)
-  if (stale === undefined) return html`<div>${children}</div>`
-  if (isQuiet) return html`<div class="old">${children}</div>`
+  const stale = stalenessOf(source, now)
   const self = nodes.find((node) => node.self)?.nodeId ?? "This node"
-  const warning = `${self} ${stale.cause} for ${duration(stale.millis)}. This data is from ${
-    timeOfDay(now - stale.millis)
-  }.`
-  return html`<div class="stale"><p class="bad" role="alert">${warning} ${h(FallbackLinks, { prompt: "Try" })}</p>
-    <div class="old">${children}</div></div>`
+  const warning = stale && !isQuiet &&
+    `${self} ${stale.cause} for ${duration(stale.millis)}. This data is from ${timeOfDay(now - stale.millis)}.`
+  // The children keep their place in the tree, and so their state and the keyboard focus.
+  return html`<div class=${stale && "stale"}>
+    ${warning && html`<p class="bad" role="alert">${warning} ${h(FallbackLinks, { prompt: "Try" })}</p>`}
+    <div class=${stale && "old"}>${children}</div></div>`
 }

@@ -34,7 +34,7 @@ const App = () => {
       <h1>Holdfast</h1>
       <nav aria-label="Pages">
         <a href="./">Cluster</a><a href="./#/locks">Locks</a><a href="./#/sessions">Sessions</a>
-        <a href="docs" aria-current="page">HTTP API</a>
+        <a href="./#/clients">Clients</a><a href="docs" aria-current="page">HTTP API</a>
       </nav>
     </header>
     <main class="api">${errorAlert(failure)}${api && h(Reference, api)}</main>
@@ -50,12 +50,12 @@ const Reference = (api: OpenApiDocument) => {
   return h(
     AccessKeyContext.Provider,
     { value: key.trim() },
-    html`<p>${api.info.description}</p>`,
+    html`<p>${inlineCode(api.info.description)}</p>`,
     isSecureContext && html`<form class="try" onSubmit=${preventDefault}>
       <label>Access key, if the cluster requires authentication
         <input type="password" autocomplete="off" placeholder="hfk_…" onInput=${onValue(setKey)} /></label></form>`,
     api.tags.map(({ description = "", name }) =>
-      html`<section key=${name}><h2>${name}</h2>${note(description)}${
+      html`<section key=${name}><h2>${name}</h2>${note(inlineCode(description))}${
         operations.filter(({ tags }) => tags.includes(name)).map((operation) =>
           h(OperationPanel, { key: operation.operationId, operation, schemas: api.components.schemas })
         )
@@ -75,7 +75,7 @@ const OperationPanel = ({ operation, schemas }: { readonly operation: Operation;
   const onToggle = () => setOpen(panel.current?.open ?? false)
   return html`<details ref=${panel} id=${operationId} open=${isOpen} onToggle=${onToggle}>
     <summary><span class=${`method ${method}`}>${method}</span> <code>${path}</code>${" "}
-      <span class="quiet">${summary}</span></summary>
+      <span class="quiet">${inlineCode(summary)}</span></summary>
     ${
     isOpen && html`<div class="pair">
       <div>${requestSection(operation, schemas)}</div>

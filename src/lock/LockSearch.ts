@@ -6,10 +6,12 @@
  */
 import { Schema } from "effect"
 import { compareUtf8 } from "../data/Utf8Order.ts"
+import { noticesForLock } from "./ForceReleaseRules.ts"
 import { Count, LockName, Ms } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import { LockOrder } from "./LockOrder.ts"
 import { lockView } from "./LockReader.ts"
+import { Notice } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { LockView } from "./LockView.ts"
 import { withRenewals } from "./ReplyBuilders.ts"
@@ -39,7 +41,9 @@ const FoundLock = Schema.Struct({
   /** How long the first waiter has waited; absent if the queue is empty. */
   longestWaitMs: Schema.optionalKey(Ms),
   /** The chain of locks that this lock's holder is waiting for, if any (see `waitingOn`). */
-  waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
+  waitingOn: Schema.optionalKey(Schema.Array(WaitingStep)),
+  /** The grants that are being force-released; absent if there are none. */
+  notices: Schema.optionalKey(Schema.Array(Notice))
 })
 
 /** A lock with its sort key. Lower ranks come first, and ties keep their scan order. */
@@ -147,10 +151,12 @@ const holdersMax = 100
 const viewOf = (state: LockState, lock: Lock, now: number): Ranked["lock"] => {
   const view = lockView(state, lock, now)
   const steps = waitingOn(state, lock)
+  const notices = noticesForLock(lock, now)
   return {
     ...view,
     holders: withRenewals(lock, view.holders, now),
     ...(lock.firstWaiting && { longestWaitMs: Math.max(0, now - lock.firstWaiting.since) }),
-    ...(steps.length === 0 ? undefined : { waitingOn: steps })
+    ...(steps.length === 0 ? undefined : { waitingOn: steps }),
+    ...(notices.length === 0 ? undefined : { notices })
   }
 }

@@ -15,7 +15,7 @@ type FieldsOf<Event> = Event extends { event: infer Name extends string; data: i
 it("the promise client's result types have the same fields as the schemas", () => {
   // Only searches and `explain` return the omitted fields.
   expectTypeOf<Holder>().toEqualTypeOf<Omit<LockView["holders"][number], "renewedMs">>()
-  expectTypeOf<keyof LockInfo>().toEqualTypeOf<Exclude<keyof LockView, "longestWaitMs" | "waitingOn">>()
+  expectTypeOf<keyof LockInfo>().toEqualTypeOf<Exclude<keyof LockView, "longestWaitMs" | "notices" | "waitingOn">>()
   expectTypeOf<Leader>().toEqualTypeOf<WithEffect.Leader>()
   expectTypeOf<FieldsOf<LockEvent>>().toEqualTypeOf<FieldsOf<WithEffect.LockEvent>>()
 })

@@ -1,60 +1,10 @@
 /** The dashboard's assessment of cluster health: the headline, when each fault began, and replication lag. */
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
-import type { NodeInOverview, NodeView } from "../../src/api/ClusterOverview.ts"
 import { timeOfDay } from "../../src/dashboard/Format.ts"
 import { describeNode, fallbackNodes, healthOf, lagOf, withStartTimes } from "../../src/dashboard/Health.ts"
+import { leaderless, overviewOf, type Scenario, uptimeMs } from "./Overviews.ts"
 
-type Links = ReadonlyArray<readonly [from: string, to: string]>
-
-const ids = ["node1", "node2", "node3"]
 const now = new Date(2026, 0, 31, 12).getTime()
-const uptimeMs = 600_000
-
-/** Deviations from a healthy cluster in which node3 is the leader in term 2. */
-interface Scenario {
-  readonly down?: ReadonlyArray<string>
-  readonly cuts?: Links
-  readonly unlinked?: Links
-  /** How long ago the links of a node last changed. The default is one minute. */
-  readonly linkMs?: Readonly<Record<string, number>>
-  readonly lagEntries?: number
-  readonly views?: Readonly<Record<string, Partial<NodeView>>>
-}
-
-const counts = { grants: 0, releases: 0, expiries: 0, commits: 0, appends: 0 }
-const healthy = {
-  term: 2,
-  leaderId: "node3",
-  stalled: null,
-  uptimeMs,
-  commitIndex: 5299,
-  lastApplied: 5299,
-  lastLogIndex: 5299,
-  snapshotIndex: 0,
-  lockCount: 0,
-  heldCount: 0,
-  waitingCount: 0,
-  sessionCount: 0,
-  counts: { ...counts, waitSeconds: 0, commitSeconds: 0, appendSeconds: 0 }
-}
-
-const overviewOf = ({ cuts = [], down = [], lagEntries = 0, linkMs = {}, unlinked = [], views = {} }: Scenario) => {
-  const includes = (links: Links, from: string, to: string) => links.some(([a, b]) => a === from && b === to)
-  return ids.map((nodeId): NodeInOverview => {
-    const peers = ids.filter((to) => to !== nodeId).map((to) => ({
-      nodeId: to,
-      linked: !down.includes(to) && !includes(unlinked, nodeId, to),
-      linkMs: linkMs[nodeId] ?? 60_000,
-      lagEntries,
-      cut: includes(cuts, nodeId, to)
-    }))
-    const member = { nodeId, http: `${nodeId}:8081`, voter: true, self: nodeId === "node1" }
-    const state = nodeId === "node3" ? "LEADER" : "FOLLOWER"
-    return down.includes(nodeId)
-      ? { ...member, view: null, silence: "is away" }
-      : { ...member, view: { ...healthy, nodeId, state, peers, ...views[nodeId] }, silence: null }
-  })
-}
 
 const clusterOf = (scenario: Scenario) => withStartTimes(overviewOf(scenario), now, [])
 
@@ -69,8 +19,6 @@ const describeAt = (index: number, scenario: Scenario) => {
   const nodes = clusterOf(scenario)
   return describeNode(nodes, nodes[index]!)
 }
-
-const leaderless = { state: "PRE_CANDIDATE", leaderId: null } as const
 
 beforeEach(() => {
   vi.setSystemTime(now)
@@ -93,6 +41,18 @@ describe("The headline", () => {
   it("the headline reports a partitioned node as one fault, although it responds over HTTP", () => {
     const cuts = [["node1", "node2"], ["node2", "node3"]] as const
     assertHeadline("bad", "node2 is partitioned", { cuts, views: { node2: leaderless } })
+  })
+
+  it("a new node that lacks one link is starting and counts toward the quorum, unless the link was cut", () => {
+    const [links, views] = [[["node1", "node2"]], { node2: { uptimeMs: 9999 } }] as const
+    assert.match(assertHeadline("warn", "node2 is starting", { unlinked: links, views }), /is granting locks\.$/)
+    assertHeadline("warn", "node1 and node2 cannot reach each other", { cuts: links, views })
+    assertHeadline("good", "All 3 nodes are healthy", { views })
+  })
+
+  it("a partitioned leader is not said to grant locks, although a quorum of voters is available", () => {
+    const detail = assertHeadline("bad", "node3 is partitioned", { cuts: [["node3", "node1"], ["node3", "node2"]] })
+    assert.include(detail, "may be unable to grant locks. 2 of 3 voters available")
   })
 
   it("a diagnosis appears once in the headline, in the words of the affected node, and in the node list", () => {

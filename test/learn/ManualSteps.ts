@@ -20,7 +20,10 @@ const each = (verb: string, ...nodes: ReadonlyArray<string>) => just(...nodes.ma
 export const clicks: Readonly<Record<string, ReadonlyArray<Click>>> = {
   "Click the leader and kill it.": [leader("kill")],
   "Wait for the first timer to expire.": [],
-  "Kill this leader too. Then press “Expire two timers”, below the diagram.": [leader("kill"), ...just(["tie"])],
+  "Kill this leader too. Time then stops until you press “Expire two timers”, below the diagram.": [
+    leader("kill"),
+    ...just(["tie"])
+  ],
   "Wait for the election.": [],
   "Kill two followers.": [any("kill", runningFollowers), any("kill", runningFollowers)],
   "Click ann and let her request the lock.": just(["acquire", "ann"]),

@@ -82,7 +82,7 @@ layer(Layer.effect(RealNode.RealNode, restoredNode), options)("The tokens of a r
         yield* Browser.waitForText(page, "#holders td", new RegExp(`^${token}$`))
         yield* Effect.promise(() => page.getByRole("button", { name: new RegExp(`token ${token}$`) }).click())
         yield* Effect.promise(() => page.getByRole("button", { name: "Force-release", exact: true }).click())
-        yield* Browser.waitForText(page, ".outcome", /must release shown/)
+        yield* Browser.waitForText(page, ".outcome", /was asked to release shown/)
       })
   )
 

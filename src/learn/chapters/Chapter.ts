@@ -13,6 +13,8 @@ export interface Step {
   readonly isFromStart?: boolean
   readonly showMe: (world: World) => ReadonlyArray<UserAction>
   readonly isDone: (world: World) => boolean
+  /** Time stands still in such a state, because the cluster would otherwise move on before the user has acted. */
+  readonly awaitsUser?: (world: World) => boolean
   /** The text that is shown once the step is complete. */
   readonly explanation: string
 }

@@ -4,10 +4,16 @@ import { down, isLeader, leaderOf, leadersOf } from "../WorldQueries.ts"
 import { type Chapter, elected, first, noActions } from "./Chapter.ts"
 import { rules } from "./RaftRuleReferences.ts"
 
+const hasLostSecondLeader = (world: World): boolean => down(world).length >= 2 && leaderOf(world) === undefined
+
 /** Whether a pre-candidate has yielded to a rival after the second leader has died. */
 const isTieBroken = (world: World): boolean =>
-  down(world).length >= 2 &&
+  hasLostSecondLeader(world) &&
   world.nodes.some(({ isUp, state: { role } }) => isUp && role._tag === "PreCandidate" && role.yielded === "now")
+
+/** Whether the next timer to expire would elect a leader, after which no tie is possible. */
+const awaitsTie = (world: World): boolean =>
+  hasLostSecondLeader(world) && world.nodes.every(({ isUp, state: { role } }) => !isUp || role._tag === "Follower")
 
 const hasDead = (world: World): boolean => down(world).some(({ state }) => isLeader(state))
 
@@ -37,9 +43,10 @@ export const election: Chapter = {
         "requested votes from all other nodes. Three of five votes are a majority, so it is now the leader."
     },
     {
-      prompt: "Kill this leader too. Then press “Expire two timers”, below the diagram.",
+      prompt: "Kill this leader too. Time then stops until you press “Expire two timers”, below the diagram.",
       showMe: (world) => [...first(leadersOf(world), "kill"), ["tie"]],
       isDone: isTieBroken,
+      awaitsUser: awaitsTie,
       explanation:
         "If both became candidates, each would vote for itself and neither would get three votes: a split vote. " +
         "Both first request pre-votes, so they discover the tie, and one yields."

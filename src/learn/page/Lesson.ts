@@ -20,7 +20,7 @@ export const Lesson = ({ chapter, open, player }: Props) => {
   const isDone = step?.isDone(player.world) ?? false
   // The state that completes a step may last for less than a frame.
   useLayoutEffect(() => {
-    player.setBreakpoint(step?.isDone ?? noBreakpoint)
+    player.setBreakpoint((world) => step !== undefined && (step.isDone(world) || step.awaitsUser?.(world) === true))
     return () => player.setBreakpoint(noBreakpoint)
   }, [step])
   useEffect(() => {
@@ -30,6 +30,8 @@ export const Lesson = ({ chapter, open, player }: Props) => {
     setDone(0)
     player.open(chapter.initial, true)
   }
+  // One idea at a time: an explanation collapses once the user has performed a later step, and can be reopened.
+  const isOpen = (at: number) => steps.slice(at + 1, doneCount).every(({ showMe }) => showMe === noActions)
   return html`<article class="lesson">
     <p class="count">Raft, chapter ${chapters.indexOf(chapter) + 1} of ${chapters.length}</p>
     <h1 tabindex="-1">${title}</h1>
@@ -38,8 +40,7 @@ export const Lesson = ({ chapter, open, player }: Props) => {
     steps.slice(0, doneCount + 1).map(({ prompt, explanation }, at) =>
       at === doneCount
         ? html`<li key=${at} class="now"><p class="ask">${prompt}</p></li>`
-        // One idea at a time: earlier explanations collapse, and can be reopened.
-        : html`<li key=${at} class="done"><details open=${at === doneCount - 1}><summary>${prompt}</summary>
+        : html`<li key=${at} class="done"><details open=${isOpen(at)}><summary>${prompt}</summary>
           <p class="seen">${explanation}</p></details></li>`
     )
   }</ol>

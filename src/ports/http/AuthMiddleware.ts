@@ -66,14 +66,16 @@ const makeAuthenticate = Effect.gen(function*() {
         ? identify(request, sent)
         : Effect.flatMap(keyOf(cookie), (key) => identify(request, key ?? sent))
       return Effect.flatMapEager(identified, (caller) => {
-        // Dashboards, monitors and other nodes only read.
-        const isClient = request.method === "POST" && request.url.startsWith("/v1/")
+        // Monitors and other nodes only read. The dashboard also sends an operator's commands.
+        const isClient = request.method === "POST" && request.url.startsWith("/v1/") && caller.agent !== dashboardAgent
         // A connection has only one request at a time, unless it pipelines.
         caller.flow = isClient ? clients?.recordHttpRequest(caller) : new Flow()
         return Effect.provideService(handle, CurrentCaller, caller)
       })
     })
 })
+
+const dashboardAgent = "library=dashboard"
 
 const unknown = { isOperator: false, isPrivate: true, from: "" }
 

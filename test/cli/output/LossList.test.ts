@@ -5,9 +5,9 @@ import { lossesOfLock, lossList } from "../../../src/cli/output/LossList.ts"
 import { plain } from "../../../src/cli/output/Style.ts"
 
 const [minute, hour] = [60_000, 3_600_000]
-const ofOlderNode: Losses = { losses: [], missingNodes: [] }
 const covering = (reportsMs: number, expiriesMs: number | null): Losses => ({
-  ...ofOlderNode,
+  losses: [],
+  missingNodes: [],
   coverage: { reportsMs, expiriesMs }
 })
 
@@ -19,8 +19,7 @@ it.each([
     /^No lost locks in the last 1m\.\n.*incomplete:\n {2}- reports .*1m;.*$/
   ],
   ["evicted expiries", covering(hour, minute), /^No lost locks in the last 1m\.\n.*\n {2}- expiries .*1m;.*history.*$/],
-  ["no current node", covering(hour, 0), /^No lost locks on record\.\n.*\n.*the latest expiries$/],
-  ["an older node", ofOlderNode, /^No lost locks on record\.\n.*\n.*older release.*$/]
+  ["no current node", covering(hour, 0), /^No lost locks on record\.\n.*\n.*the latest expiries$/]
 ])("with %s, an empty list claims only the covered period", (_, list, expected) => {
   assert.match(lossList(list, { prefix: "", periodMs: hour, limit: 10 }, plain), expected)
 })
@@ -39,8 +38,7 @@ const losses = [{ name: "a b", token: 1, cause: "paused", detail: "", agoMs: hou
 it.each([
   ["all expiries", covering(hour, null), /^No losses in the last 1h\.$/],
   ["evicted expiries", covering(hour, minute), /^No losses in the last 1m\.\n.*holdfast history 'a b'$/],
-  ["an old loss", { ...covering(minute, null), losses }, /1h ago, web lost.*\nLosses older than 1m may be missing\.$/],
-  ["an older node", ofOlderNode, /^No losses on record\.\n.*older release.*\n.*holdfast history 'a b'$/]
+  ["an old loss", { ...covering(minute, null), losses }, /1h ago, web lost.*\nLosses older than 1m may be missing\.$/]
 ])("with %s, a lock's losses state their period, and name the history if it may have more", (_, list, expected) => {
   assert.match(lossesOfLock("a b", list, plain), expected)
 })

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import type { LockOrder } from "../../../src/lock/LockOrder.ts"
 import { first, type SearchQuery, type SearchResult } from "../../../src/lock/LockSearch.ts"
 import { restoreLockTable } from "../../../src/lock/LockTable.ts"
-import { acquire, name, queue, release } from "../support/commands.ts"
+import { acquire, free, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 const everything = { within: ["*"], contains: "", holder: "", order: "name", limit: 99, after: null } as const
@@ -45,6 +45,13 @@ describe("A lock search", () => {
     ["holder", ["reports/nightly", "reports/weekly", "deploy/production"]]
   ])("a search sorted by %s returns %j", (order, expected) => {
     assert.deepStrictEqual(namesOf(ask(withWaitChains(), { order })), expected)
+  })
+
+  it("a search lists the notices of a lock that is being force-released", () => {
+    const story = withWaitChains()
+    story.at(50, free("7", "deploy/production"))
+    const requesters = ask(story, {}).found.map(({ lock }) => lock.notices?.map(({ by }) => by))
+    assert.deepStrictEqual(requesters, [["ops"], undefined, undefined])
   })
 
   it("a search sorts by longest wait after the first waiter has left the queue", () => {

@@ -202,11 +202,11 @@ const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, 
     /old is asked to release .* in \d+ min \d+ s at the latest\. These locks of the same session also end: other\./
   )
   yield* click(page, "Force-release")
-  yield* waitForText(page, ".outcome", /old must release stuck by \d\d:\d\d:\d\d/)
+  yield* waitForText(page, ".outcome", /old was asked to release stuck by .*\d\d:\d\d:\d\d/)
   yield* waitForText(page, "#holders", /Force-release in \d+ min \d+ s by the dashboard/)
   yield* waitForText(page, "#feed", /notice stuck old, token \d+, force-release in .* by the dashboard/)
   yield* request("POST", `http://${http}/v1/locks/stuck/free`, { withinMs: 0 })
-  yield* waitForText(page, "#history", /old.*freed/s)
+  yield* waitForText(page, "#history", /old.*force-released/s)
 })
 
 /**

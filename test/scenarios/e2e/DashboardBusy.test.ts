@@ -57,7 +57,7 @@ const checkForceRelease = Effect.fnUntraced(function*(node: Node, page: Page) {
   )
   yield* Effect.promise(() => page.getByLabel("Reason, shown to the holder").fill("hotfix"))
   yield* Effect.promise(() => page.getByRole("button", { name: "Force-release", exact: true }).click())
-  yield* waitForText(page, ".outcome", /ci-runner-7 must release deploy\/production by \d\d:\d\d:\d\d/)
+  yield* waitForText(page, ".outcome", /ci-runner-7 was asked to release deploy\/production by .*\d\d:\d\d:\d\d/)
   const explained = yield* Effect.promise(() =>
     page.evaluate<string>(
       "fetch('v1/locks/deploy%2Fproduction/explain').then((response) => response.text())"
@@ -65,7 +65,8 @@ const checkForceRelease = Effect.fnUntraced(function*(node: Node, page: Page) {
   )
   assert.include(explained, `"by":"the dashboard","reason":"hotfix"`)
   propose(node, release("given", "ci-runner-7", 5001, production))
-  yield* waitForText(page, ".outcome", /ci-runner-8 \/ step 0 now holds deploy\/production/)
+  yield* waitForText(page, ".outcome", /deploy\/production to ci-runner-7 \(token 5001\) has ended/)
+  yield* waitForText(page, "#waits", /deploy\/production\s*ci-runner-8 \/ step 0/)
 })
 
 /** Sorting, grouping and searching each find one lock among 5,000. */

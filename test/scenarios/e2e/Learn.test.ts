@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import type { Page } from "playwright-core"
 import { chapters } from "../../../src/learn/Chapters.ts"
 import { noActions } from "../../../src/learn/chapters/Chapter.ts"
+import { election } from "../../../src/learn/chapters/Election.ts"
 import { members } from "../../../src/learn/chapters/Membership.ts"
 import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
 import { axeViolations } from "../../support/Axe.ts"
@@ -90,6 +91,27 @@ describe.runIf(has(Browser.program))("The Raft tutorial", () => {
         await page.getByText(members.steps[0]!.explanation).waitFor({ state: "attached" })
       })
       assert.deepStrictEqual(errors, [])
+    }).pipe(Effect.provide(HttpTestServer.layer())))
+
+  it.live("the election chapter waits for the user to cause the tie, and keeps its explanation open", () =>
+    Effect.gen(function*() {
+      const { page } = yield* Browser.open(`${yield* served}#${election.id}`)
+      const [, elect, tie, wait] = election.steps
+      const click = (name: string | RegExp) => page.getByRole("button", { name, exact: true }).click()
+      yield* Effect.promise(async () => {
+        await page.getByLabel("Speed").selectOption("16")
+        await click("Show me")
+        await page.getByText(elect!.explanation).waitFor()
+        await click(/^node\d, leader$/)
+        await click("Kill")
+        const time = await page.locator("footer output").textContent()
+        await page.evaluate(frames(20))
+        assert.strictEqual(await page.locator("footer output").textContent(), time)
+        await click("Expire two timers")
+        await page.getByText(wait!.explanation).waitFor()
+        assert.isTrue(await page.getByText(tie!.explanation).isVisible())
+        assert.isFalse(await page.getByText(elect!.explanation).isVisible())
+      })
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
   it.live("playback starts from time zero, even if the first frame's timestamp precedes the click", () =>

@@ -1,0 +1,178 @@
+/**
+ * The dashboard in a real browser while locks and nodes change: it states only what it still knows, and keeps the
+ * user's place.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import type { Page } from "playwright-core"
+import type { LockCommand } from "../../../src/lock/LockCommand.ts"
+import { RaftNode } from "../../../src/node/RaftNode.ts"
+import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
+import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { leaderless, overviewOf, type Scenario } from "../../dashboard/Overviews.ts"
+import { acquire, end, free, open, queue } from "../../lock/support/commands.ts"
+import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
+import { axeViolations } from "../../support/Axe.ts"
+import { waitForText } from "../../support/Browser.ts"
+import * as Browser from "../../support/Browser.ts"
+import * as Cluster from "../../support/Cluster.ts"
+import { has } from "../../support/Prerequisite.ts"
+
+/** Opens the dashboard of one node with real locks, after the node has applied `commands`. */
+const openAfter = Effect.fnUntraced(function*(hash: string, commands: ReadonlyArray<LockCommand> = []) {
+  const node = yield* Effect.provide(RaftNode, yield* Layer.build(MemoryNode.layer))
+  const propose = (command: LockCommand) =>
+    node.propose(() => command as ReturnType<Parameters<typeof node.propose>[0]>, 0, () => {})
+  commands.forEach(propose)
+  const served = { eventLog: node.events, locks: ClusterLocks.layer, node: Layer.succeed(RaftNode, node), ready: true }
+  const port = yield* Effect.provide(HttpTestServer.port, yield* Layer.build(HttpTestServer.layer(served)))
+  const url = `http://127.0.0.1:${port}/`
+  return { ...yield* Browser.open(`${url}${hash}`), propose, url }
+})
+
+const halfHour = 1_800_000
+const deploy = { lock: "deploy" }
+const heldByAnn = [open("ann", halfHour), acquire("a", "ann", deploy)]
+
+/** Replaces the overview that the page polls. */
+const report = (page: Page, scenario: Scenario) =>
+  Effect.promise(() => page.route("**/overview", (route) => route.fulfill({ json: { nodes: overviewOf(scenario) } })))
+
+const textOf = (page: Page, selector: string) => Effect.promise(() => page.locator(selector).innerText())
+
+const countOf = (page: Page, selector: string) => Effect.promise(() => page.locator(selector).count())
+
+const click = (page: Page, role: "button" | "link", name: string | RegExp) =>
+  Effect.promise(() => page.getByRole(role, { name, exact: true }).click())
+
+const forceRelease = Effect.fnUntraced(function*(page: Page, reason: string) {
+  yield* click(page, "button", /^Force-release deploy from ann/)
+  yield* Effect.promise(() => page.getByLabel("Reason, shown to the holder").fill(reason))
+  yield* click(page, "button", "Force-release")
+  yield* waitForText(page, ".outcome", /ann was asked to release deploy by/)
+})
+
+describe.runIf(has(Browser.program))("A force-release in the dashboard", () => {
+  it.live("the outcome keeps the focus and names no later holder, while the lock changes hands", () =>
+    Effect.gen(function*() {
+      const waiters = ["bob", "cyd"].flatMap((name) => [open(name, halfHour), queue(name, name, deploy)])
+      const { page, propose } = yield* openAfter("#/locks/deploy", [...heldByAnn, ...waiters])
+      yield* forceRelease(page, "")
+      for (const [previous, next] of [["ann", /bob/], ["bob", /cyd/]] as const) {
+        propose(end(previous))
+        yield* waitForText(page, "#holders", next)
+        yield* waitForText(page, ".outcome:focus", /^The grant of deploy to ann \(token 1\) has ended\.$/)
+      }
+      assert.notMatch(yield* textOf(page, "main > .card:first-child"), /bob|free/)
+    }).pipe(Effect.scoped))
+
+  it.live("the dialog explains the wait, and a pending force-release stays visible after a reload", () =>
+    Effect.gen(function*() {
+      const { page, propose } = yield* openAfter("#/", heldByAnn)
+      yield* click(page, "button", /^Force-release deploy from ann/)
+      yield* waitForText(page, "dialog", /30 min 30 s.*until its lease ends.*holdfast free --now --token 1 deploy/s)
+      assert.deepStrictEqual(yield* axeViolations(page), [])
+      propose(free("f", "deploy", { reason: "hotfix" }))
+      yield* Effect.promise(() => page.reload())
+      yield* waitForText(page, "#waits", /Force-release in \d+ min \d+ s by ops: hotfix/)
+      assert.strictEqual(yield* countOf(page, "#waits button[aria-disabled]"), 1)
+    }).pipe(Effect.scoped))
+
+  it.live("the history shows a request with which the holder complied, and the page is not listed as a client", () =>
+    Effect.gen(function*() {
+      const { nodes: [node] } = yield* Cluster.start({ releases: ["current"] })
+      const { body } = yield* node.request("POST", "/v1/locks/deploy/acquire", { ttlMs: halfHour, label: "ann" })
+      const { page } = yield* Browser.open(`http://127.0.0.1:${node.httpPort}/#/locks/deploy`)
+      yield* forceRelease(page, "hotfix")
+      yield* node.request("POST", "/v1/locks/deploy/release", { session: body["session"], token: body["token"] })
+      yield* Effect.promise(() => page.reload())
+      yield* waitForText(page, "#history", /released\s*force-release requested by the dashboard: hotfix/)
+      yield* waitForText(page, "main", /No events since this page was opened/)
+      yield* click(page, "link", "Clients")
+      // The only client is the one that acquired the lock.
+      yield* waitForText(page, "h2", /By label/)
+      assert.strictEqual(yield* countOf(page, "#clients tbody tr"), 1)
+    }))
+})
+
+describe.runIf(has(Browser.program))("The health in the dashboard", () => {
+  it.live("a node that has just started is shown as starting, and as partitioned if it stays disconnected", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/")
+      const unlinked = [["node2", "node1"], ["node2", "node3"]] as const
+      yield* report(page, { unlinked, views: { node2: { ...leaderless, uptimeMs: 2000 } } })
+      yield* waitForText(page, ".band.warn h1", /^node2 is starting$/)
+      assert.notMatch(yield* textOf(page, ".nodes"), /partitioned|cannot reach/)
+      yield* report(page, { unlinked, views: { node2: { ...leaderless, uptimeMs: 10_000 } } })
+      yield* waitForText(page, ".band.bad h1", /^node2 is partitioned$/)
+    }).pipe(Effect.scoped))
+
+  it.live("a leader without a quorum is not said to grant locks", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/")
+      yield* report(page, { down: ["node1", "node2"] })
+      yield* waitForText(page, ".band", /node3 reports that it is the leader, but may be unable to grant locks/)
+      assert.notInclude(yield* textOf(page, ".band"), "is granting")
+    }).pipe(Effect.scoped))
+
+  it.live.each(
+    [["fails", /is not responding/], ["hangs", /The health of the cluster is unknown/]] as const
+  )("no health or holder is shown as current once the serving node %s", ([fault, headline]) =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/", heldByAnn)
+      yield* report(page, {})
+      yield* waitForText(page, ".band", /All 3 nodes are healthy/)
+      yield* waitForText(page, "#waits", /ann/)
+      yield* Effect.promise(async () => {
+        // Without a timeout, a request that hangs never turns into an error.
+        await page.evaluate("AbortSignal.timeout = () => undefined")
+        await page.route("**/*", (route) => fault === "fails" ? route.abort() : undefined)
+      })
+      if (fault === "hangs") {
+        yield* Effect.promise(() => page.evaluate("{ const { now } = Date; Date.now = () => now() + 60_000 }"))
+      }
+      yield* waitForText(page, ".band h1", headline)
+      yield* waitForText(page, ".old #waits", /ann/)
+      yield* waitForText(page, ".nodes ul", /^(\s*node\d unknown){3}$/)
+      assert.notMatch(yield* textOf(page, "main"), /healthy|up to date|Led by|no long waits/)
+      assert.strictEqual(yield* countOf(page, ".node.leader"), 0)
+      assert.deepStrictEqual(yield* axeViolations(page), [])
+    }).pipe(Effect.scoped))
+})
+
+describe.runIf(has(Browser.program))("Navigation in the dashboard", () => {
+  it.live("going back from a lock restores the length and the scroll position of the list", () =>
+    Effect.gen(function*() {
+      const locks = Array.from({ length: 150 }, (_, at) => acquire(`a${at}`, "ann", { lock: `job-${100 + at}` }))
+      const { page } = yield* openAfter("#/locks", [open("ann", halfHour), ...locks])
+      yield* click(page, "button", "Show more")
+      const link = page.locator("a[href$=job-230]")
+      yield* Effect.promise(() => link.scrollIntoViewIfNeeded())
+      const before = yield* Effect.promise(() => page.evaluate<number>("scrollY"))
+      assert.isAbove(before, 1000)
+      yield* Effect.promise(() => link.click())
+      yield* waitForText(page, "#holders", /ann/)
+      yield* Effect.promise(() => page.goBack())
+      yield* Effect.promise(() => link.waitFor())
+      assert.strictEqual(yield* Effect.promise(() => page.evaluate<number>("scrollY")), before)
+    }).pipe(Effect.scoped))
+
+  it.live("a search for a free lock links to its history, which says that grants may have been discarded", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/locks?contains=deploy", heldByAnn)
+      yield* waitForText(page, "#locks", /ann/)
+      assert.notInclude(yield* textOf(page, "main"), "Show the history")
+      yield* Effect.promise(() => page.getByLabel("Name").fill("jobs/old"))
+      yield* click(page, "link", "Show the history of jobs/old")
+      yield* waitForText(page, "main", /No grants on record.*older history may have been discarded/)
+    }).pipe(Effect.scoped))
+
+  it.live("the API reference links to every page, and shows no backticks", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("docs")
+      yield* waitForText(page, "main", /\/v1\/sessions\/renew/)
+      assert.notInclude(yield* textOf(page, "main"), "`")
+      yield* click(page, "link", "Clients")
+      yield* waitForText(page, "main h1", /^Clients$/)
+    }).pipe(Effect.scoped))
+})
