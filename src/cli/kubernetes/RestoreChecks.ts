@@ -32,8 +32,8 @@ export const requireOwnCluster = (plan: Plan, data: ReadonlyArray<NodeData>): St
 }
 
 /**
- * The pod that chose `counter` from its clock saw only the backup. The other data, and the journal, may show that its
- * clock is behind.
+ * Checks the `counter` that a pod has chosen. That pod saw only the backup, and may run a release that ignores the
+ * clock.
  */
 export const requireNewTokens = ({ journal, request }: Plan, counter: number, data: ReadonlyArray<Backup>): Step => {
   const known = {

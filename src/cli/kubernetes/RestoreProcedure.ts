@@ -146,7 +146,7 @@ const stage = Effect.fnUntraced(function*(volume: Volume, plan: Plan, backup: Ba
   const grants = request.grantNow || longestTtl === 0 ? "immediately" : `after ${duration(longestTtl)}`
   yield* Console.error(`Restoring ${backup.file} to ${volume.claim}. The new cluster will grant locks ${grants}.`)
   const counter = yield* volume.stage(backup, { ...request, longestTtl })
-  yield* requireNewTokens(plan, counter.lastToken, data)
+  yield* requireNewTokens(plan, counter.lastToken, [backup, ...data])
   return { ...counter, request: identify(request), longestTtl, isComplete: false } satisfies Restored
 })
 

@@ -131,6 +131,13 @@ describe("A Kubernetes restore", () => {
       }))
   }
 
+  it.effect("fails if the pod's counter is behind the backup's clock, although no volume has data", () =>
+    Effect.gen(function*() {
+      const fake = new FakeInstallation("empty", "empty", "empty")
+      assert.include(yield* errorOf(fake, { backup: old({ wallMillis: 5_000 }) }), "correct the clock")
+      assert.isEmpty(fake.activated)
+    }))
+
   it.effect("fails if the pod's clock is behind the latest restore, even after the loss of all volumes", () =>
     Effect.gen(function*() {
       const fake = new FakeInstallation(old(), old(), old())
