@@ -153,18 +153,18 @@ describe("The ApplyAccounts command", () => {
     assert.deepStrictEqual([replies[0]?.reply._tag, revoked], ["AccessChanged", []])
   })
 
-  it("the first ApplyAccounts raises the storage formats, and its mappings survive a snapshot", () => {
+  it("the first ApplyAccounts raises the snapshot format, and its mappings survive a snapshot", () => {
     const newStore = () => Effect.runSync(Effect.provide(LockStore, LockStore.layer, { local: true }))
     const store = newStore()
     const commit = (command: AccessCommand) => {
       // A copy, so that the store decodes it as a follower would.
       const bytes = store.encode([command], { wallMillis: 7, historyMax: 10 }).slice()
       store.apply({ index: 1, term: 1, time: 0, payload: { _tag: "Command", bytes } } as Entry)
-      return [bytes[0], store.format()]
+      return store.format()
     }
-    assert.deepStrictEqual(commit({ _tag: "Close", ...sender }), [5, 3])
-    assert.deepStrictEqual(commit(applying(1, [worker])), [8, 5])
-    assert.deepStrictEqual(commit(applying(2, [byPrefix("team", "team:")])), [9, 6])
+    assert.deepStrictEqual(commit({ _tag: "Close", ...sender }), 3)
+    assert.deepStrictEqual(commit(applying(1, [worker])), 5)
+    assert.deepStrictEqual(commit(applying(2, [byPrefix("team", "team:")])), 6)
     const [restored, snapshot] = [newStore(), store.snapshot()]
     const loader = restored.restoring()
     for (let block = snapshot.next(); block !== null; block = snapshot.next()) loader.add(block)

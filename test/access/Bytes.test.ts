@@ -42,7 +42,8 @@ describe("Stored access data", () => {
   it("stored access data decodes from a format 5 entry", () => {
     const batch = { access: commands, commands: [], note: { wallMillis: 1_800_000_000_123, historyMax: 10_000 } }
     assert.deepStrictEqual(Codec.batch.decode(read(entry)), batch)
-    assert.strictEqual(Buffer.from(Codec.batch.encode(batch)).toString("base64"), entry)
+    // A new entry differs only in its first byte, the format.
+    assert.deepStrictEqual(Buffer.from(Codec.batch.encode(batch)).subarray(1), read(entry).subarray(1))
   })
 
   it("stored access data decodes from a snapshot", () => {

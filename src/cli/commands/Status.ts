@@ -85,7 +85,7 @@ const entryOf = ({ address, status, ...more }: NodeResponse) =>
     ? { address, status: Struct.omit(status.success, ["hints"]), ...more }
     : { address, status: null, error: status.failure.why }
 
-/** Groups the nodes by cluster ID. A node of an older release, or one that has yet to join a cluster, has none. */
+/** Groups the nodes by cluster ID. A node that has yet to join a cluster has none. */
 const clustersOf = (responses: ReadonlyArray<NodeResponse>) => [...Map.groupBy(
   responses.flatMap(({ address, status }) =>
     Result.isSuccess(status) && status.success.clusterId !== undefined

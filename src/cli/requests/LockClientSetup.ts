@@ -120,8 +120,9 @@ export const acquireFailure = (name: string) => (error: AcquireError): AcquireEr
     case "NoLeader":
     case "OutcomeUnknown":
     case "Unavailable": {
-      const why = error.message.startsWith(twoClustersPrefix) ? error.message : "the cluster did not respond in time"
-      const message = escapeForTerminal(`${lock} was not granted: ${why}; see holdfast status`)
+      const message = error.message.startsWith(twoClustersPrefix)
+        ? escapeForTerminal(`${lock} was not granted: ${error.message}; see holdfast status`)
+        : `${lock} was not granted: the cluster did not respond in time; see holdfast status`
       return new ExitWith({ code: noCluster, message })
     }
     case "ModeConflict":
