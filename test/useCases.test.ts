@@ -1,11 +1,11 @@
-/** Checks that the pages of the use cases show and link the programs that `npm run check -- manual` runs. */
+/** Checks that the pages of the use cases show and link the programs that the system tests run. */
 import { assert, describe, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { blocksOf, docs } from "./system/manual/Pages.ts"
-import { filesOf, folders } from "./system/manual/Programs.ts"
+import { filesOf, useCases } from "./system/manual/Programs.ts"
 
-describe.each([...new Set(Object.values(folders))])("docs/develop/%s.md", (folder) => {
+describe.each(useCases)("docs/develop/%s.md", (folder) => {
   const files = filesOf("*").filter((file) => file.includes(`/examples/${folder}/`))
 
   it("shows each TypeScript and shell program unchanged, without its header", () => {

@@ -57,6 +57,7 @@ export const suites = {
     sample: text("The number of mutants of each area (default 10)")
   },
   package: { node: text("The Node binary that runs the package (default: this one)") },
+  partitions: {},
   power: { cuts: text("The number of power cuts for each cluster (default 3)"), seed },
   quota: {
     minutes: text("The minimum duration (default 10). With 0, the result does not depend on timing"),

@@ -16,9 +16,12 @@ export const folders = {
   Export: "limit-concurrency"
 }
 
+/** The folders of all use cases. `test/system/partitions` runs the last one. */
+export const useCases = [...new Set(Object.values(folders)), "divide-partitions"]
+
 /** The paths of the programs with this extension. */
 export const filesOf = (extension: string): ReadonlyArray<string> =>
-  globSync(Object.values(folders).map((folder) => join(examples, folder, `*.${extension}`)))
+  globSync(useCases.map((folder) => join(examples, folder, `*.${extension}`)))
 
 export type Example = keyof typeof folders
 
@@ -36,7 +39,7 @@ export interface Syntax {
   readonly stuckStep: string
 }
 
-const edit = (source: string, pattern: RegExp, replacement: string): string => {
+export const edit = (source: string, pattern: RegExp, replacement: string): string => {
   if (!pattern.test(source)) throw new Error(`${pattern} does not match this program:\n${source}`)
   return source.replace(pattern, replacement)
 }
