@@ -63,7 +63,7 @@ type Options = Omit<Command.Command.Config.Infer<typeof flags>, "owner"> & {
 
 export const acquire = Command.make("acquire", flags, (given) =>
   Effect.gen(function*() {
-    const owner = Option.getOrElse(given.owner, () => randomBytes(6).toString("hex"))
+    const owner = Option.getOrElse(given.owner, newOwner)
     const options = { ...given, owner, isOwnerNew: Option.isNone(given.owner) }
     const signals = yield* makeSignals
     // On a signal, a newly opened session is ended first, so that other clients need not wait for its TTL.
@@ -78,6 +78,9 @@ export const acquire = Command.make("acquire", flags, (given) =>
     const text = options.shell ? exportCommand(grant, session, record) : textOf(grant, session)
     yield* show(options.json, { ...grant, session }, text)
   }).pipe(Effect.scoped)).pipe(Command.withDescription("Acquire a lock for a script"))
+
+/** Has the form of the library's owners, which the dashboard does not display. */
+const newOwner = (): string => randomBytes(6).toString("hex").replace(/^.{5}/, "$&-")
 
 const ttlMillisDefault = 15_000
 /** The timeout for cleaning up after a failed acquire. This is best effort: the session expires anyway. */
