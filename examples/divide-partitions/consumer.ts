@@ -19,11 +19,11 @@ const consume = async (partition: number, { signal, token }: Held) => {
 /** Rendezvous hashing with equal shares. Every worker must compute the same assignment. */
 const shareOf = (self: number, workers: ReadonlyArray<number>): Set<number> => {
   const quotas = workers.map((_, rank) => Math.floor((partitions.length + rank) / workers.length))
-  const pairs = workers.toSorted((a, b) => a - b).flatMap((worker, rank) =>
+  const pairs = [...workers].sort((a, b) => a - b).flatMap((worker, rank) =>
     partitions.map((partition) => ({ score: hash("sha256", `${worker}/${partition}`), worker, rank, partition }))
   )
   const owners = new Map<number, number>()
-  for (const { partition, rank, worker } of pairs.toSorted((a, b) => a.score < b.score ? -1 : 1)) {
+  for (const { partition, rank, worker } of pairs.sort((a, b) => a.score < b.score ? -1 : 1)) {
     if (owners.has(partition) || quotas[rank] === 0) continue
     owners.set(partition, worker)
     quotas[rank]!--

@@ -2,7 +2,7 @@
  * A backup cannot show which leases were granted after it, or which keys were revoked, so the operator must decide
  * both, with flags or at a terminal. Neither has a default, and no message suggests the backup's own TTL.
  */
-import { Clock, Console, Effect, Option, Stdio } from "effect"
+import { Clock, Console, Effect, Option, Stdio, type Terminal } from "effect"
 import { Prompt } from "effect/cli"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import { revocableAccess } from "../accounts/AccessDiff.ts"
@@ -30,7 +30,7 @@ interface Question {
   /** Stands for the answer in the printed command, which fails if it is pasted unchanged. */
   readonly placeholder: string
   readonly hint: string
-  readonly ask: Effect.Effect<Partial<Decisions>, unknown, Prompt.Environment>
+  readonly ask: Effect.Effect<Partial<Decisions>, Terminal.QuitError, Prompt.Environment>
 }
 
 /** `access` is that of the backup, or null if the backup is not known yet. */

@@ -6,11 +6,12 @@ import { Effect, Layer, Option } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
 import { CurrentHostNames, type HostNames } from "../../net/HostNames.ts"
+import type { CredentialsError } from "../ClientErrors.ts"
 import { ClientTransport, type Link } from "../transport/ClientTransport.ts"
 import { CurrentCredentials } from "../transport/Credentials.ts"
 import { isSingleNode } from "../transport/DnsDiscovery.ts"
 import { accessTo } from "../transport/HttpOperations.ts"
-import { hostOf, type HttpNode } from "../transport/NodeUrl.ts"
+import { type HeadersError, hostOf, type HttpNode } from "../transport/NodeUrl.ts"
 import { hasCustomFetch } from "../transport/streaming/CustomFetch.ts"
 import type { HttpTarget, Route, Target } from "./Protocol.ts"
 import { RenewalThread } from "./RenewalThread.ts"
@@ -22,7 +23,7 @@ export interface RoutedLink extends Link {
   readonly route?: Route | null
 }
 
-export type RouteOf = (link: Link) => Effect.Effect<Route | null, unknown>
+export type RouteOf = (link: Link) => Effect.Effect<Route | null, CredentialsError | HeadersError>
 
 /** Adds a route to each connection. The layers that provide credentials must wrap the result. */
 export const withRoutes = (transport: Layer.Layer<ClientTransport>, routeOf: RouteOf): Layer.Layer<ClientTransport> =>
