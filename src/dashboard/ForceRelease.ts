@@ -20,7 +20,7 @@ type Lock = Pick<LockView, "name" | "notices">
 /** Renders the button for one holder, or nothing if the user lacks permission. */
 export type ForceReleaseButton = (lock: Lock, holder: Holder) => ComponentChildren
 
-/** Describes a force-release that is in progress, whoever requested it. */
+/** Describes a force-release that is in progress, regardless of its origin. */
 export const pendingForceRelease = ({ notices = [] }: Lock, holder: Holder): ComponentChildren =>
   notices.filter(({ token }) => token === holder.token).map(({ by, endsInMs, reason }) =>
     html`<small class="warn">Force-release in ${duration(endsInMs)}${by && ` by ${by}`}${

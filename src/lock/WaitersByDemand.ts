@@ -1,6 +1,6 @@
 /**
  * The waiters of one lock, grouped by what they ask for: shared access, or a number of permits. Whether a waiter fits
- * beside some holders depends only on that, so the first waiter that does not fit is the first of its group. The index
+ * with the holders depends only on that, so the first waiter that does not fit is the first of its group. The index
  * is derived from the waiters, so snapshots omit it.
  */
 import { OrderedIndex } from "../data/OrderedIndex.ts"

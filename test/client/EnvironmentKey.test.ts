@@ -90,7 +90,7 @@ const withNone = ConfigProvider.layer(ConfigProvider.fromEnv({ env: { HOLDFAST_K
 
 describe("A client without a `key` option", () => {
   it.effect.each([["127.0.0.1:7081", true], ["127.0.0.1:7081", false], [untrusted.address, false]] as const)(
-    "a client uses HOLDFAST_KEY from the start, whether or not the cluster is open: %j",
+    "a client uses HOLDFAST_KEY from the start, with or without authentication: %j",
     ([address, isOpen]) =>
       Effect.gen(function*() {
         const { presented, client } = cluster(address, isOpen)
