@@ -72,7 +72,7 @@ export const race = <S extends Socket>(
   }
   const fail = (error: Error): void => {
     if (errors.push(error) < addresses.length) return startNext()
-    // A refusal comes from the host, whereas other errors may only mean that an IP version is unavailable.
+    // ECONNREFUSED comes from the host, whereas other errors may only mean that an IP version is unavailable.
     return onFailure(errors.find(isRefusal) ?? errors[0]!)
   }
   const startNext = (): void => {

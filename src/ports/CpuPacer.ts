@@ -7,8 +7,6 @@ import * as FairScheduler from "../limiters/FairScheduler.ts"
 import { type Flow, lateReadMillis } from "../node/admission/Flow.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 
-export const stepsPerMilli = 5_000
-
 /** The cost of parsing and answering a small request. */
 export const requestSteps = 200
 
@@ -32,17 +30,15 @@ type Waiters = Array<() => void>
 type Lane = "normal" | "bulk"
 
 export class Pacer {
-  /** `scale` multiplies the length of a time slice. */
-  static readonly make = (scale = 1) =>
+  static readonly make = () =>
     Effect.zipWith(
       FairScheduler.make,
       Clock.Clock,
-      (takeTurn, clock) => new Pacer(takeTurn, () => monotonicMillis(clock), scale)
+      (takeTurn, clock) => new Pacer(takeTurn, () => monotonicMillis(clock))
     )
 
   readonly now: () => number
   readonly #takeTurn: FairScheduler.TakeTurn
-  readonly #scale: number
   readonly #waiting: Record<Lane, Waiters> = { normal: [], bulk: [] }
   #slice = 0
   #spent = 0
@@ -50,10 +46,9 @@ export class Pacer {
   #endsAtMillis = Infinity
   #isScheduled = false
 
-  constructor(takeTurn: FairScheduler.TakeTurn, now = () => 0, scale = 1) {
+  constructor(takeTurn: FairScheduler.TakeTurn, now = () => 0) {
     this.#takeTurn = takeTurn
     this.now = now
-    this.#scale = scale
   }
 
   /** The number of the current time slice. */
@@ -84,11 +79,15 @@ export class Pacer {
   }
 
   charge(steps: number): void {
-    this.#spent += steps / this.#scale
-    if (this.#spent < this.#spentAtClockRead + stepsPerClockRead) return
+    this.#spent += steps
+    if (this.#spent >= this.#spentAtClockRead + stepsPerClockRead) this.readClock()
+  }
+
+  /** Ends the time slice if its time is over. That time counts from the first call. */
+  readClock(): void {
     const now = this.now()
     this.#spentAtClockRead = this.#spent
-    this.#endsAtMillis = Math.min(this.#endsAtMillis, now + sliceMillis * this.#scale)
+    this.#endsAtMillis = Math.min(this.#endsAtMillis, now + sliceMillis)
     if (now >= this.#endsAtMillis) this.#spent += sliceSteps
   }
 

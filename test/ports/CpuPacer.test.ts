@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Flow, lateReadMillis } from "../../src/node/admission/Flow.ts"
-import { Pacer, requestSteps, sliceMillis, StreamPace } from "../../src/ports/CpuPacer.ts"
+import { Pacer, sliceMillis, StreamPace } from "../../src/ports/CpuPacer.ts"
 
 /** Queues the work behind an exhausted time slice, and returns the names that ran in each later one. */
 const timeSlicesOf = (names: ReadonlyArray<string>, steps: number): ReadonlyArray<ReadonlyArray<string>> => {
@@ -33,16 +33,6 @@ it("When other work uses up every time slice, a pacer still resumes one bulk wai
     timeSlicesOf(["bulk 1", "bulk 2", "a", "b", "c"], Infinity),
     [["a", "bulk 1"], ["b", "bulk 2"], ["c"]]
   )
-})
-
-it("A pacer with a scale of 1/5 admits a fifth of the requests in a time slice", () => {
-  const requestsPerSlice = (scale: number) => {
-    const pacer = new Pacer(() => {}, () => 0, scale)
-    let count = 0
-    for (; !pacer.isExhausted; count++) pacer.charge(requestSteps)
-    return count
-  }
-  assert.deepStrictEqual([1, 1 / 5].map(requestsPerSlice), [250, 50])
 })
 
 it("On a slow machine, a burst from many streams is read in short slices, and a single request precedes it", () => {

@@ -127,7 +127,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
         onSuccess: () => Effect.sync(() => call.end()),
         onFailure: (cause) => fail(call, client, cause)
       }))
-      stream.once("close", () => fiber.interruptUnsafe())
+      stream.on("close", () => fiber.interruptUnsafe())
     }
   }
   return { dispatcherFor, logRejection }
@@ -156,12 +156,11 @@ const reserve = (budget: Budget): (() => void) | null => {
 }
 
 const admit = (stream: ServerHttp2Stream, { kind }: Method<Client>, own: Budgets): boolean => {
-  const take = (budget: Budget): boolean => {
-    const release = reserve(budget)
-    if (release !== null) stream.once("close", release)
-    return release !== null
-  }
-  return take(own.calls) && (kind === "stream" || take(own[kind]))
+  const needed = kind === "stream" ? [own.calls] : [own.calls, own[kind]]
+  if (needed.some(({ available }) => available < 1)) return false
+  for (const budget of needed) budget.retain(1)
+  stream.on("close", () => needed.forEach((budget) => budget.release(1)))
+  return true
 }
 
 const tooManyCalls = (): GrpcError =>

@@ -1,12 +1,15 @@
 /**
  * How `PacedSocket` passes the bytes of a real connection in both directions.
  */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import { Deferred, Effect, Exit, Fiber } from "effect"
 import { once } from "node:events"
+import { connect as connectHttp2, createServer } from "node:http2"
 import { connect, type Socket } from "node:net"
 import { text } from "node:stream/consumers"
+import { Budget } from "../../../src/limiters/Budget.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
+import { Call } from "../../../src/ports/etcd/grpc/Call.ts"
 import { PacedSocket } from "../../../src/ports/etcd/grpc/PacedSocket.ts"
 import { listenPaused } from "../../support/Listener.ts"
 
@@ -89,6 +92,35 @@ describe("PacedSocket", () => {
       timeSlices.shift()!()
       yield* until(() => closedCount() === 40)
     }))
+
+  it.effect("A gRPC response and its trailers leave in one write", () =>
+    Effect.gen(function*() {
+      const { client, paced, socket } = yield* connectPaced(unlimited())
+      createServer().on("stream", (stream) => {
+        const call = new Call(stream.resume(), { buffers: new Budget(1_000), messageBytesMax: 0, pacer: unlimited() })
+        stream.on("end", () => {
+          Effect.runSync(call.sendLast(Buffer.from("response")))
+          call.end()
+        })
+      }).emit("connection", paced)
+      const session = connectHttp2("http://localhost", { createConnection: () => client }).on("error", () => {})
+      const callOnce = Effect.promise(() => once(session.request({ ":method": "POST" }).end().resume(), "trailers"))
+      yield* callOnce
+      const write = vi.spyOn(socket, "write")
+      yield* Effect.replicateEffect(callOnce, 10)
+      assert.lengthOf(write.mock.calls, 10)
+    }))
+
+  it.effect.each([false, true])(
+    "A single write is sent without a second one (destroyed at once: %s)",
+    (destroys) =>
+      Effect.gen(function*() {
+        const { client, paced } = yield* connectPaced(unlimited())
+        paced.write("ping")
+        if (destroys) paced.destroy()
+        assert.strictEqual(String(yield* Effect.promise(() => once(client, "data"))), "ping")
+      })
+  )
 
   it.effect("Ending the paced socket sends all earlier writes, and then ends the connection", () =>
     Effect.gen(function*() {

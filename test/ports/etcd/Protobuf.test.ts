@@ -3,7 +3,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { isUtf8 } from "node:buffer"
 import { readFileSync } from "node:fs"
 import { contains } from "../../../src/lock/keys/LocksAsEtcdKeys.ts"
-import { MalformedMessage, type MessageType } from "../../../src/ports/etcd/grpc/Protobuf.ts"
+import {
+  bytes,
+  int,
+  MalformedMessage,
+  message,
+  type MessageType,
+  nested
+} from "../../../src/ports/etcd/grpc/Protobuf.ts"
 import { prefixOf, queueLockOf, rangeOf } from "../../../src/ports/etcd/KeyRanges.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
@@ -44,16 +51,29 @@ describe("The Protocol Buffers codec", () => {
     }
   })
 
+  it("a nested message is encoded like a field of its bytes, whatever the size of its length", () => {
+    const inner = message({ value: bytes(1) })
+    const inPlace = message({ inner: nested(1, inner), after: int(2) })
+    const copied = message({ inner: bytes(1), after: int(2) })
+    for (const boundary of [2 ** 7, 2 ** 8, 2 ** 14, 2 ** 21]) {
+      for (let length = boundary - 12; length <= boundary; length++) {
+        const value = { value: Buffer.alloc(length, "abc") }
+        const expected = copied.encode({ inner: inner.encode(value), after: 1 })
+        assert.isTrue(inPlace.encode({ inner: value, after: 1 }).equals(expected), `${length} bytes`)
+      }
+    }
+  })
+
   it("decoding mutated bytes either returns a stable value or throws MalformedMessage", () => {
     const outcomes = new Set<string>()
     for (let seed = 0; seed < 5_000; seed++) {
       const rng = new Rng(seed)
       const valid = Messages.TxnRequest.encode(txnOf(rng))
       const at = rng.between(0, valid.length)
-      const bytes = Buffer.concat([valid.subarray(0, at), bytesOf(rng, 12), valid.subarray(at + rng.between(0, 12))])
+      const mutated = Buffer.concat([valid.subarray(0, at), bytesOf(rng, 12), valid.subarray(at + rng.between(0, 12))])
       for (const type of [Messages.TxnRequest, Messages.WatchRequest] as ReadonlyArray<MessageType<unknown, never>>) {
         try {
-          const once = type.make(type.decode(bytes) as never)
+          const once = type.make(type.decode(mutated) as never)
           assert.deepStrictEqual(type.make(once as never), once)
           outcomes.add("decoded")
         } catch (error) {

@@ -1,9 +1,11 @@
 /** Malformed request bodies are rejected with a message that names the cause. */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
+import { once } from "node:events"
+import type { Socket } from "node:net"
 import { gzipSync } from "node:zlib"
 import * as HttpTestServer from "./HttpTestServer.ts"
-import { json, post, send } from "./RawHttp.ts"
+import { encode, json, open, parse, post, send } from "./RawHttp.ts"
 
 const server = HttpTestServer.layer()
 const live = { excludeTestServices: true }
@@ -60,6 +62,37 @@ layer(server, live)("A body in another encoding", (it) => {
       assert.include(json(rejected)["detail"], "compressed")
       const plain = post("/v1/locks/a/acquire", { ttlMs: 5000 }, { "content-encoding": "identity" })
       assert.strictEqual((yield* send(port, plain)).status, 200)
+    }))
+})
+
+layer(server, live)("A body that does not arrive with its headers", (it) => {
+  const owner = "é".repeat(20)
+  const body = Buffer.from(JSON.stringify({ ttlMs: 5_000, owner }))
+  const responseOn = (socket: Socket) =>
+    Effect.map(Effect.promise(() => once(socket, "data")), ([bytes]) => parse(String(bytes)))
+
+  it.effect("a body in parts that split a character is read whole", () =>
+    Effect.gen(function*() {
+      const port = yield* HttpTestServer.port
+      const [socket, bytes] = [yield* open(port), encode(post("/v1/locks/parts/acquire", body))]
+      for (const part of [bytes.subarray(0, -21), bytes.subarray(-21, -3)]) {
+        socket.write(part)
+        // The server reads its sockets in the order of arrival.
+        yield* send(port, { target: "/healthz" })
+      }
+      socket.write(bytes.subarray(-3))
+      assert.include(json(yield* responseOn(socket)), { owner })
+    }))
+
+  it.effect("a client that waits for `100 Continue` gets it, and then the response", () =>
+    Effect.gen(function*() {
+      const socket = yield* open(yield* HttpTestServer.port)
+      socket.write(
+        encode(post("/v1/locks/continued/acquire", body, { expect: "100-continue" })).subarray(0, -body.length)
+      )
+      assert.strictEqual((yield* responseOn(socket)).status, 100)
+      socket.write(body)
+      assert.strictEqual((yield* responseOn(socket)).status, 200)
     }))
 })
 

@@ -79,7 +79,7 @@ export class Call {
     this.#options = options
     this.#budget = new Budget(Infinity, options.buffers)
     this.#reader = new FrameReader(Effect.suspend(() => this.#pull()))
-    stream.once("close", () => this.#budget.release())
+    stream.on("close", () => this.#budget.release())
   }
 
   /** Reads the request of a single-request method. Its bytes count against the memory budget until the call ends. */
@@ -150,7 +150,7 @@ export class Call {
     const stream = this.#stream
     if (stream.destroyed || stream.writableEnded) return true
     if (!stream.headersSent) {
-      stream.once("wantTrailers", () => stream.sendTrailers(this.#trailers))
+      stream.on("wantTrailers", () => stream.sendTrailers(this.#trailers))
       stream.respond(responseHeaders, { waitForTrailers: true })
     }
     return stream.write(framed(message))
@@ -174,7 +174,7 @@ export class Call {
   }
 
   #pull(): BytePull<GrpcError> {
-    if (this.#input === "unread") this.#stream.on("data", this.#onData).once("end", () => this.#endInput("end"))
+    if (this.#input === "unread") this.#stream.on("data", this.#onData).on("end", () => this.#endInput("end"))
     this.#resume("flowing")
     const chunks = this.#chunks
     if (Arr.isArrayNonEmpty(chunks)) {
@@ -194,6 +194,7 @@ export class Call {
 
   // Twice the size is reserved for the frame reader. Copying the chunk frees the socket's much larger read buffer.
   readonly #onData = (chunk: Buffer): void => {
+    if (this.#input === "discarded") return
     this.#queuedBytes += chunk.length
     const pauses = this.#queuedBytes > queuedBytesMax && this.#input === "flowing"
     if (!this.#budget.take(2 * chunk.length + (pauses ? unreadBytesMax : 0))) {
@@ -223,7 +224,6 @@ export class Call {
   }
 
   #discardInput(): void {
-    this.#stream.off("data", this.#onData)
     this.#chunks = []
     this.#resume("discarded")
   }

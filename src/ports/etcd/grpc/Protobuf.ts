@@ -79,16 +79,38 @@ class Writer {
 
   int64(value: bigint): void {
     this.#reserve(10)
-    let rest = BigInt.asUintN(64, value)
-    for (; rest > 0x7fn; rest >>= 7n) this.#bytes[this.#length++] = Number(rest & 0x7fn) | 0x80
-    this.#bytes[this.#length++] = Number(rest)
+    // Each operation on a bigint allocates, so the loop shifts two halves of 32 bits.
+    let [low, high] = [Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n))]
+    for (; high > 0 || low > 0x7f; low = (low >>> 7 | high << 25) >>> 0, high >>>= 7) {
+      this.#bytes[this.#length++] = low & 0x7f | 0x80
+    }
+    this.#bytes[this.#length++] = low
   }
 
   delimited(bytes: Uint8Array): void {
     this.number(bytes.length)
+    this.raw(bytes)
+  }
+
+  raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length)
     this.#bytes.set(bytes, this.#length)
     this.#length += bytes.length
+  }
+
+  /** Writes a message in place, and then moves it if its length needs more than one byte. */
+  nested<In>(type: Nestable<unknown, In>, value: In): void {
+    this.number(0)
+    const start = this.#length
+    type.write(this, value)
+    const length = this.#length - start
+    const shift = Math.floor((31 - Math.clz32(length | 1)) / 7)
+    // `number` reserves five bytes, and must not grow the buffer while the message lies beyond `#length`.
+    this.#reserve(shift + 5)
+    if (shift > 0) this.#bytes.copyWithin(start + shift, start, this.#length)
+    this.#length = start - 1
+    this.number(length)
+    this.#length += length
   }
 
   #reserve(count: number): void {
@@ -125,7 +147,12 @@ export interface Message<Out, In> {
 export type Decoded<M> = M extends Message<infer Out, infer _> ? Out : never
 export type Encodable<M> = M extends Message<infer _, infer In> ? In : never
 
-export interface MessageType<Out, In> extends Message<Out, In> {
+/** A message that can be a field of another one. */
+interface Nestable<Out, In> extends Pick<Message<Out, In>, "decode"> {
+  readonly write: (writer: Writer, value: In) => void
+}
+
+export interface MessageType<Out, In> extends Message<Out, In>, Nestable<Out, In> {
   /** The protobuf field numbers, by field name. */
   readonly numbers: Readonly<Record<string, number>>
   /** Builds a complete message from a partial one, filling in zero values as decoding would. */
@@ -155,18 +182,21 @@ export const message = <F extends Fields>(table: F): MessageType<OutOf<F>, InOf<
     }
     return decoded as OutOf<F>
   }
-  const encode = (values: InOf<F>): Buffer => {
-    const writer = new Writer()
+  const write = (writer: Writer, values: InOf<F>): void => {
     for (const [name, field] of fields) {
       const value = values[name] as never
       if (value === undefined || field.isZero(value)) continue
       writer.number(field.number << 3 | field.wireTypes[0]!)
       field.write(writer, value)
     }
+  }
+  const encode = (values: InOf<F>): Buffer => {
+    const writer = new Writer()
+    write(writer, values)
     return writer.written
   }
   const numbers = Object.fromEntries(fields.map(([name, { number }]) => [name, number]))
-  return { decode, encode, numbers, make: (value) => decode(encode(value)) }
+  return { decode, encode, write, numbers, make: (value) => decode(encode(value)) }
 }
 
 /** Marks a field as part of the message's `oneof` group. Only the group's last field on the wire keeps its value. */
@@ -221,13 +251,13 @@ export const string = (number: number): Field<string> => ({
   write: (writer, value) => writer.delimited(Buffer.from(value))
 })
 
-export const nested = <Out, In>(number: number, type: Message<Out, In>): Field<Out | undefined, In> => ({
+export const nested = <Out, In>(number: number, type: Nestable<Out, In>): Field<Out | undefined, In> => ({
   number,
   wireTypes: [delimited],
   zero: undefined,
   isZero: () => false,
   read: (reader) => type.decode(reader.delimited()),
-  write: (writer, value) => writer.delimited(type.encode(value))
+  write: (writer, value) => writer.nested(type, value)
 })
 
 /** Returns an array that is safe to append to. The empty default array is shared between messages, so it is copied. */
@@ -235,7 +265,7 @@ const extensible = <A>(values: ReadonlyArray<A>): Array<A> => values.length === 
 
 export const repeated = <Out, In>(
   number: number,
-  type: Message<Out, In>
+  type: Nestable<Out, In>
 ): Field<ReadonlyArray<Out>, ReadonlyArray<In>> => ({
   number,
   wireTypes: [delimited],
@@ -249,12 +279,12 @@ export const repeated = <Out, In>(
   write: (writer, values) =>
     values.forEach((value, at) => {
       if (at > 0) writer.number(number << 3 | delimited)
-      writer.delimited(type.encode(value))
+      writer.nested(type, value)
     })
 })
 
 export const repeatedBytes = (number: number): Field<ReadonlyArray<Buffer>> =>
-  repeated<Buffer, Buffer>(number, { decode: (value) => value, encode: (value) => value })
+  repeated<Buffer, Buffer>(number, { decode: (value) => value, write: (writer, value) => writer.raw(value) })
 
 /** A repeated integer field. It is encoded in packed form, and decoded from both the packed and unpacked forms. */
 export const repeatedInt = (number: number): Field<ReadonlyArray<number>> => ({
