@@ -76,11 +76,13 @@ type Dependencies = Effect.Success<ReturnType<typeof makeDependencies>>
 
 type Failure = Problem | Rejection
 
-const noTokens: Tokens = new Map()
+type Holder = Pick<HolderWithSession, "account" | "expires" | "expiresInMs" | "label" | "session" | "token" | "value">
 
 class ClusterBackend implements Backend {
   readonly #deps: Dependencies
   readonly #client: Client
+  /** The grant of the client's latest change. A follower often applies it only after the release has arrived. */
+  #latest: { readonly name: string; readonly holder: Holder } | null = null
 
   constructor(dependencies: Dependencies, client: Client) {
     this.#deps = dependencies
@@ -92,6 +94,8 @@ class ClusterBackend implements Backend {
   }
 
   readLocal(name: string): Effect.Effect<KeyState, Rejection> {
+    const latest = this.#latest
+    if (latest?.name === name) return Effect.succeed(this.#held(name, latest.holder, undefined))
     return this.#asClient([{ name }], () =>
       Effect.map(
         this.#deps.locks.holders(name, "stale"),
@@ -153,8 +157,7 @@ class ClusterBackend implements Backend {
 
   #commit(plan: Plan): Effect.Effect<Tokens | null, Failure> {
     const change = singleChange(plan)
-    if (change === undefined || change._tag === "Update") return this.#transact(plan)
-    if (change._tag === "Release") return this.#release(change)
+    if (change?._tag !== "Take") return this.#transact(plan)
     return Effect.flatMap(this.#deps.newSession, (session) => this.#take(change, session))
   }
 
@@ -170,7 +173,7 @@ class ClusterBackend implements Backend {
     )
   }
 
-  #held(name: string, holder: HolderWithSession, deadline: number | undefined): KeyState {
+  #held(name: string, holder: Holder, deadline: number | undefined): KeyState {
     const { account, expires, expiresInMs, label, session, token, value = "" } = holder
     const isRedis = isRedisSession(session)
     const isOwn = isRedis && this.#mayChange(name, account)
@@ -189,11 +192,21 @@ class ClusterBackend implements Backend {
     return isUsableBy(account, own) && this.#deps.mayAcquire(this.#client, name)
   }
 
-  #take(take: Take, session: string): Effect.Effect<Tokens | null, Failure> {
-    return Effect.tap(
-      this.#acquire(take, session, { waitMs: 0, implicitSession: this.#implicitSession(take) }),
-      (tokens) => this.#detectRedlock(take, tokens)
-    )
+  #take(take: Take, session: SessionHash): Effect.Effect<Tokens | null, Failure> {
+    const implicitSession = this.#implicitSession(take)
+    const holder = {
+      session,
+      label: implicitSession.label,
+      expiresInMs: implicitSession.ttlMs,
+      value: storedValue(take.value),
+      ...take.ttlMs === null && { expires: "never" as const },
+      ...this.#deps.node.sessionAccount(this.#client.caller)
+    }
+    return Effect.tap(this.#acquire(take, session, { waitMs: 0, implicitSession }), (tokens) => {
+      const { name } = take
+      this.#latest = tokens && { name, holder: { token: FencingToken.make(tokens.get(name)!), ...holder } }
+      return this.#detectRedlock(take, tokens)
+    })
   }
 
   #detectRedlock(take: Take, tokens: Tokens | null): Effect.Effect<void> {
@@ -234,16 +247,6 @@ class ClusterBackend implements Backend {
     })
   }
 
-  #release({ grant: { session, token }, name }: Release) {
-    return this.#perform({ _tag: "Release", lock: name, token }, session).pipe(
-      // Only one of several concurrent releases ends the grant.
-      Effect.flatMap(({ ended }): Effect.Effect<Tokens | null> =>
-        ended === false ? Effect.succeed(null) : Effect.as(this.#endSession(session), noTokens)
-      ),
-      Effect.catchTag("NotHolder", () => Effect.succeed(null))
-    )
-  }
-
   #transact(plan: Plan): Effect.Effect<Tokens | null, Failure> {
     const expect = this.#expect(plan)
     return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
@@ -267,6 +270,9 @@ class ClusterBackend implements Backend {
 
   #lockChange(change: Change): Effect.Effect<LockChange> {
     const lock = LockName.make(change.name)
+    if (change._tag === "Release") {
+      return Effect.succeed({ _tag: "Release", lock, session: SessionHash.make(change.grant.session) })
+    }
     return Effect.map(this.#deps.newSession, (newSession): LockChange => {
       if (change._tag === "Take") {
         return {
@@ -277,13 +283,11 @@ class ClusterBackend implements Backend {
           ...this.#implicitSession(change)
         }
       }
-      const session = SessionHash.make(change.grant.session)
-      if (change._tag === "Release") return { _tag: "Release", lock, session }
       const { ttlMs, value } = change
       return {
         _tag: "Update",
         lock,
-        session,
+        session: SessionHash.make(change.grant.session),
         ...ttlMs !== undefined && { ttlMs: this.#sessionTtl(ttlMs) },
         // Changing the session makes any release or renewal fail that was based on the old value.
         ...value !== undefined && { value: storedValue(value), newSession }
@@ -316,6 +320,7 @@ class ClusterBackend implements Backend {
   }
 
   #perform<Tag extends OperationTag>(operation: OperationOf<Tag>, session: string) {
+    this.#latest = null
     return this.#deps.locks.execute(operation, {
       session: SessionHash.make(session),
       keepsGrant: true

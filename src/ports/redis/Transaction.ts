@@ -48,7 +48,7 @@ export interface Step {
 export interface Backend {
   /** Reads the given locks in one atomic, linearizable read. */
   readonly read: (names: ReadonlyArray<string>) => Effect.Effect<KeyStates, Rejection>
-  /** Reads a lock from this node's local state, which may be stale. */
+  /** Guesses a lock's state from what this node knows, which may be outdated. */
   readonly readLocal: (name: string) => Effect.Effect<KeyState, Rejection>
   /** Commits a transaction's changes. On a conflict, changes nothing and returns null. */
   readonly commit: (plan: Plan) => Effect.Effect<Tokens | null, Rejection>

@@ -49,15 +49,9 @@ describe("A Redis lock", () => {
       assert.deepStrictEqual(yield* pipeline(acquire, acquire, "PING"), ["OK", null, "PONG"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("PEXPIRE returns 0 if the lock was deleted concurrently but its session still exists", () =>
+  it.effect("PEXPIRE returns 0 if the lock was deleted concurrently", () =>
     Effect.gen(function*() {
-      const other = yield* connect({
-        locks: (locks) => ({
-          perform: (operation, ...rest) =>
-            operation._tag === "EndSession" ? () => {} : locks.perform(operation, ...rest)
-        })
-      })
-      const client = yield* connect()
+      const [client, other] = [yield* connect(), yield* connect()]
       yield* client.ask(acquire)
       yield* client.pause
       yield* client.send("PEXPIRE a 9000")

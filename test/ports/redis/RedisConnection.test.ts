@@ -52,7 +52,7 @@ describe("A pipeline", () => {
       yield* other.pipeline("DEL a", `SETNX a ${unique}`)
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(2), [1, 1])
-      assert.deepStrictEqual(client.operations, ["Acquire", "TransactBatch", "Release", "Acquire"])
+      assert.deepStrictEqual(client.operations, ["Acquire", "TransactBatch", "Transact", "Acquire"])
       assert.strictEqual(yield* other.ask("GET a"), null)
     }).pipe(Effect.provide(cluster)))
 })

@@ -107,11 +107,31 @@ it.effect("An extension returns 1 if its lock is deleted right after the new TTL
   }).pipe(Effect.provide(cluster)))
 
 describe("A command", () => {
-  it.effect("single-lock commands use only operations of earlier releases, and need no read", () =>
+  it.effect("an acquire, an extension and a release each take one operation and no read", () =>
     Effect.gen(function*() {
       const { ask, operations } = yield* connect({ locks: () => ({ keys: () => Effect.die("unexpected read") }) })
       const replies = yield* Effect.forEach([...held, script(extend, "a"), script(release, "a")], ask)
-      assert.deepStrictEqual([replies, operations], [["OK", 1, 1], ["Acquire", "Transact", "Release"]])
+      assert.deepStrictEqual([replies, operations], [["OK", 1, 1], ["Acquire", "Transact", "Transact"]])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("a release needs no read on a node that has not applied the connection's acquire yet", () =>
+    Effect.gen(function*() {
+      const { ask } = yield* connect({
+        locks: () => ({ holders: () => Effect.succeed([]), keys: () => Effect.die("unexpected read") })
+      })
+      assert.deepStrictEqual(yield* Effect.forEach([...held, script(release, "a")], ask), ["OK", 1])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("the release of a connection's expired lock spares the next holder", () =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect(), yield* connect()]
+      yield* client.ask("SET a mine NX PX 1000")
+      yield* TestClock.adjust(1_001)
+      yield* other.ask("SET a theirs NX PX 1000")
+      assert.deepStrictEqual([yield* client.ask(["EVAL", release, 1, "a", "mine"]), yield* other.ask("GET a")], [
+        0,
+        "theirs"
+      ])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a command never replies from the node's stale copy of a lock", () =>
