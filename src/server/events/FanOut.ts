@@ -1,9 +1,10 @@
 /**
  * Delivers events to all watchers of a node. Delivery happens in rounds, interleaved with request processing.
  *
- * The first event after an idle period starts a round. Rounds are at least `paceMillis` apart, which coalesces bursts
- * of events. Watchers at the same position are served in the same round and share one batch. A round yields to other
- * fibers after every few watchers, and skips any watcher that has not requested its next batch.
+ * The first event after an idle period starts a round. Later events wait in proportion to the number of watchers that
+ * the round has served, so a few watchers get them promptly, and many get them coalesced. Watchers at the same position
+ * are served in the same round and share one batch. A round yields to other fibers after every few watchers, and skips
+ * any watcher that has not requested its next batch.
  */
 import { Clock, Context, Effect } from "effect"
 import { compare, type Position } from "../../node/EventLog.ts"
@@ -13,10 +14,13 @@ import { makeBatchReader } from "./BatchReader.ts"
 import type { Batch } from "./EventBatch.ts"
 import { deadlineOf, disconnect, firstBatch, type Log, nextBatch, type Watcher } from "./Watcher.ts"
 
-/** The minimum interval between delivery rounds, in milliseconds. With 0, every event is delivered immediately. */
+/** The longest pause between delivery rounds, in milliseconds. With 0, every event is delivered immediately. */
 export const PaceMillis = Context.Reference<number>("server/events/PaceMillis", { defaultValue: () => 50 })
 
 const watchersPerBatch = 8
+
+/** Serving a watcher takes about a twentieth of this time. */
+const pauseMillisPerWatcher = 1
 
 type OnBatch = (batch: Batch) => void
 
@@ -31,6 +35,7 @@ export class FanOut {
   /** Events up to this position may be delivered. Later ones wait for the next round. */
   #released: Position
   #releasedAt = -Infinity
+  #servedSinceRelease = 0
   #isListening = false
   #isStopping = false
 
@@ -69,8 +74,10 @@ export class FanOut {
     if (this.#log.isSuspended) return this.#disconnectAll()
     this.#release()
     const read = makeBatchReader(this.#log)
+    const due = [...this.#waiting.keys()].filter((watcher) => this.#isDue(watcher))
+    this.#servedSinceRelease += due.length
     yield* forEachInBatches(
-      [...this.#waiting.keys()].filter((watcher) => this.#isDue(watcher)),
+      due,
       { batchSize: watchersPerBatch },
       (watcher) =>
         this.#waiting.has(watcher) && this.#deliver(watcher, nextBatch(watcher, this.#log, read, this.#now()))
@@ -80,9 +87,14 @@ export class FanOut {
 
   #release(): void {
     const now = this.#now()
-    if (now < this.#releasedAt + this.#paceMillis) return
+    if (now < this.#nextReleaseAt) return
     this.#released = this.#log.end
     this.#releasedAt = now
+    this.#servedSinceRelease = 0
+  }
+
+  get #nextReleaseAt(): number {
+    return this.#releasedAt + Math.min(this.#servedSinceRelease * pauseMillisPerWatcher, this.#paceMillis)
   }
 
   #isDue(watcher: Watcher): boolean {
@@ -103,12 +115,12 @@ export class FanOut {
 
   #await(watcher: Watcher): void {
     this.#scheduleRoundBy(this.#isBehind(watcher) ? this.#now() : deadlineOf(watcher, this.#log))
-    if (compare(this.#log.end, this.#released) > 0) this.#scheduleRoundBy(this.#releasedAt + this.#paceMillis)
+    if (compare(this.#log.end, this.#released) > 0) this.#scheduleRoundBy(this.#nextReleaseAt)
     if (this.#isListening) return
     this.#isListening = true
     this.#log.listen(() => {
       this.#isListening = false
-      this.#scheduleRoundBy(this.#releasedAt + this.#paceMillis)
+      this.#scheduleRoundBy(this.#nextReleaseAt)
     })
   }
 

@@ -21,7 +21,7 @@ const queued = (lock: string): LockEvent => ({
 })
 
 /** A watcher of `mine/` that has received its starting position, and its event log. */
-const watching = Effect.fnUntraced(function*(after?: string) {
+const watching = Effect.fnUntraced(function*(after?: string, otherWatchers = 0) {
   const log = new EventLog(100, 9)
   const events = yield* makeEvents(log)
   /** The subsequent batches, one string each, with event IDs. */
@@ -32,6 +32,8 @@ const watching = Effect.fnUntraced(function*(after?: string) {
     (batch) => Effect.sync(() => void batches.push(batch.events.map(({ event, id }) => `${id} ${event}`).join(", ")))
   )
   const fiber = yield* Effect.forkChild(consume, { startImmediately: true })
+  const other = Effect.flatMap(events.watch({ prefix: "other/" }), Stream.runDrain)
+  yield* Effect.replicateEffect(Effect.forkChild(other, { startImmediately: true }), otherWatchers)
   yield* TestClock.adjust(0)
   assert.deepStrictEqual(batches.splice(0), [`${after ?? "10.0"} at`])
   return {
@@ -97,25 +99,30 @@ describe("An idle watcher", () => {
 })
 
 describe("A busy watcher", () => {
-  it.effect("a watcher gets the first event immediately, and the events of the next 50 ms in one batch", () =>
-    Effect.gen(function*() {
-      const { apply, batches } = yield* watching()
-      yield* TestClock.adjust(1000)
-      apply(10, queued("mine/a"))
-      yield* TestClock.adjust(0)
-      assert.deepStrictEqual(batches.splice(0), ["10.1 queued"])
-      apply(11, queued("mine/b"))
-      yield* TestClock.adjust(20)
-      apply(12, queued("mine/c"))
-      yield* TestClock.adjust(29)
-      assert.deepStrictEqual(batches, [])
-      yield* TestClock.adjust(1)
-      assert.deepStrictEqual(batches, ["11.1 queued, 12.1 queued"])
-    }))
+  for (const [watchers, millis] of [[1, 1], [20, 20], [100, 50]] as const) {
+    it.effect(`one of ${watchers} watchers gets an event at once, and those of the next ${millis} ms together`, () =>
+      Effect.gen(function*() {
+        const { apply, batches } = yield* watching(undefined, watchers - 1)
+        const finishRound = Effect.replicateEffect(Effect.yieldNow, watchers)
+        yield* TestClock.adjust(1000)
+        apply(10, queued("mine/a"))
+        yield* Effect.andThen(TestClock.adjust(0), finishRound)
+        assert.deepStrictEqual(batches.splice(0), ["10.1 queued"])
+        // The pause does not grow from one round to the next.
+        for (const index of [11, 13]) {
+          apply(index, queued("mine/b"))
+          yield* TestClock.adjust(millis - 1)
+          apply(index + 1, queued("mine/c"))
+          assert.deepStrictEqual(batches, [])
+          yield* Effect.andThen(TestClock.adjust(1), finishRound)
+          assert.deepStrictEqual(batches.splice(0), [`${index}.1 queued, ${index + 1}.1 queued`])
+        }
+      }))
+  }
 
   it.effect("a watcher is not delayed by another watcher that is catching up", () =>
     Effect.gen(function*() {
-      const { apply, events, batches } = yield* watching()
+      const { apply, events, batches } = yield* watching(undefined, 49)
       yield* TestClock.adjust(1000)
       apply(10, queued("mine/a"))
       yield* TestClock.adjust(0)
