@@ -9,7 +9,7 @@ import type { PeerVersionStore } from "../storage/PeerVersionStore.ts"
 import type { SnapshotStore } from "../storage/SnapshotStore.ts"
 import { Administration } from "./Administration.ts"
 import { AdmissionControl, queueBytesFor } from "./admission/AdmissionControl.ts"
-import { defaultSessionRates, type SessionRates } from "./admission/SessionRejection.ts"
+import { defaultSessionRates, type SessionRates, type SessionRejection } from "./admission/SessionRejection.ts"
 import type { UnreadRequests } from "./admission/UnreadRequests.ts"
 import { defaultWindowSize, type WindowSize } from "./admission/Window.ts"
 import { Applier } from "./Applier.ts"
@@ -111,15 +111,15 @@ export interface Replica extends ReplicaOptions {
 export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snapshot | null): Replica => {
   const { env, inbox, lockStore, logStore, memoryLimit, snapshotStore, versionStore } = options
   const state = (): RaftState => replica.state
-  const [peers, outbox] = [new Peers(env.now), new Outbox()]
-  const staleStores = new StaleStoreDetector(logStore.recovered)
+  const sessionRejection = (): SessionRejection => replica.admissionControl.sessionRejection
+  const [peers, outbox, staleStores] = [new Peers(env.now), new Outbox(), new StaleStoreDetector(logStore.recovered)]
   const memberVersions = new MemberVersions({ outbox, peers, staleStores, state, versionStore })
   const corruptions = new Corruptions(env, options.startupCorruption ?? null)
   const joining = { hasCorruptLog: corruptions.isRejoining, wantsToJoin: wantsToJoin(env.config, initial) }
   const peerAdmission = new PeerAdmission({ ...joining, peers, staleStores })
   const dialedPeers = new DialedPeers({ peerAdmission, config: env.config, outbox, peers })
   const writes = new WriteQueue(env, staleStores)
-  const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
+  const healthExchange = new HealthExchange({ env, outbox, peers, sessionRejection, state, writes })
   const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
   const { admissionControl, renewalPace, requests } = makeRequests(options, healthExchange, leaderTracker)
   const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })

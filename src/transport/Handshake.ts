@@ -107,7 +107,7 @@ export const unexpectedFrame = new ConnectionEnded({ reason: "unexpected-frame" 
 const readHello = Effect.fnUntraced(function*(connection: Connection, peer: NodeId | null) {
   const frame = yield* connection.readFrame(smallBodyBytesMax)
   if (frame._tag === "Hello") return frame.hello
-  // A refusal responds to a hello, and so far only the dialer has sent one.
+  // A rejection responds to a hello, and so far only the dialer has sent one.
   return yield* (frame._tag === "Refusal" && peer !== null
     ? new HandshakeRejected({ by: "peer", peer, refusal: frame.refusal })
     : unexpectedFrame)

@@ -1,10 +1,18 @@
 /**
- * What a node periodically reports to its peers about its own speed. The reports guide leader placement and the
- * diagnosis of slow nodes; safety never depends on them. The field names are part of the protocol.
+ * What a node periodically reports to its peers about its own speed. The reports guide leader placement, admission
+ * control and the diagnosis of slow nodes; safety never depends on them. The field names are part of the protocol.
  */
 import { Schema } from "effect"
 import { Term } from "../raft/Entry.ts"
 import { NodeId } from "../raft/Membership.ts"
+
+/** A limit on new sessions (`node/admission/SessionRejection.ts`). */
+const SessionLimit = Schema.Struct({
+  isRejecting: Schema.Boolean,
+  /** A client with fewer renewals per second is exempt. */
+  renewalsMin: Schema.Natural
+})
+export type SessionLimit = typeof SessionLimit.Type
 
 export const HealthReport = Schema.Struct({
   /** How long a log write takes to become durable. */
@@ -21,6 +29,10 @@ export const HealthReport = Schema.Struct({
   isBusy: Schema.Boolean,
   /** Present while the event loop has no capacity left. */
   isSaturated: Schema.optionalKey(Schema.Literal(true)),
+  /** The number of clients that have renewed a session through this node in the last second, unless it is 0. */
+  renewingClients: Schema.optionalKey(Schema.Natural),
+  /** Present while the leader limits new sessions. Only the leader reports it. */
+  sessionLimit: Schema.optionalKey(SessionLimit),
   leader: Schema.NullOr(NodeId),
   /** The links to all other members. The round trip excludes event loop lag, and is null until it is measured. */
   links: Schema.Array(Schema.Struct({

@@ -1,12 +1,13 @@
 /** A few seeds of the load simulation. `npm run check -- load` runs 500. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { drawScenario } from "./load/LoadScenario.ts"
+import { runLoad } from "./load/LoadRun.ts"
+import { capacity, drawScenario } from "./load/LoadScenario.ts"
 import { scaled, unlimited, violationsOf } from "./load/Properties.ts"
 
 const timeoutMillis = 120_000
 
-for (const seed of [7, 11, 29, 157, 313, 361, 424, 24, 36]) {
+for (const seed of [7, 11, 29, 157, 313, 361, 424, 24, 36, 799_146_170, 799_146_171]) {
   const scenario = drawScenario(seed)
   const { bottleneck, latency, load } = scenario
   it.live(
@@ -15,6 +16,22 @@ for (const seed of [7, 11, 29, 157, 313, 361, 424, 24, 36]) {
     timeoutMillis
   )
 }
+
+it.live(
+  "the renewals of a growing fleet stay below the capacity after a leadership transfer",
+  () =>
+    Effect.gen(function*() {
+      const fleet = { clients: 4, isSpread: false, resends: true, utilization: 1.01, loadMillis: 20_000 }
+      const scenario = { ...drawScenario(33), ...fleet, transferAtMillis: 12_000 }
+      const { bystanderCalls, calls, elections } = yield* runLoad(scenario, scaled)
+      const failures = [...calls, ...bystanderCalls].filter(({ failure }) => failure !== null)
+      assert.deepStrictEqual([elections, failures], [1, []])
+      const lastPeriod = calls.filter(({ atMillis }) => atMillis > calls.at(-1)!.atMillis - scenario.renewalMillis)
+      const utilization = lastPeriod.length / scenario.renewalMillis * 1_000 / capacity
+      assert.approximately(utilization, 0.75, 0.25)
+    }),
+  timeoutMillis
+)
 
 it.live(
   "control: a window that cannot grow is visible below the capacity",
@@ -26,7 +43,7 @@ it.live(
   "control: with the delay limit at its maximum, a burst causes an election",
   () =>
     Effect.map(
-      violationsOf(drawScenario(165), { ...scaled, initial: scaled.max }),
+      violationsOf(drawScenario(210), { ...scaled, initial: scaled.max }),
       (found) => assert.match(found.join(), /elections/)
     ),
   timeoutMillis

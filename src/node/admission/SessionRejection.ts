@@ -2,13 +2,17 @@
  * Rejects new sessions before renewals exceed the capacity, because each session adds lasting load (ADR 21). The margin
  * matters: without it, one slow moment would make all clients switch nodes and renew everything at once.
  *
- * A node rejects sessions while most of its requests are renewals and it is loaded most of the time, both in the latest
- * sample and on average. A wave of renewals or a stall raises only some samples, and so rejects nothing.
+ * A node starts to reject sessions when most of its requests are renewals and it is loaded most of the time, both in
+ * the latest sample and on average. A wave of renewals or a stall raises only some samples, and so rejects nothing.
+ * While the number of sessions rises, the node predicts the renewals that they will cause, and so rejects earlier.
  *
  * After a rejection, the node limits new sessions, because all rejected clients are retrying. One loaded sample then
- * resumes the rejection. The limit ends at an average load of 50%, or when the clients no longer reach it.
+ * resumes the rejection. The limit ends only when the clients no longer reach it.
+ *
+ * The leader counts forwarded requests too. Its followers adopt its limit, which thus survives a change of leader.
  */
-import { Context } from "effect"
+import { Context, Number as Num } from "effect"
+import type { SessionLimit } from "../../transport/HealthReport.ts"
 import type { Flow } from "./Flow.ts"
 
 export const sampleMillis = 1_000
@@ -18,6 +22,9 @@ export const samplesKept = 5
 
 /** What "most" means above. */
 const threshold = 3 / 4
+
+/** A rejection lasts until the average load is below this. The rest is for a new leader, whose code is still cold. */
+const sustainedLoadMax = 2 / 3
 
 /** The rates per sample that depend on the speed of a node. The load simulation scales them. */
 export interface SessionRates {
@@ -33,11 +40,17 @@ export const SessionRates = Context.Reference("node/admission/SessionRates", {
   defaultValue: () => defaultSessionRates
 })
 
-/** `neededAtMillis` is the start of the latest sample that was saturated, or in which the clients reached the limit. */
+/** The latest evidence that a limit is needed. */
+interface Need {
+  readonly atMillis: number
+  /** A flow with fewer renewals per sample is exempt. */
+  readonly renewalsMin: number
+}
+
 type State =
   | { readonly name: "open" }
-  | { readonly name: "rejecting"; readonly neededAtMillis: number }
-  | { readonly name: "limited"; readonly neededAtMillis: number; readonly opensMax: number }
+  | { readonly name: "rejecting"; readonly need: Need }
+  | { readonly name: "limited"; readonly need: Need; readonly opensMax: number }
 
 export type RequestKind = "renewal" | "open" | "other"
 
@@ -46,6 +59,10 @@ interface Dependencies {
   readonly busyMillis: () => number
   readonly backlogMillis: (nowMillis: number) => number
   readonly isCatchingUp: () => boolean
+  /** The number of clients whose renewals other nodes forward to this one. */
+  readonly remoteClients: () => number
+  /** The number of sessions in the cluster. */
+  readonly sessions: () => number
   readonly sessionRates: SessionRates
 }
 
@@ -54,14 +71,23 @@ class Sample {
   renewals = 0
   opens = 0
   requests = 0
+  /** The latest limit that the leader has reported during the sample. */
+  leaderLimit: SessionLimit | undefined = undefined
   readonly startedAtMillis: number
   readonly busyMillis: number
   readonly backlogMillis: number
+  readonly sessions: number
 
-  constructor({ backlogMillis, busyMillis }: Dependencies, nowMillis: number) {
+  constructor({ backlogMillis, busyMillis, sessions }: Dependencies, nowMillis: number) {
     this.startedAtMillis = nowMillis
     this.busyMillis = busyMillis()
     this.backlogMillis = backlogMillis(nowMillis)
+    this.sessions = sessions()
+  }
+
+  /** On an idle node, the sample ends later, but its requests have arrived by this time. */
+  get dueAtMillis(): number {
+    return this.startedAtMillis + sampleMillis
   }
 }
 
@@ -78,25 +104,39 @@ export class SessionRejection {
     this.#previous = this.#sample = new Sample(deps, nowMillis)
   }
 
-  admitted(flow: Flow, kind: RequestKind, nowMillis: number): void {
+  /** The number of this node's clients that renewed a session in the previous sample. */
+  get renewingClients(): number {
+    return this.#previous.renewalsByFlow.size
+  }
+
+  /** A forwarded request has no flow. */
+  admitted(flow: Flow | null, kind: RequestKind, nowMillis: number): void {
     const sample = this.#sampleAt(nowMillis)
     sample.requests += 1
     if (kind === "open") sample.opens += 1
     if (kind !== "renewal") return
     sample.renewals += 1
-    sample.renewalsByFlow.set(flow, (sample.renewalsByFlow.get(flow) ?? 0) + 1)
+    if (flow !== null) sample.renewalsByFlow.set(flow, (sample.renewalsByFlow.get(flow) ?? 0) + 1)
   }
 
-  /**
-   * A flow is exempt if, with one more renewal, it has less than half the mean. For example, if a gateway has
-   * thousands of sessions, a client with a few is exempt. In a fleet with one session each, no client is.
-   */
   rejects(flow: Flow, nowMillis: number): boolean {
-    const { opens } = this.#sampleAt(nowMillis)
+    const { opens, renewalsByFlow } = this.#sampleAt(nowMillis)
     const state = this.#state
     if (state.name === "open" || (state.name === "limited" && opens < state.opensMax)) return false
-    const { renewals, renewalsByFlow } = this.#previous
-    return (renewalsByFlow.get(flow) ?? 0) + 1 >= renewals / renewalsByFlow.size / 2
+    // A client that has just moved to this node has renewed its sessions in the current sample.
+    const renewals = Math.max(renewalsByFlow.get(flow) ?? 0, this.#previous.renewalsByFlow.get(flow) ?? 0)
+    return renewals + 1 >= state.need.renewalsMin
+  }
+
+  limit(nowMillis: number): SessionLimit | undefined {
+    this.#sampleAt(nowMillis)
+    const state = this.#state
+    if (state.name === "open") return undefined
+    return { isRejecting: state.name === "rejecting", renewalsMin: state.need.renewalsMin }
+  }
+
+  adopt(leaderLimit: SessionLimit, nowMillis: number): void {
+    this.#sampleAt(nowMillis).leaderLimit = leaderLimit
   }
 
   #sampleAt(nowMillis: number): Sample {
@@ -111,22 +151,42 @@ export class SessionRejection {
     const load = isByRenewals ? Math.max(busyMillis, next.backlogMillis - ended.backlogMillis) / millis : 0
     this.#loads.shift()
     this.#loads.push(load)
-    this.#state = this.#stateAfter(ended, load, nowMillis)
+    const isSaturated = this.#isSaturated(ended, next, load)
+    this.#state = isSaturated ? this.#rejecting(ended) : this.#stateAfter(ended, load, nowMillis)
     this.#previous = ended
     return next
   }
 
-  #stateAfter({ opens, renewals, requests, startedAtMillis }: Sample, load: number, nowMillis: number): State {
+  #isSaturated(ended: Sample, next: Sample, load: number): boolean {
+    // The average describes the middle of the samples, so renewals are scaled by the growth of the sessions since then.
+    const added = Math.max(0, next.sessions - ended.sessions) * samplesKept / 2
+    const growth = Math.max(1, next.sessions / Math.max(1, next.sessions - added))
+    const [renewals, others] = [growth * ended.renewals, ended.requests - ended.renewals]
+    const meanLoad = growth * this.#loads.reduce((sum, one) => sum + one) / samplesKept
+    const isLoaded = this.#state.name === "open" ? Math.min(load, meanLoad) >= threshold : meanLoad >= sustainedLoadMax
+    return isLoaded && renewals / (renewals + others) >= threshold
+  }
+
+  /**
+   * A flow is exempt if, with one more renewal, it has less than half the mean. For example, if a gateway has
+   * thousands of sessions, a client with a few is exempt. In a fleet with one session each, no client is.
+   */
+  #rejecting({ dueAtMillis, renewals, renewalsByFlow }: Sample): State {
+    const remoteClients = this.#deps.remoteClients()
+    // Forwarded renewals count only together with their clients, or they would exempt every client.
+    const counted = remoteClients > 0 ? renewals : Num.sumAll(renewalsByFlow.values())
+    const mean = counted / Math.max(1, renewalsByFlow.size + remoteClients)
+    return { name: "rejecting", need: { atMillis: dueAtMillis, renewalsMin: Math.ceil(mean / 2) } }
+  }
+
+  #stateAfter({ dueAtMillis: atMillis, leaderLimit, opens }: Sample, load: number, nowMillis: number): State {
     const state = this.#state
-    const meanLoad = this.#loads.reduce((sum, one) => sum + one) / samplesKept
-    const isSaturated = Math.min(load, meanLoad, renewals / requests) >= threshold
-    if (isSaturated) return { name: "rejecting", neededAtMillis: startedAtMillis }
-    if (state.name === "open") return state
     const isReached = state.name === "limited" && opens >= state.opensMax
-    const neededAtMillis = isReached ? startedAtMillis : state.neededAtMillis
-    if (meanLoad <= 1 / 2 || nowMillis - neededAtMillis > samplesKept * sampleMillis) return { name: "open" }
-    if (load >= threshold) return { name: "rejecting", neededAtMillis }
+    const ownNeed = state.name === "open" ? undefined : isReached ? { ...state.need, atMillis } : state.need
+    const need = leaderLimit === undefined ? ownNeed : { atMillis, renewalsMin: leaderLimit.renewalsMin }
+    if (need === undefined || nowMillis - need.atMillis >= samplesKept * sampleMillis) return { name: "open" }
+    if (load >= threshold || leaderLimit?.isRejecting === true) return { name: "rejecting", need }
     const opensMax = state.name === "limited" ? state.opensMax : this.#deps.sessionRates.opensMin
-    return { name: "limited", neededAtMillis, opensMax: isReached ? 2 * opensMax : opensMax }
+    return { name: "limited", need, opensMax: isReached ? 2 * opensMax : opensMax }
   }
 }

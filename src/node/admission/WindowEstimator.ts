@@ -89,9 +89,10 @@ export class WindowEstimator {
         Math.min(this.#delayLimit, this.#cpuLimit) / cpuStep
       )
     } else {
+      const window = Math.min(this.#delayLimit, this.#cpuLimit)
       this.#observeDelay(round)
       if (this.#isFirstRound) this.#scaleInitialLimit(round)
-      this.#raiseCpuLimit(round)
+      else this.#adjustCpuLimit(round, window)
     }
     this.#isFirstRound = false
   }
@@ -103,13 +104,14 @@ export class WindowEstimator {
 
   /**
    * Only demand raises the limit, because the next burst would otherwise bypass the queue. If the event loop has idle
-   * time, the requests are waiting for commits, and the limit follows the demand at once.
+   * time, the requests are waiting for commits, and the limit follows the demand at once. Otherwise the window grows by
+   * one step, whichever limit has determined it.
    */
-  #raiseCpuLimit({ peakDemand, utilization }: Round): void {
+  #adjustCpuLimit({ peakDemand, utilization }: Round, window: number): void {
     const { initial, max } = this.#size
     const needed = Math.min(max, Math.max(initial, peakDemand / usedFraction))
-    const allowed = utilization < idleUtilizationMax ? needed : this.#cpuLimit * cpuStep
-    this.#cpuLimit = Math.max(this.#cpuLimit, Math.min(needed, allowed))
+    const allowed = utilization < idleUtilizationMax ? max : window * cpuStep
+    this.#cpuLimit = Math.min(allowed, Math.max(this.#cpuLimit, needed))
   }
 
   /** The window grows once per commit, so with slow commits, a backlog would form before it is large enough. */

@@ -4,10 +4,11 @@
  */
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
-import { leaderOf, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
+import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import { isWorthReporting } from "../../raft/Resignation.ts"
 import type { HealthReport, PastTransfer } from "../../transport/HealthReport.ts"
 import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
+import type { SessionRejection } from "../admission/SessionRejection.ts"
 import type { Environment } from "../Environment.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
@@ -20,6 +21,7 @@ interface Dependencies {
   readonly env: Pick<Environment, "config" | "now">
   readonly outbox: Pick<Outbox, "links">
   readonly peers: Pick<Peers, "get">
+  readonly sessionRejection: () => Pick<SessionRejection, "adopt" | "limit" | "renewingClients">
   readonly state: () => RaftState
   readonly writes: Pick<WriteQueue, "fullReason" | "lossReason">
 }
@@ -51,13 +53,14 @@ export class HealthExchange {
   }
 
   receive(from: NodeId, { echo, report, sentAt, transfer }: PeerMessageOf<"Health">): void {
-    const { env, peers, state } = this.#deps
+    const { env, peers, sessionRejection, state } = this.#deps
     if (memberOf(state(), from) === undefined) return
     const now = env.now()
     const processId = peers.get(from).hello?.processId
     const roundTrips = this.#known(from)?.roundTrips ?? new RoundTrips()
     if (echo !== null) roundTrips.add(now - echo, now)
     this.#peers.set(from, { processId, roundTrips, report, receivedAtMillis: now, clockOffsetMillis: sentAt - now })
+    if (report.sessionLimit !== undefined) sessionRejection().adopt(report.sessionLimit, now)
     if (transfer === null || transfer.term < (this.#transfer?.term ?? 0)) return
     const { agoMillis, automaticCount, term } = transfer
     this.#transfer = { term, automaticCount, atMillis: now - agoMillis, isOwn: false }
@@ -103,6 +106,12 @@ export class HealthExchange {
   get isCpuSaturated(): boolean {
     const leader = leaderOf(this.#deps.state())
     return this.vitals.isSaturated || (leader !== null && this.#known(leader)?.report.isSaturated === true)
+  }
+
+  /** The number of clients whose renewals the followers forward to this node. */
+  get remoteClients(): number {
+    if (!isLeading(this.#deps.state())) return 0
+    return [...this.#peers.values()].reduce((sum, { report }) => sum + (report.renewingClients ?? 0), 0)
   }
 
   /** The cluster's latest leadership transfer that this node knows of, whether or not it succeeded. */
@@ -152,7 +161,17 @@ export class HealthExchange {
     const disk = this.#deps.writes.fullReason === null ? null : { isDiskFull: true as const }
     const log = this.#deps.writes.lossReason === null ? null : { isLogLost: true as const }
     const replica = state().isDiverged ? { isDiverged: true as const } : null
-    return { ...this.vitals.estimate, ...disk, ...log, ...replica, leader: leaderOf(state()), links }
+    const sessions = this.#sessionReport()
+    return { ...this.vitals.estimate, ...disk, ...log, ...replica, ...sessions, leader: leaderOf(state()), links }
+  }
+
+  #sessionReport(): Pick<HealthReport, "renewingClients" | "sessionLimit"> {
+    const { env, sessionRejection, state } = this.#deps
+    const [sessionLimit, { renewingClients }] = [sessionRejection().limit(env.now()), sessionRejection()]
+    return {
+      ...renewingClients > 0 && { renewingClients },
+      ...sessionLimit !== undefined && isLeading(state()) && { sessionLimit }
+    }
   }
 
   #send(to: NodeId, report: HealthReport): void {

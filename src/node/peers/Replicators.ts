@@ -1,7 +1,7 @@
 /**
  * Sends a leader's AppendEntries to its followers. The Raft core decides what to send; this module decides when.
  *
- * If a connection has room, messages are written immediately from the main loop. Identical messages are encoded once.
+ * Unless a connection is congested, the main loop writes messages immediately. Identical messages are encoded once.
  * If a connection is congested, the follower's own fiber sends the backlog as the connection drains, one frame at a
  * time. Votes and responses therefore never wait behind the backlog, which is discarded when the leader steps down.
  */

@@ -85,6 +85,8 @@ export const capacityFor = ({ operation }: Pending, capacity: number): number =>
 export interface Progress {
   readonly started: (pending: Pending) => void
   readonly finished: (pending: Pending, isDecided: boolean) => void
+  /** Called for a request from another node, which is not observed further. */
+  readonly forwarded: (pending: Pending) => void
 }
 
 export class Requests {
@@ -113,6 +115,7 @@ export class Requests {
     this.#table.set(pending.request, pending)
     this.#bytes = bytes
     if (pending.origin === null) this.#progress?.started(pending)
+    else this.#progress?.forwarded(pending)
     return true
   }
 

@@ -35,14 +35,15 @@ const setUp = Effect.fnUntraced(function*(
   const unread = new Map<object, number>()
   const control = new AdmissionControl({
     busyMillis: () => 0,
-    health: { isCpuSaturated },
+    health: { isCpuSaturated, remoteClients: 0 },
     leaderTracker,
     leaderWaitMillis,
     lockStore: {
       table: () => ({
         hasClaim: (_, session) => session === "resumed",
         isAcknowledged: (_, seq) => seq <= 1,
-        sessionDeadline: (session) => session === "renewed" ? now() : 0
+        sessionDeadline: (session) => session === "renewed" ? now() : 0,
+        totals: () => ({ sessions: 0, locks: 0, held: 0, waiting: 0 })
       })
     },
     now,

@@ -9,7 +9,7 @@ const light: Round = {
   peakDemand: 0,
   throughput: 7.5,
   queuedClients: 1,
-  utilization: 1,
+  utilization: 0.5,
   isCpuSaturated: false
 }
 
@@ -99,15 +99,24 @@ describe("The CPU limit", () => {
   it.each([[400, [1_688, 1_688, 1_688]], [500, [2_000, 2_000, 2_000]], [3_000, [2_250, 3_000, 3_000]]])(
     "after saturation, a demand of %d raises it to %j",
     (demand, expected) => {
-      const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, { demand, peakDemand: demand, throughput: 0 })]
+      const busy = { demand, peakDemand: demand, throughput: 0, utilization: 1 }
+      const rounds = [...times(2, { isCpuSaturated: true }), ...times(3, busy)]
       assert.deepStrictEqual(limitsAfter(...rounds), [2_250, 1_688, ...expected])
     }
   )
 
   it("after saturation, it reaches the initial size even without demand", () => {
-    const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1 }), ...times(5, {}))
+    const limits = limitsAfter(...times(13, { isCpuSaturated: true, throughput: 1 }), ...times(5, { utilization: 1 }))
     assert.deepStrictEqual(limits.slice(-6), [96, 128, 171, 228, 256, 256])
   })
+
+  it.each([[0.74, [8_000, 8_000]], [0.75, [4_000, 5_334]]])(
+    "before any saturation, a burst at a utilization of %d raises the window to %j",
+    (utilization, limits) => {
+      const burst = { demand: 10_000, peakDemand: 10_000, throughput: 20, utilization }
+      assert.deepStrictEqual(limitsAfter(burst, burst), limits)
+    }
+  )
 
   it.each([[0.74, 2_000], [0.75, 128]])(
     "at a utilization of %d, a demand of 500 raises it to %d",

@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { HealthExchange } from "../../../src/node/health/HealthExchange.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { followerOf } from "../../../src/raft/RaftState.ts"
+import type { SessionLimit } from "../../../src/transport/HealthReport.ts"
 import { surveyOf } from "./surveys.ts"
 
 type Dependencies = ConstructorParameters<typeof HealthExchange>[0]
@@ -19,14 +20,20 @@ const setUp = (now: () => number) => {
   const otherLink = { ...link }
   const state = { self, configs: [], initialMembers, isDiverged: false, role: { _tag: "Leader" } }
   const writes = { fullReason: null as string | null, lossReason: null as string | null }
+  const sessions = { limit: undefined as SessionLimit | undefined, adopted: [] as Array<SessionLimit> }
   const exchange = new HealthExchange({
     env: { config: { timings: { electionMillisMin: 300 } }, now },
     outbox: { links: { write: (to: ReadonlyArray<NodeId>) => recipients.push(...to) } },
     peers: { get: (id: NodeId) => id === peer ? link : otherLink },
+    sessionRejection: () => ({
+      adopt: (limit: SessionLimit) => sessions.adopted.push(limit),
+      limit: () => sessions.limit,
+      renewingClients: 0
+    }),
     state: () => state,
     writes
   } as unknown as Dependencies)
-  return { exchange, link, recipients, state, writes }
+  return { exchange, link, recipients, sessions, state, writes }
 }
 
 it("A node sends its report over a new connection only if its process lags severely", () => {
@@ -61,6 +68,27 @@ it("A saturated peer counts only while it is the leader", () => {
   assert.isFalse(exchange.isCpuSaturated)
   Object.assign(state, { role: followerOf(peer) })
   assert.isTrue(exchange.isCpuSaturated)
+})
+
+it("Only a leader reports its limit on sessions, and counts the renewing clients of its peers", () => {
+  const { exchange, sessions, state } = setUp(() => 0)
+  const report = { ...reports.get(peer)!, renewingClients: 3 }
+  exchange.receive(peer, { _tag: "Health", report, sentAt: 0, echo: null, transfer: null })
+  const read = () => [exchange.exchange().reports.get(self)!.sessionLimit, exchange.remoteClients]
+  assert.deepStrictEqual(read(), [undefined, 3])
+  sessions.limit = { isRejecting: true, renewalsMin: 7 }
+  assert.deepStrictEqual(read(), [sessions.limit, 3])
+  Object.assign(state, { role: followerOf(peer) })
+  assert.deepStrictEqual(read(), [undefined, 0])
+})
+
+it("A node adopts a reported limit on sessions", () => {
+  const { exchange, sessions } = setUp(() => 0)
+  const sessionLimit = { isRejecting: true, renewalsMin: 7 }
+  for (const report of [reports.get(peer)!, { ...reports.get(peer)!, sessionLimit }]) {
+    exchange.receive(peer, { _tag: "Health", report, sentAt: 0, echo: null, transfer: null })
+  }
+  assert.deepStrictEqual(sessions.adopted, [sessionLimit])
 })
 
 it("A node reports a full disk, a divergence and a lost link only while each lasts", () => {

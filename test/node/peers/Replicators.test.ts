@@ -44,7 +44,7 @@ const heartbeat = (prev: number, round: number) => appendEntries({ term: 1, prev
 const entryAfter = (prev: number) => appendEntries({ term: 1, prev: [prev, 1], entries: entriesOf([1], {}, prev + 1) })
 
 describe("The frames to a follower", () => {
-  it.effect("each frame has one message with entries, and waits until the connection has room for it", () =>
+  it.effect("each frame has one message with entries, and waits while the connection is congested", () =>
     Effect.gen(function*() {
       const frames: Array<ReadonlyArray<unknown>> = []
       const record = (messages: ReadonlyArray<PeerMessage>) =>

@@ -87,7 +87,8 @@ it.each([["Released", true], ["LimitReached", false], ["NodeTooOld", false]])(
   "the reply %s counts as a measurement of the commit latency: %s",
   (_tag, expected) => {
     const decided: Array<boolean> = []
-    const progress = { started: () => {}, finished: (_: Pending, isDecided: boolean) => decided.push(isDecided) }
+    const finished = (_: Pending, isDecided: boolean) => decided.push(isDecided)
+    const progress = { started: () => {}, forwarded: () => {}, finished }
     const requests = new Requests({ countMax: 8, bytesMax: 1, progress })
     requests.add(
       { request: "r", origin: null, operation: { command: renew("s") }, settle: () => {} } as unknown as Pending

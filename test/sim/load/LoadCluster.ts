@@ -40,9 +40,14 @@ export interface LoadNode {
 /** How a request's CPU time is divided. The node that receives it reads it, and every node applies it. */
 const cpuShares = { read: 0.2, leader: 0.8, follower: 0.4 }
 
-/** The approximate sizes of an acquire in the log, and of its reply to a follower. Other requests are smaller. */
+/** The approximate size of an acquire in the log. Other requests are smaller. */
 const requestBytes = 150
-const replyBytes = 70
+
+/**
+ * What forwarding adds: the request to the leader, and its reply. A full window moves as one batch, which crosses the
+ * links one after the other, so the capacity of a link is defined by the sum of all three transfers.
+ */
+const forwardedBytes = 150 + 70
 
 /**
  * At this scale, one full entry would occupy a link for longer than the election timeout. The next messages therefore
@@ -163,7 +168,7 @@ export class LoadCluster {
   /** Limits the bandwidth of each connection. A machine reads its input only between its other tasks. */
   #throttled(network: MemoryNetwork["Service"]): MemoryNetwork["Service"] {
     const time = this.#time
-    const bytesPerRequest = requestBytes + (this.#scenario.isSpread ? replyBytes : 0)
+    const bytesPerRequest = requestBytes + (this.#scenario.isSpread ? forwardedBytes : 0)
     const throttle = (open: OpenWire): OpenWire =>
       Effect.map(open, (wire) => {
         let [freeAt, delayed, owedMillis] = [0, 0, 0]

@@ -76,7 +76,7 @@ class LoadRun {
       const clients = Arr.makeBy(count, (at) => this.#connect(isSpread ? at + 1 : 0, resends))
       const watched = isOverload(this.#scenario) ? nodes : []
       const bystanders = yield* Effect.forkChild(Effect.forEach(watched, (_, at) => this.#bystanders(at), unbounded))
-      yield* Effect.all([this.#sendCalls(clients), this.#sendRenewals(clients)], unbounded)
+      yield* Effect.all([this.#sendCalls(clients), this.#sendRenewals(clients), this.#transfer()], unbounded)
       const drainedAtMillis = now()
       this.#hasDrained = true
       yield* Fiber.join(bystanders)
@@ -101,6 +101,13 @@ class LoadRun {
     const client = new LoadClient(nodes[at % nodes.length]!, this.#recorder, resends)
     this.#clients.push(client)
     return client
+  }
+
+  #transfer() {
+    const { transferAtMillis } = this.#scenario
+    if (transferAtMillis === undefined) return Effect.void
+    const transfer = this.#cluster.nodes[0]!.node.administer({ _tag: "Transfer", to: null })
+    return Effect.orDie(Effect.andThen(this.#sleepUntil(transferAtMillis), transfer))
   }
 
   #sendCalls(clients: ReadonlyArray<LoadClient>) {

@@ -50,6 +50,8 @@ export interface LoadScenario {
   readonly renewalShare: number
   readonly renewalMillis: number
   readonly loadMillis: number
+  /** When the leader transfers its leadership. The clients stay with their nodes. */
+  readonly transferAtMillis?: number
 }
 
 export const isOverload = ({ utilization }: LoadScenario): boolean => utilization > 1

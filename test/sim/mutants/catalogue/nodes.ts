@@ -117,7 +117,7 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
     name: "a client measures its lease from the response",
     file: "client/engine/ClientSession.ts",
     from: "this.#renewedAt = Math.max(this.#renewedAt, sentAt)",
-    to: "this.#renewedAt = this.dispatcher.now"
+    to: "this.#renewedAt = this.calls.now"
   },
   {
     name: "a client relies on its lease beyond the TTL",

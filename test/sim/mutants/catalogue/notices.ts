@@ -7,7 +7,7 @@ import type { Mutant } from "../Mutant.ts"
 export const noticeMutants: ReadonlyArray<Mutant> = [
   {
     name: "a renewal from before a notice completes the renewal that fetches it",
-    file: "client/engine/Dispatcher.ts",
+    file: "client/engine/PendingCalls.ts",
     from: "this.#repeat(call)\n    call.validFromId = call.id",
     to: "call.validFromId = call.id\n    this.#repeat(call)",
     test: "test/client/Resends.test.ts"

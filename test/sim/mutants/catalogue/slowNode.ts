@@ -22,14 +22,14 @@ export const slowNodeMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a lease counts from a later attempt than the one that was answered",
-    file: "client/engine/Dispatcher.ts",
+    file: "client/engine/PendingCalls.ts",
     from: "older.call.sentAt = older.sentAt",
     to: "",
     test: "test/client/Resends.test.ts"
   },
   {
     name: "a client stays with a node that rejects its requests",
-    file: "client/engine/Dispatcher.ts",
+    file: "client/engine/PendingCalls.ts",
     from: "Math.floor(now - call.startedAt)",
     to: "call.channel === null ? 0 : Math.floor(now - call.sentAt)",
     test: "test/client/SlowNodes.test.ts"
