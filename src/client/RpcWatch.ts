@@ -12,7 +12,7 @@ import { isNotAllowed, type NotAllowed, Overloaded, Unauthenticated } from "../a
 import { connectToAny } from "./AdminClient.ts"
 import { describeRpcError, isConnectionError, NoAnswer, type NoNodeAnswers, unreachableError } from "./ClientErrors.ts"
 import { expandNodes } from "./transport/DnsDiscovery.ts"
-import { WatchCursor } from "./WatchCursor.ts"
+import { WatchCursor, whileReady } from "./WatchCursor.ts"
 
 /** A change in the state of the watch's connection. */
 export type ConnectionEvent =
@@ -45,14 +45,15 @@ export const watchEvents = Effect.fnUntraced(
       }
       const { after } = cursor
       const events = rpc.watch(after === undefined ? { prefix } : { prefix, after })
-      const consume = Stream.runForEach(events, onEvent)
+      const isReady = Effect.map(Effect.suspend(() => rpc.status()), ({ waitsFor }) => waitsFor === undefined)
+      const consume = Stream.runForEach(whileReady(events, isReady), onEvent)
       // An event that cannot be decoded is a defect of the RPC client.
       const failure: unknown = yield* consume.pipe(
         Effect.match({ onSuccess: () => null, onFailure: (error) => error }),
         Effect.catchDefect(Effect.succeed)
       )
       cursor.ended()
-      if (failure === null) return `${address}: ended the stream`
+      if (failure === null) return `${address}: ended the stream, or is not ready`
       // The identity token of an established watch may have expired. The next connection uses the current one.
       if (failure instanceof Unauthenticated && !isNew) return `${address}: ${failure.detail}`
       if (isNotAllowed(failure)) return yield* Effect.fail(failure)

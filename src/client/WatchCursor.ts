@@ -1,7 +1,8 @@
 /**
  * Tracks the position of a watch across reconnects: the ID of the last received event, and whether events may have been
- * missed.
+ * missed. Also detects a node at which the position no longer advances.
  */
+import { Effect, Stream } from "effect"
 import type { WatchEvent } from "../api/Events.ts"
 
 export class WatchCursor {
@@ -39,3 +40,20 @@ export class WatchCursor {
 }
 
 const gapOf = (id: string, after: string): WatchEvent => ({ id, event: "gap", data: { after, reason: "unknown" } })
+
+const readinessTimeoutMillis = 3_000
+
+/**
+ * Ends the events of one node if it is not ready. A node that is partitioned from the others keeps its streams open,
+ * but has no new events. It is checked whenever an idle stream repeats its position. A failed check ends nothing.
+ */
+export const whileReady = <E, CheckError>(
+  events: Stream.Stream<WatchEvent, E>,
+  isReady: Effect.Effect<boolean, CheckError>
+): Stream.Stream<WatchEvent, E> => {
+  const isUnready = Effect.match(Effect.timeout(isReady, readinessTimeoutMillis), {
+    onSuccess: (ready) => !ready,
+    onFailure: () => false
+  })
+  return Stream.takeUntilEffect(events, ({ event }, at) => event === "at" && at > 0 ? isUnready : Effect.succeed(false))
+}

@@ -8,7 +8,7 @@ import { makeManualEngine } from "./ManualEngine.ts"
 
 /** Blocks renewals just long enough for the client to consider its locks lost. The cluster still keeps the session. */
 const lost = (client: ReturnType<typeof makeManualEngine>) => {
-  client.dispatcher.disconnected()
+  client.calls.disconnected()
   client.pass(13_600)
   client.reconnect()
 }
@@ -147,7 +147,7 @@ describe("An abandoned session", () => {
     const held = client.acquire("a")
     client.settle()
     lost(client)
-    client.dispatcher.disconnected()
+    client.calls.disconnected()
     held.lock!.release(() => {})
     let isClosed = false
     client.close(() => void (isClosed = true))

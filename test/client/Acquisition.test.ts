@@ -16,12 +16,12 @@ describe("An acquire", () => {
     const waiting = client.acquire("a", { waitMillis: 5000 })
     client.reject(client.take()[0]!, new NoLeader({}))
     client.pass(200)
-    client.dispatcher.tick()
+    client.calls.tick()
     client.settle()
     client.pass(4790)
-    client.dispatcher.tick()
+    client.calls.tick()
     client.pass(20)
-    client.dispatcher.tick()
+    client.calls.tick()
     client.settle()
     assert.strictEqual(waiting.error, "WaitTimeout")
   })
@@ -33,7 +33,7 @@ describe("An acquire", () => {
     const attempt = client.acquire("b", { params: { maxHoldMs: 1000 }, waitMillis: 10_000 })
     client.take().forEach(client.perform)
     client.dropResponses()
-    client.dispatcher.disconnected()
+    client.calls.disconnected()
     client.pass(1600)
     client.reconnect()
     client.settle()
@@ -56,7 +56,7 @@ describe("An acquire", () => {
     assert.strictEqual(request?.operation._tag, "Acquire")
     for (let waited = 0; waited < 1500; waited += 50) {
       client.pass(50)
-      client.dispatcher.tick()
+      client.calls.tick()
     }
     assert.strictEqual(attempt.error, "Unavailable")
     client.settle()
@@ -87,13 +87,13 @@ describe("A client at the limit of pending calls", () => {
     const request = { session: null, deadline: Infinity, isBlocking: true, settle: () => {} }
     const calls = Array.from(
       { length: 130_000 },
-      () => client.dispatcher.submit({ ...request, operation: (id) => ({ _tag: "Ping", id }) })
+      () => client.calls.submit({ ...request, operation: (id) => ({ _tag: "Ping", id }) })
     )
     assert.strictEqual(client.acquire("b").error, "Overloaded")
     assert.strictEqual(client.acquire("b", { waitMillis: null }).error, "Overloaded")
-    const reading = callWithoutSession(client.dispatcher, "b", (id) => ({ _tag: "Look", id, lock: "b" }), "Seen")
+    const reading = callWithoutSession(client.calls, "b", (id) => ({ _tag: "Look", id, lock: "b" }), "Seen")
     assert.strictEqual(Effect.runSync(Effect.flip(reading))._tag, "Overloaded")
-    calls.forEach((call) => client.dispatcher.drop(call))
+    calls.forEach((call) => client.calls.drop(call))
     const again = client.acquire("b")
     client.settle()
     assert.deepStrictEqual([held.lock?.state, again.lock?.state], ["held", "held"])
@@ -307,7 +307,7 @@ describe("A grant that arrives with a deadline", () => {
       client.take().forEach(client.perform)
       client.deliver()
       const { id } = client.take().find(({ operation }) => operation._tag === "Acquire")!.operation
-      client.dispatcher.receive([{ _tag: "Granted", id, token: 1, expiresInMs: 2_000, holdEndsInMs: 2_000 }])
+      client.calls.receive([{ _tag: "Granted", id, token: 1, expiresInMs: 2_000, holdEndsInMs: 2_000 }])
       client.pass(1_800)
       assert.strictEqual(acquire.lock?.loss?.reason, reason)
     }

@@ -26,7 +26,7 @@ it("a renewal that was held back while the work had stalled is sent at the next 
   client.wake()
   client.reject(client.take()[0]!, new OutcomeUnknown({}))
   client.pass(1_000)
-  client.dispatcher.tick()
+  client.calls.tick()
   assert.isEmpty(client.take())
   attempt.lock!.beat()
   assert.deepStrictEqual(tagsOf(client.take()), ["RenewSession"])
@@ -39,8 +39,8 @@ it("a connection that ends the same wait twice with an unknown outcome counts as
   client.acquire("a")
   for (const isFailing of [false, true]) {
     client.reject(client.take()[0]!, new OutcomeUnknown({}))
-    assert.strictEqual(client.dispatcher.active?.isFailing, isFailing)
+    assert.strictEqual(client.calls.active?.isFailing, isFailing)
     client.pass(200)
-    client.dispatcher.tick()
+    client.calls.tick()
   }
 })

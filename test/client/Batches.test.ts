@@ -17,10 +17,10 @@ it.each<readonly [string, Operation]>([
   ["force-releases with long reasons", { ...free, reason: text }],
   ["force-releases with long labels", { ...free, label: text }]
 ])("150 %s are sent once each, in order, in batches that fit in a frame", (_, operation) => {
-  const { dispatcher } = makeManualEngine()
+  const { calls } = makeManualEngine()
   const options = { session: null, deadline: Infinity, isBlocking: false, settle: () => {} }
-  const ids = Array.makeBy(150, () => dispatcher.submit({ ...options, operation: (id) => ({ ...operation, id }) }).id)
-  const batches = dispatcher.takeBatches()
+  const ids = Array.makeBy(150, () => calls.submit({ ...options, operation: (id) => ({ ...operation, id }) }).id)
+  const batches = calls.takeBatches()
   for (const batch of batches) assert.isAtMost(BatchCodec.batch.encode(batch).length, frameBytesMax)
   assert.deepStrictEqual(batches.flat().flatMap(({ operations }) => operations.map(({ id }) => id)), ids)
 })

@@ -1,5 +1,5 @@
 /**
- * Acquires that are canceled in the same event-loop turn, or while the dispatcher iterates over its calls. No waiter or
+ * Acquires that are canceled in the same event-loop turn, or during an iteration over the pending calls. No waiter or
  * grant may remain for a canceled caller.
  */
 import { assert, describe, it } from "@effect/vitest"
@@ -33,12 +33,12 @@ describe("Canceled acquires with the same owner", () => {
     const second = client.acquire("a", { owner: "me", waitMillis: 2000 })
     const third = client.acquire("a", { owner: "me", waitMillis: 2000 })
     client.settle()
-    client.dispatcher.disconnected()
+    client.calls.disconnected()
     first.acquisition.cancel()
     client.take()
     second.acquisition.cancel()
     client.pass(2100)
-    client.dispatcher.tick()
+    client.calls.tick()
     assert.strictEqual(third.error, "Unavailable")
     client.reconnect()
     client.live(1000)
@@ -88,7 +88,7 @@ describe("Canceled acquires with the same owner", () => {
     const client = makeManualEngine()
     client.acquire("a")
     client.settle()
-    client.dispatcher.disconnected()
+    client.calls.disconnected()
     const all = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
     for (const { acquisition } of all) acquisition.cancel()
     client.reconnect()
@@ -157,7 +157,7 @@ describe("An acquire that is canceled from another call's callback", () => {
     const waiting = client.acquire("b", { waitMillis: 4000 })
     client.take()
     client.pass(5000)
-    client.dispatcher.tick()
+    client.calls.tick()
     const acquires = client.take().filter(({ operation }) => operation._tag === "Acquire")
     assert.lengthOf(acquires, 1)
   })

@@ -81,7 +81,7 @@ describe("Opening a session", () => {
 
   it("owner IDs have a random prefix of five digits, and a counter", () => {
     const { session } = opened()
-    expect([session.nextOwner(), session.nextOwner()]).toEqual(["i0000-1", "i0000-2"])
+    expect([session.owners.next(0), session.owners.next(0)]).toEqual(["i0000-1", "i0000-2"])
   })
 })
 
@@ -106,7 +106,7 @@ describe("Renewal", () => {
       const { client, session } = holding()
       session[method]()
       session[method]()
-      expect([client.pending, client.dispatcher.resent.length]).toEqual([["RenewSession"], resends])
+      expect([client.pending, client.calls.resent.length]).toEqual([["RenewSession"], resends])
       client.run(8_100)
       session[method]()
       expect(client.pending).toEqual([])
@@ -128,7 +128,7 @@ describe("Renewal", () => {
     client.run(3_000)
     session.renewEarly()
     lock.beat()
-    expect([client.pending, client.dispatcher.resent]).toEqual([[], []])
+    expect([client.pending, client.calls.resent]).toEqual([[], []])
     client.run(250)
     expect(client.pending).toEqual(["RenewSession"])
   })
@@ -142,7 +142,7 @@ describe("Renewal", () => {
     client.run(1)
     assert.isFalse(client.lastCall.canSend?.())
     lock.beat()
-    expect(client.dispatcher.resent).toEqual([client.lastCall])
+    expect(client.calls.resent).toEqual([client.lastCall])
   })
 })
 

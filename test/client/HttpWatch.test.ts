@@ -6,6 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
+import { kind } from "../../src/api/ProblemKinds.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import { statusOfNobody } from "./HttpCluster.ts"
@@ -30,10 +31,21 @@ interface Streamed {
 const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
   const versionHeader = version === undefined ? {} : { "holdfast-api": version }
   const down = new Set<string>()
+  /** The status of `/readyz` at the nodes where it is not 200. */
+  const readiness = new Map<string, number>()
   const streams: Array<Streamed> = []
   const fakeFetch = (input: unknown, init?: RequestInit): Promise<Response> => {
     const { hostname: host, pathname, searchParams } = new URL(String(input))
     if (down.has(host)) return Promise.reject(new TypeError("fetch failed"))
+    if (pathname === "/readyz") {
+      const status = readiness.get(host) ?? 200
+      const body = status === 503 ? { ...kind("no-leader"), detail: "", retryAfterMs: 1_000 } : { ready: true }
+      const headers = {
+        "content-type": status === 503 ? "application/problem+json" : "application/json",
+        "retry-after": "1"
+      }
+      return Promise.resolve(new Response(JSON.stringify(body), { status, headers }))
+    }
     if (!pathname.includes("events")) {
       const headers = { "content-type": "application/json", ...versionHeader }
       return Promise.resolve(new Response(JSON.stringify({ ...statusOfNobody, state: "LEADER" }), { headers }))
@@ -49,7 +61,7 @@ const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
     Stream.provide(HttpTransport.layer(hosts.map((host) => ({ url: `http://${host}`, headers: Effect.succeed({}) })))),
     Stream.provide(Layer.succeed(FetchHttpClient.Fetch, fakeFetch as typeof fetch))
   )
-  return { down, streams, watch }
+  return { down, readiness, streams, watch }
 }
 
 /** Lets pending promises settle. */
@@ -78,6 +90,24 @@ describe("A watch over HTTP", () => {
       assert.deepStrictEqual(received, ["1.0", "2.0", "3.0"])
       yield* Fiber.interrupt(watching)
     }))
+
+  it.effect.each([[503, [["one", null], ["two", "2.0"]]], [200, [["one", null]]], [404, [["one", null]]]] as const)(
+    "an idle watch leaves its node only if the node reports that it is not ready: %j",
+    ([status, expected]) =>
+      Effect.gen(function*() {
+        const { readiness, streams, watch } = makeNodes(["one", "two"])
+        const watching = yield* Effect.forkChild(Stream.runDrain(watch), { startImmediately: true })
+        readiness.set("one", status)
+        yield* pass(500)
+        at(streams[0]!.controller, "1.0")
+        yield* pass(15_000)
+        assert.lengthOf(streams, 1)
+        at(streams[0]!.controller, "2.0")
+        yield* pass(2_000)
+        assert.deepStrictEqual<unknown>(streams.map(({ after, host }) => [host, after]), expected)
+        yield* Fiber.interrupt(watching)
+      })
+  )
 
   it.effect("a watch sends `words=2`, also if a proxy drops the version header", () =>
     Effect.gen(function*() {

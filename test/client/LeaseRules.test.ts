@@ -54,7 +54,7 @@ class Holder {
   }
 
   get now(): number {
-    return this.client.dispatcher.now
+    return this.client.calls.now
   }
 
   isGranted({ grant }: HeldLock): boolean {
@@ -79,7 +79,7 @@ class Holder {
     const { client } = this
     client.pass(stepMillis)
     client.wake()
-    client.dispatcher.tick()
+    client.calls.tick()
     if (this.isPartitioned) return
     for (const sent of client.take()) this.#send(sent)
     if (this.#responses === "late" && this.now < this.#lastSentAt + lateMillis) return

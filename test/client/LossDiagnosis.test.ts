@@ -3,8 +3,8 @@ import { assert, it, vi } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { kind } from "../../src/api/ProblemKinds.ts"
 import { SessionExpired } from "../../src/api/Problems.ts"
-import { Dispatcher } from "../../src/client/engine/Dispatcher.ts"
 import { Observations } from "../../src/client/engine/Observations.ts"
+import { PendingCalls } from "../../src/client/engine/PendingCalls.ts"
 import { diagnose, type LossFacts, type NodeFailure } from "../../src/client/LossDiagnosis.ts"
 import { pass, ScriptedNodes } from "./streaming/ScriptedNodes.ts"
 
@@ -65,7 +65,7 @@ it.effect("a pause that starts during a tick of the driver is diagnosed", () =>
   Effect.gen(function*() {
     const nodes = new ScriptedNodes()
     const lock = yield* (yield* nodes.client()).acquire("a")
-    const tick = vi.spyOn(Dispatcher.prototype, "tick").mockImplementationOnce(function(this: Dispatcher) {
+    const tick = vi.spyOn(PendingCalls.prototype, "tick").mockImplementationOnce(function(this: PendingCalls) {
       tick.mockRestore()
       nodes.uptimeMillis = 20_000
       assert.strictEqual(this.exactNow, 20_000)

@@ -9,9 +9,9 @@ import type { AcquireError } from "../../src/client/ClientErrors.ts"
 import type { AcquireRequest } from "../../src/client/engine/AcquireRequestParams.ts"
 import { Acquisition } from "../../src/client/engine/Acquisition.ts"
 import { Channel } from "../../src/client/engine/Channel.ts"
-import { Dispatcher } from "../../src/client/engine/Dispatcher.ts"
 import type { HeldLock } from "../../src/client/engine/HeldLock.ts"
 import { Outbox } from "../../src/client/engine/Outbox.ts"
+import { PendingCalls } from "../../src/client/engine/PendingCalls.ts"
 import { SessionPool } from "../../src/client/engine/SessionPool.ts"
 import { LockName, RequestId } from "../../src/lock/Identifiers.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
@@ -110,13 +110,13 @@ const requestOf = (name: string, options: Partial<AcquireRequest>): AcquireReque
   ...options
 })
 
-const startAcquire = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest): AcquireState => {
+const startAcquire = (calls: PendingCalls, sessions: SessionPool, request: AcquireRequest): AcquireState => {
   const attempt: { -readonly [Key in keyof AcquireState]: AcquireState[Key] } = {
     acquisition: undefined as never,
     lock: null,
     error: null
   }
-  attempt.acquisition = new Acquisition(dispatcher, sessions, request, {
+  attempt.acquisition = new Acquisition(calls, sessions, request, {
     granted: (lock) => void (attempt.lock = lock),
     rejected: ({ _tag }) => void (attempt.error = _tag)
   })
@@ -137,11 +137,11 @@ const makeSleepers = () => {
   }
 }
 
-/** Wires a dispatcher to its sessions, and records the rejections that the dispatcher reports. */
+/** Wires the pending calls to their sessions, and records the reported rejections. */
 const makeClient = (now: () => number, random: () => number) => {
   const { fork, wake } = makeSleepers()
   const warnings: Array<Problem> = []
-  const dispatcher: Dispatcher = new Dispatcher({
+  const calls: PendingCalls = new PendingCalls({
     ...noCallbacks,
     clock: { now, atLeast: now },
     random,
@@ -150,10 +150,10 @@ const makeClient = (now: () => number, random: () => number) => {
     onSurplusSession: (session) => sessions.endSurplus(session),
     onRepeatedRejection: (problem) => warnings.push(problem)
   })
-  const sessions = new SessionPool({ dispatcher, label: "", fork, keepProcessAlive: () => () => {} })
+  const sessions = new SessionPool({ calls, label: "", fork, keepProcessAlive: () => () => {} })
   sessions.window.connected(false)
-  dispatcher.connected(new Channel(false))
-  return { dispatcher, sessions, wake, warnings }
+  calls.connected(new Channel(false))
+  return { calls, sessions, wake, warnings }
 }
 
 const noCallbacks = { onBusy() {}, onRenewNow() {}, onKeyRejected() {} }
@@ -161,7 +161,7 @@ const noCallbacks = { onBusy() {}, onRenewNow() {}, onKeyRejected() {} }
 /** The ways to advance time. The cluster's clock, `now`, stops during an outage, while the client's keeps running. */
 const makeTimeControls = (
   time: { now: number; outageMillis: number },
-  { dispatcher, wake }: ReturnType<typeof makeClient>,
+  { calls, wake }: ReturnType<typeof makeClient>,
   tickNode: () => void,
   settle: () => void
 ) => ({
@@ -175,37 +175,37 @@ const makeTimeControls = (
     for (const end = time.now + millis; time.now < end;) {
       time.now += 50
       tickNode()
-      dispatcher.tick()
+      calls.tick()
       settle()
     }
   },
   /** Advances time while the cluster is down, and then reconnects. */
   outage: (millis: number) => {
-    dispatcher.disconnected()
+    calls.disconnected()
     for (const end = time.outageMillis + millis; time.outageMillis < end;) {
       time.outageMillis += 1_000
       wake()
-      dispatcher.tick()
+      calls.tick()
     }
-    dispatcher.connected(new Channel(false))
+    calls.connected(new Channel(false))
   },
   /** Fires all pending timers. */
   wake
 })
 
-const drainOutbox = (dispatcher: Dispatcher): ReadonlyArray<Sent> => {
-  const batches = dispatcher.takeBatches()
+const drainOutbox = (calls: PendingCalls): ReadonlyArray<Sent> => {
+  const batches = calls.takeBatches()
   return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
 }
 
 export const makeManualEngine = (random = () => 0.5) => {
   const time = { now: 0, outageMillis: 0 }
   const client = makeClient(() => time.now + time.outageMillis, random)
-  const { dispatcher, sessions, warnings } = client
+  const { calls, sessions, warnings } = client
   const responses: Array<Outcome> = []
   const node = makeNode(() => time.now, (outcome) => responses.push(outcome))
-  const take = () => drainOutbox(dispatcher)
-  const deliver = () => dispatcher.receive(responses.splice(0))
+  const take = () => drainOutbox(calls)
+  const deliver = () => calls.receive(responses.splice(0))
   /** Applies all requests and delivers all responses, until none are left. */
   const settle = () => {
     for (let sent = take(); sent.length > 0 || responses.length > 0; sent = take()) {
@@ -214,11 +214,11 @@ export const makeManualEngine = (random = () => 0.5) => {
     }
   }
   return {
-    dispatcher,
+    calls,
     warnings,
     /** Starts an acquire, which by default waits forever. */
     acquire: (name: string, options: Partial<AcquireRequest> = {}) =>
-      startAcquire(dispatcher, sessions, requestOf(name, options)),
+      startAcquire(calls, sessions, requestOf(name, options)),
     close: (done = () => {}) => {
       sessions.close()
       if (!sessions.cleanup.wait(done)) done()
@@ -226,14 +226,14 @@ export const makeManualEngine = (random = () => 0.5) => {
     /** Removes and returns the requests that the client is ready to send, in order. */
     take,
     /** Switches to a new connection. Responses can still arrive on the old one. */
-    reconnect: (isPooled = false) => dispatcher.connected(new Channel(isPooled)),
+    reconnect: (isPooled = false) => calls.connected(new Channel(isPooled)),
     /** Applies a request in the cluster without delivering its response. */
     perform: node.perform,
     deliver,
     /** Drops all undelivered responses. */
     dropResponses: () => void (responses.length = 0),
     /** Rejects a request without applying it. */
-    reject: ({ operation: { id } }: Sent, problem: Problem) => dispatcher.receive([{ _tag: "Failed", id, problem }]),
+    reject: ({ operation: { id } }: Sent, problem: Problem) => calls.receive([{ _tag: "Failed", id, problem }]),
     settle,
     ...makeTimeControls(time, client, node.tick, settle),
     /** The tokens of a lock's holders. */

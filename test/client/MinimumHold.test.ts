@@ -156,13 +156,13 @@ describe("A lock with a minimum hold of one hour", () => {
 
 describe("A node that ignores the TTL of a renewal", () => {
   it("an acquire with a minimum hold fails with NodeTooOld and is not sent", () => {
-    const { acquire, dispatcher, deliver, perform, take } = makeManualEngine()
+    const { acquire, calls, deliver, perform, take } = makeManualEngine()
     const attempt = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)
     deliver()
     const renewal = take()
     assert.deepStrictEqual(renewal.map(({ operation }) => operation._tag), ["RenewSession"])
-    dispatcher.receive(renewal.map(({ operation: { id } }) => ({ _tag: "SessionRenewed", id })))
+    calls.receive(renewal.map(({ operation: { id } }) => ({ _tag: "SessionRenewed", id })))
     assert.strictEqual(attempt.error, "NodeTooOld")
     assert.deepStrictEqual(take().map(({ operation }) => operation._tag), ["EndSession"])
   })
@@ -207,17 +207,17 @@ describe("A minimum hold", () => {
   })
 
   it("the client keeps a minimum hold in place if the cluster's confirmation is lost", () => {
-    const { acquire, dispatcher, holders, live, dropResponses, pass, perform, settle, take } = makeManualEngine()
+    const { acquire, calls, holders, live, dropResponses, pass, perform, settle, take } = makeManualEngine()
     const attempt = acquire("report", { atLeastMillis: hour })
     settle()
     let isDone = false
     attempt.lock!.finish(() => (isDone = true))
     take().forEach(perform)
     dropResponses()
-    dispatcher.disconnected()
+    calls.disconnected()
     pass(14_000)
     attempt.lock!.checkExpiry()
-    dispatcher.connected(new Channel(false))
+    calls.connected(new Channel(false))
     live(1_000)
     assert.isTrue(isDone)
     assert.lengthOf(holders("report"), 1)

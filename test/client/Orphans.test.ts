@@ -21,7 +21,7 @@ const tagsOf = (sent: ReturnType<Engine["take"]>) => sent.map(({ operation }) =>
 const rejectAll = (client: Engine, problem: Problem = proxyRejection(404)) => {
   const sent = client.take()
   for (const one of sent) client.reject(one, problem)
-  client.dispatcher.failUnauthenticated()
+  client.calls.failUnauthenticated()
   return sent.length
 }
 
@@ -102,7 +102,7 @@ describe("A rejection that says nothing about the outcome", () => {
     client.pass(250)
     client.wake()
     client.settle()
-    assert.deepStrictEqual([client.holders("a"), client.dispatcher.isIdle], [[], true])
+    assert.deepStrictEqual([client.holders("a"), client.calls.isIdle], [[], true])
   })
 
   it("a forbidden withdrawal is retried while its expired session lingers, and not after the session has ended", () => {
@@ -115,13 +115,13 @@ describe("A rejection that says nothing about the outcome", () => {
     assert.strictEqual(other.state, "lost")
     const retries = () => {
       client.pass(1_000)
-      client.dispatcher.tick()
+      client.calls.tick()
       return rejectAll(client, forbidden)
     }
     assert.deepStrictEqual([retries(), retries()], [1, 1])
     other.release(ignore)
     client.settle()
-    assert.deepStrictEqual([retries(), retries(), client.dispatcher.isIdle], [1, 0, true])
+    assert.deepStrictEqual([retries(), retries(), client.calls.isIdle], [1, 0, true])
   })
 
   it("a withdrawal does not revoke the holder's grant, even if the acquire would have", () => {
@@ -142,7 +142,7 @@ describe("A rejection that says nothing about the outcome", () => {
       for (let step = 0; step < 4 * seconds; step++) {
         client.pass(250)
         client.wake()
-        client.dispatcher.tick()
+        client.calls.tick()
         for (const sent of client.take()) {
           if (sent.operation._tag === "Acquire") {
             rejected += 1
@@ -157,7 +157,7 @@ describe("A rejection that says nothing about the outcome", () => {
     assert.deepStrictEqual([client.holders("a").length, other.state, client.warnings.length], [1, "held", 1])
     other.release(ignore)
     runBehindProxy(1)
-    assert.deepStrictEqual([client.holders("a"), client.dispatcher.isIdle], [[], true])
+    assert.deepStrictEqual([client.holders("a"), client.calls.isIdle], [[], true])
   })
 
   it("later acquires use another session while a withdrawal is rejected, so that retries do not accumulate", () => {
@@ -238,9 +238,9 @@ describe("An outage that outlasts the lease", () => {
     const { client, other } = busyClient()
     other.release(ignore)
     client.outage(hour)
-    assert.isFalse(client.dispatcher.isIdle)
+    assert.isFalse(client.calls.isIdle)
     client.outage(31_000)
-    assert.isTrue(client.dispatcher.isIdle)
+    assert.isTrue(client.calls.isIdle)
   })
 
   it("a shared grant outlasts a withdrawal and a release until its last lost handle is released", () => {
@@ -268,7 +268,7 @@ describe("A retried OpenSession", () => {
     const [late] = client.take()
     client.reconnect()
     client.settle()
-    client.dispatcher.receive([{ _tag: "SessionOpened", id: 0, session: attempt.lock!.grant.session.id! }])
+    client.calls.receive([{ _tag: "SessionOpened", id: 0, session: attempt.lock!.grant.session.id! }])
     client.perform(late!)
     client.deliver()
     const sent = client.take()
@@ -288,7 +288,7 @@ describe("A failover with many waiters", () => {
     assert.deepStrictEqual(tagsOf(client.take()), ["Release", ...Array(16).fill("Acquire")])
     const perSecond = [1, 2, 3].map(() => {
       client.pass(1_000)
-      client.dispatcher.tick()
+      client.calls.tick()
       return client.take().length
     })
     assert.deepStrictEqual(perSecond, [200, 200, 84])

@@ -155,7 +155,7 @@ class Walk {
 
   /** Undelivered responses are lost. Requests in flight are either lost or applied late. */
   #unlink(): void {
-    if (this.#isLinked) this.#client.dispatcher.disconnected()
+    if (this.#isLinked) this.#client.calls.disconnected()
     this.#isLinked = false
     if (this.#rng.chance(0.5)) this.#client.deliver()
     this.#client.dropResponses()
@@ -175,7 +175,7 @@ class Walk {
 
   #pass(millis: number): void {
     this.#client.pass(millis)
-    this.#client.dispatcher.tick()
+    this.#client.calls.tick()
     this.#client.wake()
   }
 }

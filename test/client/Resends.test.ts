@@ -46,7 +46,7 @@ describe("A call with two attempts", () => {
     client.deliver()
     assert.isFalse(lock.notice.aborted)
     const notices = [{ lock: "a", token: lock.grant.token, by: "ops", endsInMs: 5_000 }]
-    client.dispatcher.receive([{ _tag: "SessionRenewed", id, ttlMs: 15_000, notices }])
+    client.calls.receive([{ _tag: "SessionRenewed", id, ttlMs: 15_000, notices }])
     assert.isTrue(lock.notice.aborted)
   })
 
@@ -66,7 +66,7 @@ describe("The limits on attempts", () => {
   it("an overdue call is resent until it has four attempts in flight", () => {
     const { client } = withTwoRenewals()
     for (const count of [1, 1, 0]) {
-      client.dispatcher.resendOverdue(0)
+      client.calls.resendOverdue(0)
       assert.lengthOf(client.take(), count)
     }
   })

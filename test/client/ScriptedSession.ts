@@ -11,7 +11,7 @@ import { WaitGroup } from "../../src/data/WaitGroup.ts"
 import { stub } from "../support/Stub.ts"
 import { makeLogs } from "../transport/Logs.ts"
 
-class ScriptedDispatcher {
+class ScriptedCalls {
   now = 0
   isClosed = false
   readonly options = { random: () => 0.5 }
@@ -55,7 +55,7 @@ class ScriptedDispatcher {
 }
 
 export class ScriptedSession {
-  readonly dispatcher = new ScriptedDispatcher()
+  readonly calls = new ScriptedCalls()
   readonly session: ClientSession
   readonly logs = makeLogs()
   readonly cleanup = new WaitGroup()
@@ -66,7 +66,7 @@ export class ScriptedSession {
 
   constructor(options: Partial<SessionOptions> = {}) {
     this.session = new ClientSession({
-      dispatcher: stub(this.dispatcher),
+      calls: stub(this.calls),
       fork: (effect) => this.#fork(effect),
       ttlMillis: 9_000,
       label: "worker",
@@ -80,20 +80,20 @@ export class ScriptedSession {
 
   /** The operations of the pending calls. */
   get pending(): Array<string> {
-    return Array.from(this.dispatcher.pending, ({ operation }) => operation(0, 0)._tag)
+    return Array.from(this.calls.pending, ({ operation }) => operation(0, 0)._tag)
   }
 
   get lastCall(): Call {
-    return [...this.dispatcher.pending].at(-1)!
+    return [...this.calls.pending].at(-1)!
   }
 
   get lastOperation(): Readonly<Record<string, unknown>> {
-    return { ...this.lastCall.operation(0, this.dispatcher.now) }
+    return { ...this.lastCall.operation(0, this.calls.now) }
   }
 
   /** Completes the latest pending call. */
   respond(_tag: CallResult["_tag"], fields: object = {}): void {
-    this.dispatcher.settle(this.lastCall, { _tag, ...fields })
+    this.calls.settle(this.lastCall, { _tag, ...fields })
   }
 
   grant(fields: Partial<Grant> = {}): HeldLock {
@@ -108,14 +108,14 @@ export class ScriptedSession {
       const timers = [...this.timers]
       const step = Math.min(left, ...timers.map(({ leftMillis }) => leftMillis))
       left -= step
-      this.dispatcher.now += step
+      this.calls.now += step
       for (const timer of timers) if ((timer.leftMillis -= step) <= 0 && this.timers.delete(timer)) timer.fire()
     }
   }
 
   /** Advances only the clock, as a system suspend does. */
   suspend(millis: number): void {
-    this.dispatcher.now += millis
+    this.calls.now += millis
   }
 
   #fork(effect: Effect.Effect<void>): () => void {

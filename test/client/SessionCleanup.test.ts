@@ -76,7 +76,7 @@ describe("A closing client", () => {
 
   it("a client closes immediately if it has sent no OpenSession", () => {
     const client = makeManualEngine()
-    client.dispatcher.disconnected()
+    client.calls.disconnected()
     client.acquire("a")
     let isClosed = false
     client.close(() => (isClosed = true))

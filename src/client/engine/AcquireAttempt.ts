@@ -12,10 +12,10 @@ import { isProxyRejection } from "../ClientErrors.ts"
 import { longPollMillis } from "../transport/ClientTransport.ts"
 import { type AcquireRequest, heldLocksMax, waitMillisMax } from "./AcquireRequestParams.ts"
 import type { ClientSession } from "./ClientSession.ts"
-import { graceMillis } from "./Dispatcher.ts"
 import { type Grant, HeldLock } from "./HeldLock.ts"
 import { lostFraction } from "./LeaseFractions.ts"
 import type { Call, CallResult, TimedOut } from "./PendingCall.ts"
+import { graceMillis } from "./PendingCalls.ts"
 import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import type { Waiter } from "./SequenceWindow.ts"
 import type { Withdrawals } from "./Withdrawals.ts"
@@ -73,11 +73,12 @@ export class AcquireAttempt implements Waiter {
     session: ClientSession,
     request: AcquireRequest,
     claim: PerOwnerSerializer | null,
-    withdrawals: Withdrawals
+    withdrawals: Withdrawals,
+    now: number
   ) {
     this.#session = session
     this.#request = request
-    this.#owner = request.owner ?? session.nextOwner()
+    this.#owner = request.owner ?? session.owners.next(now)
     this.#claim = claim
     this.#withdrawals = withdrawals
     this.seq = session.seqs.next()
@@ -117,7 +118,7 @@ export class AcquireAttempt implements Waiter {
   }
 
   resend(): void {
-    if (this.#call !== null) this.#session.dispatcher.resend(this.#call)
+    if (this.#call !== null) this.#session.calls.resend(this.#call)
   }
 
   /** Cuts the backoff of a rejected withdrawal short, because another acquire is waiting for its result. */
@@ -126,7 +127,7 @@ export class AcquireAttempt implements Waiter {
   }
 
   reject(problem: Problem): void {
-    if (this.#call !== null) this.#session.dispatcher.reject(this.#call, problem)
+    if (this.#call !== null) this.#session.calls.reject(this.#call, problem)
   }
 
   renumber(seq: number): void {
@@ -150,20 +151,20 @@ export class AcquireAttempt implements Waiter {
   /** Submits a call with the earliest deadline among the callers. After a timeout, the remaining callers continue. */
   #submit(): void {
     const session = this.#session
-    const { dispatcher } = session
+    const { calls } = session
     const isBlocking = this.#blocks
     const [first] = this.#callers
     let deadline = Infinity
     for (const caller of this.#callers) deadline = Math.min(deadline, caller.deadline)
-    if (this.#call !== null) dispatcher.drop(this.#call)
-    this.#call = dispatcher.submit({
+    if (this.#call !== null) calls.drop(this.#call)
+    this.#call = calls.submit({
       session,
       operation: (id, now) => this.#operation(id, now),
-      deadline: this.#phase === "confirming" ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
+      deadline: this.#phase === "confirming" ? Math.max(deadline, calls.now) + graceMillis : deadline,
       isBlocking,
       kind: "acquire",
       updateAt: isBlocking && first?.request.heldLocks?.().length ? first.startedAt + deadlockCheckMillis : undefined,
-      canSend: () => session.isReady && this.#isCurrent,
+      canSend: () => session.maySendAcquire(this.seq) && this.#isCurrent,
       hasLocalDeadline: () => this.#waitsUntil > deadline || !this.#isCurrent,
       settle: (result) => this.#settle(result)
     })
@@ -191,11 +192,12 @@ export class AcquireAttempt implements Waiter {
 
   #settle(result: CallResult): void {
     if (result._tag === "TimedOut") return this.#timedOut(result)
+    if (this.#session.check.isFirst(this.seq)) this.#session.check.pass()
     if (result._tag === "Granted" && this.#phase === "sent" && this.#needsConfirmation(result)) {
       this.#phase = "confirming"
       return this.#submit()
     }
-    if (result._tag === "Granted" || !this.#blocks) this.#session.dispatcher.countAcquire()
+    if (result._tag === "Granted" || !this.#blocks) this.#session.calls.countAcquire()
     this.#end()
     if (result._tag === "Failed") return this.#fail(result.problem)
     if (result._tag !== "Granted") throw new Error(`broken invariant: Acquire returned ${result._tag}`)
@@ -204,7 +206,7 @@ export class AcquireAttempt implements Waiter {
   }
 
   #timedOut({ isConnected, problem }: TimedOut): void {
-    const { isClosed, now } = this.#session.dispatcher
+    const { isClosed, now } = this.#session.calls
     const expired = [...this.#callers].filter(({ deadline }) => deadline <= now || isClosed)
     const isCurrent = this.#isCurrent
     for (const caller of expired) this.#callers.delete(caller)
@@ -237,11 +239,15 @@ export class AcquireAttempt implements Waiter {
 
   // Later callers may have joined after the node rejected the request, so all but the first retry on their own.
   #fail(problem: Problem): void {
-    // In a lingering session, a waiter or grant would block other acquires.
-    const needsWithdrawal = this.#session.isLingering || (this.#isInconclusive(problem) && !this.#session.isKnownOver)
+    const session = this.#session
+    // In a lingering or dropped session, a waiter or grant would block other acquires.
+    const needsWithdrawal = session.isLingering || session.isDropped ||
+      (this.#isInconclusive(problem) && !session.isKnownOver)
     if (needsWithdrawal) this.#withdraw()
-    else this.#session.seqs.done(this.seq)
-    if (problem._tag === "SessionExpired") this.#session.expired(problem)
+    else session.seqs.done(this.seq)
+    if (problem._tag === "SessionExpired") session.expired(problem)
+    if (problem._tag === "RequestStale") session.check.hasFoundCopy = true
+    if (session.check.hasFoundCopy && session.check.isFirst(this.seq) && session.isIdle) session.drop()
     const [first] = this.#callers
     for (const caller of this.#callers) caller.failed(problem, caller === first)
     if (!needsWithdrawal) this.#claim?.removeAttempt(this)
@@ -253,8 +259,8 @@ export class AcquireAttempt implements Waiter {
    */
   #isInconclusive(problem: Problem): boolean {
     if (problem._tag !== "Forbidden") return problem._tag === "Unauthenticated" || isProxyRejection(problem)
-    const { dispatcher, isKnownOver, isLingering } = this.#session
-    const wasResent = this.#requestCount > 1 || dispatcher.now - this.#call!.sentAt >= unnoticedResendMillisMin
+    const { calls, isKnownOver, isLingering } = this.#session
+    const wasResent = this.#requestCount > 1 || calls.now - this.#call!.sentAt >= unnoticedResendMillisMin
     return wasResent && (!isKnownOver || isLingering)
   }
 
@@ -262,7 +268,7 @@ export class AcquireAttempt implements Waiter {
   // second request gives a tighter bound. There is no third request, because on a slow network it would not help.
   #needsConfirmation({ holdEndsInMs }: Granted): boolean {
     if (holdEndsInMs === undefined) return false
-    return this.#session.dispatcher.now - this.#call!.sentAt > this.#marginOf(holdEndsInMs) / 2
+    return this.#session.calls.now - this.#call!.sentAt > this.#marginOf(holdEndsInMs) / 2
   }
 
   // The acquire that first obtained this grant may have had a longer `maxHold` than this one.
@@ -291,19 +297,19 @@ export class AcquireAttempt implements Waiter {
     const session = this.#session
     const claim = this.#claim
     this.#end()
-    if (this.#call !== null) session.dispatcher.drop(this.#call)
+    if (this.#call !== null) session.calls.drop(this.#call)
     // If a node has rejected every request as overloaded, a withdrawal would only add to its load.
     if (this.#phase === "dropped" || this.#call?.overloads === this.#requestCount) {
       session.seqs.done(this.seq)
       claim?.removeAttempt(this)
       return done()
     }
-    const unblock = this.#withdrawals.add(this.#request.name)
+    const unblock = this.#announceWithdrawal()
     const complete = () => {
       unblock()
       done()
     }
-    this.#call = session.dispatcher.submit({
+    this.#call = session.calls.submit({
       session,
       operation: (id, now) => this.#operation(id, now),
       deadline: session.cleanupDeadline,
@@ -327,7 +333,23 @@ export class AcquireAttempt implements Waiter {
     return undefined
   }
 
+  /** Makes later acquires of the lock wait for the withdrawal. Returns an idempotent function that ends the wait. */
+  #announceWithdrawal(): () => void {
+    const { check, options } = this.#session
+    const unblock = this.#withdrawals.add(this.#request.name)
+    if (!check.isFirst(this.seq)) return unblock
+    // The session may be dropped. A closing client then sends no `EndSession`, and must await the withdrawal instead.
+    const ended = options.endRequests.add()
+    let isPending = true
+    return () => {
+      unblock()
+      if (isPending) ended()
+      isPending = false
+    }
+  }
+
   #discardGrant(grant: Grant, done = () => {}): void {
+    if (this.#session.isDropped) return this.#session.releaseInBackground(grant, done)
     if (this.#session.isKnownOver) this.#session.releaseIfUnused(grant, this.#claim)
     else if (this.#claim?.hasReleased(grant.token) !== true) return new HeldLock(grant).discard(done)
     return done()

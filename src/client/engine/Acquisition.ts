@@ -9,8 +9,8 @@ import { Ticket } from "../window/Ticket.ts"
 import { AcquireAttempt, type AttemptCaller } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { closedError, errorOf, unavailableError } from "./CallErrors.ts"
-import { type Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
+import { type PendingCalls, requestTimeoutMillis } from "./PendingCalls.ts"
 import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import type { SessionPool } from "./SessionPool.ts"
 import type { NewAcquire } from "./WindowDriver.ts"
@@ -27,7 +27,7 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   readonly request: AcquireRequest
   readonly startedAt: number
   readonly deadline: number
-  readonly #dispatcher: Dispatcher
+  readonly #calls: PendingCalls
   readonly #sessions: SessionPool
   readonly #listener: AcquireListener
   readonly #earlierResponses: number
@@ -37,14 +37,14 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   #attempt: AcquireAttempt | null = null
   #isOver = false
 
-  constructor(dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest, listener: AcquireListener) {
-    this.#dispatcher = dispatcher
+  constructor(calls: PendingCalls, sessions: SessionPool, request: AcquireRequest, listener: AcquireListener) {
+    this.#calls = calls
     this.#sessions = sessions
     this.request = request
     this.#listener = listener
-    this.#earlierResponses = dispatcher.observations.activeResponses
+    this.#earlierResponses = calls.observations.activeResponses
     this.#lastWithdrawalId = sessions.withdrawals.lastIdFor(request.name)
-    this.startedAt = dispatcher.now
+    this.startedAt = calls.now
     this.deadline = this.startedAt + (request.waitMillis ?? requestTimeoutMillis)
     // An owner that already holds or awaits the lock must share that grant, and so is not held back.
     if (sessions.hasClaim(request)) this.proceed()
@@ -59,12 +59,12 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   }
 
   get isNodeSilent(): boolean {
-    return this.#dispatcher.observations.activeResponses === this.#earlierResponses
+    return this.#calls.observations.activeResponses === this.#earlierResponses
   }
 
   proceed(): void {
     if (this.#isOver) return
-    if (this.#dispatcher.isFull) this.#sessions.window.refuseAsFull(this.#ticket)
+    if (this.#calls.isFull) this.#sessions.window.refuseAsFull(this.#ticket)
     else this.#start()
   }
 
@@ -106,6 +106,10 @@ export class Acquisition implements AttemptCaller, NewAcquire {
     if (this.#sessions.isClosed) return this.#reject(closedError())
     // A 0.4.0 node removed the waiter, because its stream closed and the client resumed the wait too late.
     if (problem._tag === "LockHeld" && this.request.waitMillis !== null) return this.missed()
+    // The attempt in a dropped session may hold the lock until it has been withdrawn.
+    if (problem._tag === "SessionExpired") {
+      this.#lastWithdrawalId = this.#sessions.withdrawals.lastIdFor(this.request.name)
+    }
     const isRetryable = problem._tag === "SessionExpired" || problem._tag === "RequestStale" ||
       problem._tag === "WaitTimeout"
     if ((isRetryable || !isFresh) && !this.#isPastDeadline) return this.#start()
@@ -122,24 +126,25 @@ export class Acquisition implements AttemptCaller, NewAcquire {
     if (problem !== null) return this.#reject(problem)
     if (this.#sessions.isClosed) return this.#reject(closedError())
     const { congestionError } = this.#sessions.window
-    return this.#reject(congestionError ?? unavailableError(this.request.name, this.#dispatcher.nodeErrors))
+    return this.#reject(congestionError ?? unavailableError(this.request.name, this.#calls.nodeErrors))
   }
 
   get #isPastDeadline(): boolean {
-    return this.#dispatcher.now >= this.deadline - 1
+    return this.#calls.now >= this.deadline - 1
   }
 
   #start(): void {
     const { name, owner, waitMillis } = this.request
     if (this.#sessions.isClosed) return this.#reject(closedError())
     if (this.#sessions.refusal !== null) return this.#reject(new Unavailable({ message: this.#sessions.refusal }))
-    const session = this.#sessions.sessionFor(this.request)
+    const { now } = this.#calls
+    const session = this.#sessions.sessionFor(this.request, now)
     const claim = owner === null ? null : session.claims.getOrCreate(name, owner)
     if (claim?.isWaiting === true && waitMillis === null && !claim.isHeld) this.#readInstead(claim)
     else {
       const shared = claim?.attempts.filter((attempt) => attempt instanceof AcquireAttempt)
         .find((attempt) => attempt.satisfies(this.request))
-      this.#attempt = shared ?? new AcquireAttempt(session, this.request, claim, this.#sessions.withdrawals)
+      this.#attempt = shared ?? new AcquireAttempt(session, this.request, claim, this.#sessions.withdrawals, now)
       this.#attempt.join(this)
     }
     return this.#sessions.window.submitted(this.#ticket)
@@ -149,7 +154,7 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   #readInstead(claim: PerOwnerSerializer): void {
     const { name: lock } = this.request
     this.#attempt = null
-    this.#dispatcher.submit({
+    this.#calls.submit({
       session: null,
       operation: (id) => ({ _tag: "Look", id, lock }),
       deadline: this.deadline,
@@ -166,7 +171,7 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   // The acquire was sent without waiting, so that it reports the node's own error during an outage.
   #awaitWithdrawals(lastId: number, problem: Problem): void {
     this.#lastWithdrawalId = null
-    const timeoutMillis = this.deadline - this.#dispatcher.now
+    const timeoutMillis = this.deadline - this.#calls.now
     this.#sessions.withdrawals.wait(this.request.name, lastId, timeoutMillis, () => this.#retry(problem))
   }
 
@@ -178,7 +183,7 @@ export class Acquisition implements AttemptCaller, NewAcquire {
   #reject(problem: Problem | Unavailable): void {
     if (this.#isOver) return
     this.#isOver = true
-    // The dispatcher fails a call with this error only if the application has no other credentials.
+    // A call fails with this error only if the application has no other credentials.
     if (problem._tag === "Unauthenticated") this.#sessions.window.abort(problem)
     this.#sessions.window.leave(this.#ticket)
     this.#listener.rejected(errorOf(this.request, problem))

@@ -1,5 +1,5 @@
 /**
- * The dispatcher's view of one connection. Its windows limit the requests in flight, so that a renewal never queues
+ * One connection, as the pending calls see it. Its windows limit the requests in flight, so that a renewal never queues
  * behind a backlog, and a switch repeats few requests. Waits have no window, because a node does not acknowledge them.
  */
 

@@ -4,8 +4,8 @@
  */
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { Dispatcher } from "./Dispatcher.ts"
 import type { CallOptions, CallResult, CallSession } from "./PendingCall.ts"
+import type { PendingCalls } from "./PendingCalls.ts"
 
 /** A request, without its deadline and callback. */
 type CleanupRequest = Omit<CallOptions, "deadline" | "settle">
@@ -31,9 +31,9 @@ const endSessionRequest = (session: CallSession): CleanupRequest => ({
  * Ends a session in the cluster, so that other clients need not wait for its TTL. Calls `done` once: on the first
  * response, or after `releaseMillisMax`.
  */
-export const endSession = (dispatcher: Dispatcher, session: CallSession, done: () => void = ignore): void => {
+export const endSession = (calls: PendingCalls, session: CallSession, done: () => void = ignore): void => {
   const request = endSessionRequest(session)
-  const { now } = dispatcher
+  const { now } = calls
   let isDone = false
   const finish = () => {
     if (!isDone) done()
@@ -42,14 +42,14 @@ export const endSession = (dispatcher: Dispatcher, session: CallSession, done: (
   const settle = ({ _tag }: CallResult) => {
     finish()
     if (_tag !== "TimedOut") return
-    dispatcher.submit({ ...request, deadline: now + session.ttlMillis + outageMillisMax, settle: ignore })
+    calls.submit({ ...request, deadline: now + session.ttlMillis + outageMillisMax, settle: ignore })
   }
   const deadline = now + Math.min(session.ttlMillis, releaseMillisMax)
-  dispatcher.submit({ ...request, deadline, settle, onRejected: finish })
+  calls.submit({ ...request, deadline, settle, onRejected: finish })
 }
 
 /** Ends a session that the client has opened but will not use. It has no lease that could limit the timeouts. */
-export const endSurplusSession = (dispatcher: Dispatcher, id: SessionId): void => {
+export const endSurplusSession = (calls: PendingCalls, id: SessionId): void => {
   const session = {
     id,
     ttlMillis: Infinity,
@@ -59,7 +59,7 @@ export const endSurplusSession = (dispatcher: Dispatcher, id: SessionId): void =
     isRetryingOpen: false,
     renewEarly: ignore
   }
-  dispatcher.submit({ ...endSessionRequest(session), deadline: dispatcher.now + outageMillisMax, settle: ignore })
+  calls.submit({ ...endSessionRequest(session), deadline: calls.now + outageMillisMax, settle: ignore })
 }
 
 const ignore = (): void => {}

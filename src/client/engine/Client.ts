@@ -1,5 +1,5 @@
 /**
- * The engine behind the Effect and promise clients. It assembles the dispatcher, the driver and the session pool,
+ * The engine behind the Effect and promise clients. It assembles the pending calls, the driver and the session pool,
  * which stop after the scope has closed (see `Shutdown`).
  */
 import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, Scope, type Stream, Tracer } from "effect"
@@ -29,11 +29,11 @@ import { type AcquireListener, Acquisition } from "./Acquisition.ts"
 import type { Block } from "./Block.ts"
 import { closedError, overloadedError, rejectedMessage, unavailableError } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
-import { Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
 import { Driver } from "./Driver.ts"
 import type { HeldLock } from "./HeldLock.ts"
 import { Outbox } from "./Outbox.ts"
 import type { CallResult } from "./PendingCall.ts"
+import { PendingCalls, requestTimeoutMillis } from "./PendingCalls.ts"
 import { SessionPool } from "./SessionPool.ts"
 import { Shutdown } from "./Shutdown.ts"
 
@@ -117,15 +117,15 @@ const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Option
   const ttlMillis = (yield* millisOf("ttl", ttl, 1)) ?? ttlMillisDefault
   if (!isSendableString(label)) return yield* Effect.fail(invalidField("label"))
   const transport = yield* ClientTransport
-  const { dispatcher, fork, sessions, shutdown } = yield* Effect.acquireRelease(
+  const { calls, fork, sessions, shutdown } = yield* Effect.acquireRelease(
     start(transport, label, yield* connectionOptions(options)),
     ({ driver, shutdown }) => Effect.andThen(Effect.sync(() => driver.reportLosses()), shutdown.close)
   )
   const warn = warnOnce(fork)
-  const cancel = makeCancel(dispatcher, transport, fork)
+  const cancel = makeCancel(calls, transport, fork)
   const call = <Tag extends Outcome["_tag"]>(name: string, operation: (id: number) => Operation, tag: Tag) =>
     Effect.suspend(() =>
-      shutdown.isComplete ? Effect.fail(closedError()) : callWithoutSession(dispatcher, name, operation, tag)
+      shutdown.isComplete ? Effect.fail(closedError()) : callWithoutSession(calls, name, operation, tag)
     )
   return Client.of({
     ttlMillis,
@@ -135,14 +135,14 @@ const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Option
     drain: shutdown.drain,
     halt: shutdown.halt,
     acquire: (request, restore) =>
-      traced(warn(request), (request) => acquire(dispatcher, sessions, cancel, request, restore)),
+      traced(warn(request), (request) => acquire(calls, sessions, cancel, request, restore)),
     cancel,
-    begin: (request, listener) => new Acquisition(dispatcher, sessions, warn(request), listener),
+    begin: (request, listener) => new Acquisition(calls, sessions, warn(request), listener),
     release: (lock) => Effect.callback((resume) => lock.release(() => resume(Effect.void))),
     finish: (lock) => Effect.callback((resume) => lock.finish(() => resume(Effect.void))),
     reenter: (enclosing, request) =>
-      enclosing.findLast((block) => isOwn(dispatcher, block) && block.covers(request))?.reenter() ?? null,
-    problem: () => dispatcher.problem,
+      enclosing.findLast((block) => isOwn(calls, block) && block.covers(request))?.reenter() ?? null,
+    problem: () => calls.problem,
     get: (lock) => Effect.map(call(lock, (id) => ({ _tag: "Look", id, lock }), "Seen"), ({ lock }) => lock),
     check: (lock, token) =>
       isToken(token)
@@ -158,11 +158,11 @@ const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Option
 })
 
 const makeCancel =
-  (dispatcher: Dispatcher, { isRemote }: ClientTransport["Service"], fork: Fork): Client["Service"]["cancel"] =>
+  (calls: PendingCalls, { isRemote }: ClientTransport["Service"], fork: Fork): Client["Service"]["cancel"] =>
   (acquisition, done) => {
     const withdrawn = Latch.makeUnsafe()
     acquisition.cancel(() => withdrawn.openUnsafe())
-    if (isRemote !== true || !dispatcher.isResponsive || dispatcher.isClosed || withdrawn.isOpen()) return done()
+    if (isRemote !== true || !calls.isResponsive || calls.isClosed || withdrawn.isOpen()) return done()
     const timeout = Effect.flatMap(
       Effect.sleep(silentCancelMillisMax),
       () => acquisition.isNodeSilent ? Effect.void : Effect.sleep(cancelMillisMax - silentCancelMillisMax)
@@ -171,7 +171,7 @@ const makeCancel =
   }
 
 interface Engine {
-  readonly dispatcher: Dispatcher
+  readonly calls: PendingCalls
   readonly driver: Driver
   readonly sessions: SessionPool
   readonly shutdown: Shutdown
@@ -190,7 +190,7 @@ const start = Effect.fnUntraced(
   ): Effect.fn.Return<Engine, never, LeaseClock> {
     let warnAt = -Infinity
     const random = yield* Random.Random
-    const dispatcher: Dispatcher = new Dispatcher({
+    const calls: PendingCalls = new PendingCalls({
       clock: yield* LeaseClock,
       random: () => random.nextDoubleUnsafe(),
       outbox: yield* Effect.withFiber((fiber) => Effect.succeed(new Outbox(fiber.currentDispatcher))),
@@ -200,8 +200,8 @@ const start = Effect.fnUntraced(
       onOverloaded: (problem) => sessions.window.rejected(problem),
       onSurplusSession: (session) => sessions.endSurplus(session),
       onRepeatedRejection: (problem) => {
-        if (dispatcher.now < warnAt) return
-        warnAt = dispatcher.now + warningIntervalMillis
+        if (calls.now < warnAt) return
+        warnAt = calls.now + warningIntervalMillis
         fork(Effect.logWarning(rejectedMessage(problem)))
       }
     })
@@ -217,16 +217,16 @@ const start = Effect.fnUntraced(
     }
     const keepProcessAlive = () => fork(background.keepAlive)
     const makeThread = background.isRealTime ? transport.makeThread : undefined
-    const thread = makeThread && (yield* Scope.provide(makeThread(dispatcher, fork), scope))
-    const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, keepProcessAlive, thread })
-    const driver: Driver = new Driver(dispatcher, sessions, transport, fork, options)
+    const thread = makeThread && (yield* Scope.provide(makeThread(calls, fork), scope))
+    const sessions: SessionPool = new SessionPool({ calls, fork, label, keepProcessAlive, thread })
+    const driver: Driver = new Driver(calls, sessions, transport, fork, options)
     driver.wake()
-    return { dispatcher, driver, sessions, fork, shutdown: new Shutdown(dispatcher, sessions, background, scope) }
+    return { calls, driver, sessions, fork, shutdown: new Shutdown(calls, sessions, background, scope) }
   }
 )
 
 const acquire = (
-  dispatcher: Dispatcher,
+  calls: PendingCalls,
   sessions: SessionPool,
   cancel: Client["Service"]["cancel"],
   request: AcquireRequest,
@@ -241,7 +241,7 @@ const acquire = (
         resume(Effect.succeed(lock))
       }
       const rejected = (error: AcquireError) => resume(Effect.fail(error))
-      const acquisition = new Acquisition(dispatcher, sessions, request, { granted, rejected })
+      const acquisition = new Acquisition(calls, sessions, request, { granted, rejected })
       pending ??= acquisition
     })
     return Effect.onInterrupt(restore(decided), () =>
@@ -255,25 +255,25 @@ type OutcomeOf<Tag> = Extract<Outcome, { readonly _tag: Tag }>
  * last transient error, or with `Unavailable` if no node responded.
  */
 export const callWithoutSession = <Tag extends Outcome["_tag"]>(
-  dispatcher: Dispatcher,
+  calls: PendingCalls,
   name: string,
   operation: (id: number) => Operation,
   tag: Tag
 ): Effect.Effect<OutcomeOf<Tag>, AskError> =>
   Effect.callback((resume) => {
     if (!isName(name)) return resume(Effect.fail(invalidName))
-    if (dispatcher.isClosed) return resume(Effect.fail(closedError()))
-    if (dispatcher.isFull) return resume(Effect.fail(overloadedError()))
+    if (calls.isClosed) return resume(Effect.fail(closedError()))
+    if (calls.isFull) return resume(Effect.fail(overloadedError()))
     const settle = (result: CallResult) => {
       if (result._tag === tag) return resume(Effect.succeed(result as OutcomeOf<Tag>))
-      if (dispatcher.isClosed) return resume(Effect.fail(closedError()))
+      if (calls.isClosed) return resume(Effect.fail(closedError()))
       const problem = result._tag === "Failed" || result._tag === "TimedOut" ? result.problem : null
-      return resume(Effect.fail((problem ?? unavailableError(name, dispatcher.nodeErrors)) as AskError))
+      return resume(Effect.fail((problem ?? unavailableError(name, calls.nodeErrors)) as AskError))
     }
-    const deadline = dispatcher.now + requestTimeoutMillis
+    const deadline = calls.now + requestTimeoutMillis
     const kind = tag === "Freed" ? "free" : undefined
-    const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, kind, settle })
-    return Effect.sync(() => dispatcher.drop(call))
+    const call = calls.submit({ session: null, operation, deadline, isBlocking: false, kind, settle })
+    return Effect.sync(() => calls.drop(call))
   })
 
 /** Wraps an acquire in a tracing span. If no tracer is configured, no span is created and no trace context is sent. */
@@ -308,4 +308,4 @@ const warnOnce = (fork: Fork): (request: AcquireRequest) => AcquireRequest => {
   }
 }
 
-const isOwn = (dispatcher: Dispatcher, { grant }: Block): boolean => grant.session.dispatcher === dispatcher
+const isOwn = (calls: PendingCalls, { grant }: Block): boolean => grant.session.calls === calls

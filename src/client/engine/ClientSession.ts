@@ -19,10 +19,12 @@ import { isProxyRejection, type LossReason } from "../ClientErrors.ts"
 import type { SessionFacts } from "../LossDiagnosis.ts"
 import type { RenewalThread, SharedLease } from "../thread/RenewalThread.ts"
 import { endSession, endSurplusSession, isUnprocessed, outageMillisMax } from "./Cleanup.ts"
-import type { Dispatcher } from "./Dispatcher.ts"
+import { ConnectionCheck } from "./ConnectionCheck.ts"
 import type { GrantId, Handle } from "./Handle.ts"
 import { jeopardyFraction, lostFraction, renewFraction } from "./LeaseFractions.ts"
+import { OwnerIds } from "./OwnerIds.ts"
 import type { Call, CallResult, CallSession } from "./PendingCall.ts"
+import type { PendingCalls } from "./PendingCalls.ts"
 import { OwnedClaims, type PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import { RevocationNotices } from "./RevocationNotices.ts"
 import { SequenceWindow } from "./SequenceWindow.ts"
@@ -31,7 +33,7 @@ import { SequenceWindow } from "./SequenceWindow.ts"
 export type Fork = (effect: Effect.Effect<void>) => () => void
 
 export interface SessionOptions {
-  readonly dispatcher: Dispatcher
+  readonly calls: PendingCalls
   readonly fork: Fork
   readonly thread?: RenewalThread | undefined
   readonly ttlMillis: number
@@ -40,7 +42,7 @@ export interface SessionOptions {
   readonly progressMillis?: number | undefined
   /** Set if the session is dedicated to one lock with this minimum hold. */
   readonly atLeastMillis?: number | undefined
-  /** Tracks the pending `EndSession` requests for abandoned sessions. */
+  /** Tracks the pending `EndSession` requests for abandoned sessions, and the withdrawals that replace them. */
   readonly endRequests: WaitGroup
   /** Whether the session should be closed if it is idle. */
   readonly hasSurplus: () => boolean
@@ -52,8 +54,6 @@ export interface SessionOptions {
 
 /** The maximum interval between lease checks. Checks are frequent because timers stop during a system suspend. */
 const checkMillisMax = 250
-
-const ownerPrefixes = 36 ** 5
 
 /** The shortest TTL that nodes accept by default. */
 export const ttlMillisMin = 1_000
@@ -75,9 +75,11 @@ type TtlChange = Pick<Extract<Operation, { readonly _tag: "RenewSession" }>, "le
 }
 
 export class ClientSession implements CallSession {
-  readonly dispatcher: Dispatcher
+  readonly calls: PendingCalls
   readonly ttlMillis: number
   readonly options: SessionOptions
+  readonly check: ConnectionCheck
+  readonly owners: OwnerIds
   readonly seqs = new SequenceWindow()
   readonly claims = new OwnedClaims()
   readonly notices = new RevocationNotices()
@@ -94,6 +96,7 @@ export class ClientSession implements CallSession {
   #id: SessionId | null = null
   #isReady = false
   #isOver = false
+  #isDropped = false
   /** Whether the client has stopped using the session while the session may still exist in the cluster. */
   #isAbandoned = false
   /** The node's error that has ended the session. */
@@ -116,17 +119,16 @@ export class ClientSession implements CallSession {
   #onKept: Array<() => void> | null = null
   /** The releases that holders request while the session notifies them of its end. Null at other times. */
   #deferredReleases: Array<() => void> | null = null
-  readonly #ownerSeed: number
-  #ownerCount = 0
   /** The value of `seqDone` at the last lease check. */
   #checkedSeq = -1
 
   constructor(options: SessionOptions) {
     this.options = options
-    this.dispatcher = options.dispatcher
+    this.calls = options.calls
     this.ttlMillis = options.ttlMillis
     if (options.atLeastMillis !== undefined) this.seqs.done(this.seqs.next())
-    this.#ownerSeed = this.dispatcher.options.random() * ownerPrefixes
+    this.owners = new OwnerIds(this.calls.options.random())
+    this.check = new ConnectionCheck(this.calls, () => this.#isOver ? undefined : this.#becomeReady())
     this.#open()
   }
 
@@ -150,12 +152,17 @@ export class ClientSession implements CallSession {
 
   /** Whether the session is open and ready to send acquires. */
   get isReady(): boolean {
-    return this.#isReady
+    return this.#isReady && !this.check.isPending
+  }
+
+  get isDropped(): boolean {
+    return this.#isDropped
   }
 
   /** Whether new acquires may be assigned to this session. Withdrawals that stay rejected must not accumulate. */
   get acceptsAcquires(): boolean {
-    return !this.#isOver && !this.isDedicated && !this.seqs.isFull && this.rejectedWithdrawals.size === 0
+    return !this.#isOver && !this.isDedicated && !this.seqs.isFull && this.rejectedWithdrawals.size === 0 &&
+      !this.check.hasFoundCopy
   }
 
   /** Whether the session holds or awaits a lock. */
@@ -163,9 +170,9 @@ export class ClientSession implements CallSession {
     return !this.#isOver && this.#unreleased + this.seqs.pending > 0
   }
 
-  /** Whether a shared session is open, and has no lock or request in the cluster. */
+  /** Whether a shared session is open, and either unused or awaiting the check of its connection. */
   get isIdle(): boolean {
-    return this.#id !== null && !this.#isOver && !this.isDedicated && (!this.#isReady || !this.isInUse)
+    return this.#id !== null && !this.#isOver && !this.isDedicated && (!this.isReady || !this.isInUse)
   }
 
   get isDedicated(): boolean {
@@ -179,16 +186,16 @@ export class ClientSession implements CallSession {
 
   /** Whether a renewal is overdue. */
   get isInJeopardy(): boolean {
-    return this.dispatcher.exactNow >= this.#renewedAt + this.ttlMillis * jeopardyFraction
+    return this.calls.exactNow >= this.#renewedAt + this.ttlMillis * jeopardyFraction
   }
 
   get isOver(): boolean {
-    return this.#isOverAt(this.dispatcher.exactNow)
+    return this.isOverAt(this.calls.exactNow)
   }
 
   /** A cheap form of `isOver` that may lag after a system suspend. Use `isOver` before relying on a lock. */
   get isKnownOver(): boolean {
-    return this.#isOverAt(this.dispatcher.now)
+    return this.isOverAt(this.calls.now)
   }
 
   get isClosed(): boolean {
@@ -203,12 +210,12 @@ export class ClientSession implements CallSession {
   /** How long a closing client may still wait for running work: one TTL, or until an abandoned lease expires. */
   get drainMillis(): number {
     const from = this.#isAbandoned ? this.#renewedAt : this.#isClosing ? this.#closedAt : -Infinity
-    return Math.max(0, Math.min(from, this.#closedAt) + this.ttlMillis - this.dispatcher.now)
+    return Math.max(0, Math.min(from, this.#closedAt) + this.ttlMillis - this.calls.now)
   }
 
   /** The deadline for a background cleanup call. */
   get cleanupDeadline(): number {
-    return this.isKnownOver ? this.dispatcher.now + this.ttlMillis + outageMillisMax : Infinity
+    return this.isKnownOver ? this.calls.now + this.ttlMillis + outageMillisMax : Infinity
   }
 
   /** The reason for which the session's locks are lost if the lease ends now. */
@@ -217,35 +224,29 @@ export class ClientSession implements CallSession {
   }
 
   get facts(): SessionFacts {
-    const { dispatcher: { now, observations }, progressMillis, ttlMillis } = this.options
+    const { calls: { now, observations }, progressMillis, ttlMillis } = this.options
     const observed = observations.between(this.#renewedAt, now)
     const facts = { ...observed, ttlMillis, progressMillis, isRenewing: this.#renewal !== null }
     return { ...facts, ...this.#shared?.factsSince(this.#renewedAt), problem: this.#endProblem }
   }
 
-  /**
-   * Returns a new owner ID. The random prefix keeps it distinct from owners that callers specify. It depends on the
-   * nanosecond clock, because two copies of a process would draw the same random numbers.
-   */
-  nextOwner(): string {
-    this.#ownerCount += 1
-    const prefix = Math.floor(this.#ownerSeed + this.dispatcher.now * 1e6) % ownerPrefixes
-    return `${prefix.toString(36)}-${this.#ownerCount.toString(36)}`
+  maySendAcquire(seq: number): boolean {
+    return this.#isReady && this.check.allows(seq)
   }
 
-  /** Holds acquires back until the stream has responded to a ping. Until then, the session counts as idle. */
-  confirmConnection(): void {
-    if (!this.#isReady || this.dispatcher.active?.isStream !== true) return
-    this.#isReady = false
-    const operation = (id: number): Operation => ({ _tag: "Ping", id })
-    const settle = () => this.#isOver ? undefined : this.#becomeReady()
-    this.dispatcher.submit({ session: null, operation, deadline: this.lostAt, isBlocking: false, kind: "ping", settle })
+  isOverAt(now: number): boolean {
+    const renewal = this.#isOver ? undefined : this.#shared?.take()
+    if (renewal?.expiry === null) this.#extend(renewal.sentAt, renewal.notices)
+    // Once a minimum hold has begun, the cluster rejects the thread's renewals.
+    else if (renewal && renewal.sentAt > this.#renewedAt && this.#onKept === null) this.expired(renewal.expiry)
+    if (!this.#isOver && now >= this.lostAt) this.#end(this.expiryReason, new SessionExpired({}))
+    return this.#isOver
   }
 
   addHandle(handle: Handle): void {
     this.#held.set(handle, true)
     this.#unreleased += 1
-    if (this.options.progressMillis !== undefined) this.#beatAt = this.dispatcher.now
+    if (this.options.progressMillis !== undefined) this.#beatAt = this.calls.now
     this.#shared ??= this.options.thread?.watch(this.#id!, this.ttlMillis, this.#renewedAt)
     this.#shareHolding()
   }
@@ -288,20 +289,20 @@ export class ClientSession implements CallSession {
   /** Records a progress heartbeat. If a renewal was suspended because the work had stalled, sends that renewal. */
   beat(): void {
     const wasStalled = this.#isStalled
-    this.#beatAt = this.dispatcher.now
+    this.#beatAt = this.calls.now
     this.#shareHolding()
-    if (wasStalled && this.#renewal !== null) this.dispatcher.resend(this.#renewal)
+    if (wasStalled && this.#renewal !== null) this.calls.resend(this.#renewal)
   }
 
   /** Renews ahead of schedule, to fetch a revocation notice. */
   renewNow(): void {
     if (this.#id === null || this.isKnownOver) return
     if (this.#renewal === null) this.#renew()
-    else this.dispatcher.resend(this.#renewal)
+    else this.calls.resend(this.#renewal)
   }
 
   renewEarly(): void {
-    if (this.#isReady && this.#renewal === null && !this.isKnownOver && !this.#isStalled) this.#renew()
+    if (this.isReady && this.#renewal === null && !this.isKnownOver && !this.#isStalled) this.#renew()
   }
 
   /** Sends a release request. The request also completes if the session ends first. */
@@ -312,7 +313,7 @@ export class ClientSession implements CallSession {
     settle: (result: CallResult) => void,
     onRejected: () => void = ignore
   ): void {
-    this.dispatcher.submit({
+    this.calls.submit({
       session: this,
       operation: (id) => ({ _tag: "Release", id, seq, lock, owner, token }),
       deadline,
@@ -337,9 +338,12 @@ export class ClientSession implements CallSession {
   }
 
   /** Releases a grant in the background, for cases where the application will not release it. */
-  releaseInBackground(grant: GrantId): void {
+  releaseInBackground(grant: GrantId, done: () => void = ignore): void {
     const seq = this.seqs.next()
-    this.submitRelease(grant, seq, this.cleanupDeadline, () => this.seqs.done(seq))
+    this.submitRelease(grant, seq, this.cleanupDeadline, () => {
+      this.seqs.done(seq)
+      done()
+    })
   }
 
   /**
@@ -368,6 +372,12 @@ export class ClientSession implements CallSession {
     this.options.onOver(this)
   }
 
+  /** Leaves an idle session to expire, because a copy of the process may be using it. Its withdrawals continue. */
+  drop(): void {
+    this.#isDropped = true
+    this.expired()
+  }
+
   /** Called when the cluster no longer has this session. */
   expired(problem = new SessionExpired({})): void {
     this.#end("session-ended", problem)
@@ -385,12 +395,12 @@ export class ClientSession implements CallSession {
     const handles = [...this.#held.keys()]
     const idle = handles.filter(({ grant }) => !inUse.has(grant.token))
     this.#cleanup = cleanup
-    this.#closedAt = this.dispatcher.now
+    this.#closedAt = this.calls.now
     // A request in flight may still open the session, which then has to be ended.
     if (this.#id === null && this.#openCall !== null && this.#openCall.sentAt >= 0) this.#onEnded = cleanup.add()
     if (handles.some((handle) => this.#working.has(handle))) {
       for (const handle of handles) handle.lose("closed")
-      this.dispatcher.failCallsOf(this, new OutcomeUnknown({}), "continue", "acquire")
+      this.calls.failCallsOf(this, new OutcomeUnknown({}), "continue", "acquire")
     } else this.#end("closed", new SessionExpired({}))
     this.#endIfUnused()
     if (this.isLingering) { for (const handle of idle) handle.release(ignore) }
@@ -403,20 +413,11 @@ export class ClientSession implements CallSession {
 
   /** Whether the progress timeout has passed. A stalled session is not renewed, so it expires as after a crash. */
   get #isStalled(): boolean {
-    return this.dispatcher.now - this.#beatAt >= (this.options.progressMillis ?? Infinity)
+    return this.calls.now - this.#beatAt >= (this.options.progressMillis ?? Infinity)
   }
 
   #shareHolding(): void {
     this.#shared?.renewUntil(this.#held.size === 0 ? null : this.#beatAt + (this.options.progressMillis ?? Infinity))
-  }
-
-  #isOverAt(now: number): boolean {
-    const renewal = this.#isOver ? undefined : this.#shared?.take()
-    if (renewal?.expiry === null) this.#extend(renewal.sentAt, renewal.notices)
-    // Once a minimum hold has begun, the cluster rejects the thread's renewals.
-    else if (renewal && renewal.sentAt > this.#renewedAt && this.#onKept === null) this.expired(renewal.expiry)
-    if (!this.#isOver && now >= this.lostAt) this.#end(this.expiryReason, new SessionExpired({}))
-    return this.#isOver
   }
 
   /** Whether the session serves only withdrawals that a proxy or node rejects. Ending it has the same effect. */
@@ -426,7 +427,7 @@ export class ClientSession implements CallSession {
 
   #open(): void {
     const { label, ttlMillis: ttlMs } = this.options
-    const call: Call = this.dispatcher.submit({
+    const call: Call = this.calls.submit({
       session: null,
       operation: (id) => ({ _tag: "OpenSession", id, ttlMs, label, notices: true }),
       deadline: Infinity,
@@ -441,8 +442,8 @@ export class ClientSession implements CallSession {
     if (result._tag === "Failed") return this.detach(result.problem)
     if (result._tag !== "SessionOpened") throw new Error(`broken invariant: OpenSession returned ${result._tag}`)
     // The response took so long that the lease is already over.
-    if (this.dispatcher.now >= call.sentAt + this.ttlMillis * lostFraction) {
-      endSurplusSession(this.dispatcher, result.session)
+    if (this.calls.now >= call.sentAt + this.ttlMillis * lostFraction) {
+      endSurplusSession(this.calls, result.session)
       return this.#open()
     }
     this.#id = result.session
@@ -456,7 +457,7 @@ export class ClientSession implements CallSession {
     const done = this.#onEnded ?? ignore
     if (result._tag !== "SessionOpened") return done()
     this.#id = result.session
-    return endSession(this.dispatcher, this, done)
+    return endSession(this.calls, this, done)
   }
 
   /**
@@ -469,13 +470,13 @@ export class ClientSession implements CallSession {
       this.#renewedAt = sentAt
       if (problem === null) return this.#becomeReady()
       this.detach(problem)
-      endSession(this.dispatcher, this)
+      endSession(this.calls, this)
     })
   }
 
   #becomeReady(): void {
     this.#isReady = true
-    this.dispatcher.resendCallsOf(this)
+    this.calls.resendCallsOf(this)
     this.options.onReady()
   }
 
@@ -483,10 +484,10 @@ export class ClientSession implements CallSession {
   readonly #keepAlive: Effect.Effect<void> = Effect.suspend(() => {
     if (this.#isClosing && this.#held.size === 0) this.#end("closed", new SessionExpired({}))
     if (this.isOver) return Effect.sync(() => this.#shared?.end())
-    const { now } = this.dispatcher
+    const { now } = this.calls
     this.#shared?.heartbeat(this.#renewedAt, now)
     const renewAt = this.#renewedAt + this.ttlMillis * renewFraction
-    const isSurplus = this.seqDone === this.#checkedSeq && this.options.hasSurplus()
+    const isSurplus = this.check.hasFoundCopy || (this.seqDone === this.#checkedSeq && this.options.hasSurplus())
     this.#checkedSeq = this.seqDone
     if (this.#unreleased === 0 && (((this.isDedicated || isSurplus) && this.seqs.size === 0) || this.#isBlocked)) {
       this.#shared?.end()
@@ -501,7 +502,7 @@ export class ClientSession implements CallSession {
   })
 
   #renew(): void {
-    const call: Call = this.dispatcher.submit({
+    const call: Call = this.calls.submit({
       session: this,
       operation: (id) => ({ _tag: "RenewSession", id }),
       deadline: Infinity,
@@ -521,7 +522,7 @@ export class ClientSession implements CallSession {
     if (isOver) return
     if (result._tag === "SessionRenewed") this.#extend(call.sentAt, result.notices ?? [])
     else if (result._tag === "Failed") this.#end("session-ended", result.problem)
-    this.#shared?.heartbeat(this.#renewedAt, this.dispatcher.now)
+    this.#shared?.heartbeat(this.#renewedAt, this.calls.now)
   }
 
   #extend(sentAt: number, notices: ReadonlyArray<Notice>): void {
@@ -536,11 +537,11 @@ export class ClientSession implements CallSession {
       this.notices.receive(result.notices ?? [], call.sentAt, this.#held.keys())
       if (result.ttlMs !== undefined) return null
       // A node of an unsupported release ignores the TTL, and its RPC stream does not reveal the release.
-      const [node = "the other end"] = this.dispatcher.nodeErrors.keys()
+      const [node = "the other end"] = this.calls.nodeErrors.keys()
       return unsupportedNode(node)
     }
-    if (this.#renewal !== null) this.dispatcher.drop(this.#renewal)
-    const call: Call = this.dispatcher.submit({
+    if (this.#renewal !== null) this.calls.drop(this.#renewal)
+    const call: Call = this.calls.submit({
       session: this,
       operation: (id, now) => ({ _tag: "RenewSession", id, ...changeAt(now) }),
       deadline: Infinity,
@@ -560,7 +561,7 @@ export class ClientSession implements CallSession {
   #keepInBackground(deadline: number, changeAt: (now: number) => TtlChange): void {
     const operation = (id: number, now: number): Operation => ({ _tag: "RenewSession", id, ...changeAt(now) })
     const retryOn = isProxyRejection
-    this.dispatcher.submit({ session: this, operation, deadline, isBlocking: false, retryOn, settle: ignore })
+    this.calls.submit({ session: this, operation, deadline, isBlocking: false, retryOn, settle: ignore })
   }
 
   #end(reason: LossReason, problem: Problem): void {
@@ -574,7 +575,8 @@ export class ClientSession implements CallSession {
     this.#isAbandoned = reason !== "session-ended" && this.#id !== null
     // Unless the session lingers, ending it replaces its pending releases and withdrawals.
     const unawaited = this.isLingering ? "background" : "fail"
-    this.dispatcher.failCallsOf(this, problem, reason === "closed" && !this.#isBlocked ? "continue" : unawaited)
+    const continuesCleanup = this.#isDropped || (reason === "closed" && !this.#isBlocked)
+    this.calls.failCallsOf(this, problem, continuesCleanup ? "continue" : unawaited)
     for (const release of releases) release()
     this.options.onOver(this)
     this.#endIfUnused()
@@ -585,7 +587,7 @@ export class ClientSession implements CallSession {
   #endIfUnused(): void {
     if (!this.#isAbandoned || (this.#cleanup === null ? this.#unreleased : this.#working.size) > 0) return
     this.#isAbandoned = false
-    endSession(this.dispatcher, this, (this.#cleanup ?? this.options.endRequests).add())
+    endSession(this.calls, this, (this.#cleanup ?? this.options.endRequests).add())
     this.options.onOver(this)
   }
 }

@@ -14,8 +14,8 @@ import { failureOf, type NetworkTransport, NoStream } from "../transport/Network
 import { fallbackMessage, twoClustersMessage, unreachableMessage } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
 import { ClusterConflict, type Sighting } from "./ClusterConflict.ts"
-import { type Dispatcher, drainMillis } from "./Dispatcher.ts"
 import { type Dial, NodeConnection } from "./NodeConnection.ts"
+import { drainMillis, type PendingCalls } from "./PendingCalls.ts"
 import type { SessionPool } from "./SessionPool.ts"
 
 const customCapabilities = { canStream: true, canFallBack: false, keepsSpare: false }
@@ -30,7 +30,7 @@ const warnAfterMillis = 3_000
 const sessionlessIdleMillis = 1_000
 
 export class Driver {
-  readonly #dispatcher: Dispatcher
+  readonly #calls: PendingCalls
   readonly #sessions: SessionPool
   readonly #transport: NetworkTransport
   readonly #fork: Fork
@@ -65,18 +65,18 @@ export class Driver {
   readonly #rejecting = new Set<string>()
 
   constructor(
-    dispatcher: Dispatcher,
+    calls: PendingCalls,
     sessions: SessionPool,
     transport: NetworkTransport,
     fork: Fork,
     { nodesOrdered, spare }: ConnectionOptions
   ) {
-    this.#dispatcher = dispatcher
+    this.#calls = calls
     this.#sessions = sessions
     this.#transport = transport
     this.#fork = fork
     this.#isOrdered = nodesOrdered
-    const seed = 1 + Math.floor(dispatcher.options.random() * (2 ** 31 - 3))
+    const seed = 1 + Math.floor(calls.options.random() * (2 ** 31 - 3))
     const capabilities = transport.capabilities ?? customCapabilities
     const keepsSpare = spare && capabilities.keepsSpare
     this.#manager = new ConnectionManager({ ...capabilities, keepsSpare, isOrdered: nodesOrdered, seed })
@@ -88,7 +88,7 @@ export class Driver {
       onUpdate: (conflict) => this.#setConflict(conflict)
     })
     sessions.window.connected(transport.capabilities?.canStream === true)
-    dispatcher.reports.onAdded = () => this.reportLosses()
+    calls.reports.onAdded = () => this.reportLosses()
   }
 
   /** Called at the start, and for each new or retried call. */
@@ -131,7 +131,7 @@ export class Driver {
   #report(event: Event): void {
     if (this.#events.push(event) > 1) return
     for (const next of this.#events) {
-      for (const action of this.#manager.step(Math.floor(this.#dispatcher.now), next)) this.#perform(action)
+      for (const action of this.#manager.step(Math.floor(this.#calls.now), next)) this.#perform(action)
     }
     this.#events.length = 0
     const needsTicks = this.#hasWork || this.#connections.size > Number(this.#active !== null)
@@ -142,7 +142,7 @@ export class Driver {
 
   #tickWithin(millis: number): void {
     if (millis >= (this.#timer?.millis ?? Infinity)) return
-    const { now, observations } = this.#dispatcher
+    const { now, observations } = this.#calls
     const at = now + millis
     if (millis > 0 && at >= (this.#timer?.at ?? Infinity)) return
     observations.expectTick(at, now)
@@ -163,26 +163,26 @@ export class Driver {
   }
 
   #tick(): void {
-    const dispatcher = this.#dispatcher
+    const calls = this.#calls
     this.#timer = null
     // The tick remains due until its end, because the process can also pause in the middle of it.
-    const startedAt = dispatcher.exactNow
-    dispatcher.observations.expectTick(startedAt, startedAt)
-    const { busy, dueAt, isUsed, load, undrained } = dispatcher.tick()
-    const { now } = dispatcher
+    const startedAt = calls.exactNow
+    calls.observations.expectTick(startedAt, startedAt)
+    const { busy, dueAt, isUsed, load, undrained } = calls.tick()
+    const { now } = calls
     const { inUse } = this.#sessions
     if (load.hasProgress) {
       this.#lastServing = this.#active
       if (this.#rejecting.size > 0) this.#rejecting.clear()
     }
     const hadWork = this.#hasWork
-    this.#hasWork = inUse.length > 0 || !dispatcher.isIdle || this.#isStarting
+    this.#hasWork = inUse.length > 0 || !calls.isIdle || this.#isStarting
     if (isUsed || inUse.length > 0) this.#usedAt = now
     const others = this.#others
     for (const connection of others) this.#inspect(connection, busy.has(connection.channel), now)
     this.#warnIfUnreachable(now)
     if (this.#active === null && this.#hasWork && (!hadWork || this.#nodes.length === 0)) this.#resolve()
-    // Completing the dispatcher's event avoids a copy, which would be the largest cost of a tick.
+    // Completing the summary's event avoids a copy, which would be the largest cost of a tick.
     load.requests += Number(this.#isStarting)
     load.allowanceMillis = this.#sessions.window.allowanceMillis
     // A session that is still being opened has no lease at risk.
@@ -195,13 +195,13 @@ export class Driver {
       channel.isFailing = false
     }
     this.#tickWithin(Math.max(resolutionMillis, Math.ceil(dueAt - now)))
-    if (this.#timer === null) dispatcher.observations.expectTick(Infinity, dispatcher.now)
+    if (this.#timer === null) calls.observations.expectTick(Infinity, calls.now)
   }
 
   /** Closes a connection that has drained or that an idle client does not need, and records a dial that hangs. */
   #inspect(connection: NodeConnection, isBusy: boolean, now: number): void {
     const { dial: { address, id }, dialedAt, drainsUntil, link } = connection
-    const { nodeErrors } = this.#dispatcher
+    const { nodeErrors } = this.#calls
     const idleMillis = this.#sessions.isEmpty ? sessionlessIdleMillis : constants.spareIdleMillis
     const isDrained = drainsUntil < Infinity && !isBusy && link?.drained === undefined
     if (isDrained || now >= drainsUntil) this.#close(connection)
@@ -214,7 +214,7 @@ export class Driver {
   }
 
   #warnIfUnreachable(now: number): void {
-    const { isResponsive, nodeErrors } = this.#dispatcher
+    const { isResponsive, nodeErrors } = this.#calls
     if (isResponsive || (!this.#hasWork && this.#warnAt !== Infinity)) this.#warnAt = null
     else if (now >= (this.#warnAt ??= now + warnAfterMillis) && nodeErrors.size > 0) {
       this.#warnAt = Infinity
@@ -292,7 +292,7 @@ export class Driver {
 
   #onRejectedRequest(active: NodeConnection, isKeyKnown: boolean): void {
     if (active === this.#lastServing || this.#recordRejection(active, isKeyKnown)) {
-      this.#dispatcher.failUnauthenticated()
+      this.#calls.failUnauthenticated()
     } else this.#abandon(active, "rejected the credentials", "unreachable")
   }
 
@@ -311,7 +311,7 @@ export class Driver {
     const others = [...this.#connections.values()].filter((other) =>
       other !== connection && other.drainsUntil === Infinity
     )
-    const hangsIfDialedBy = this.#dispatcher.now - constants.timeoutMillis
+    const hangsIfDialedBy = this.#calls.now - constants.timeoutMillis
     const hanging = others.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
     // An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.
     const hasSessions = this.#sessions.inUse.some(({ lostAt }) => lostAt < Infinity)
@@ -322,11 +322,11 @@ export class Driver {
 
   #abandon(connection: NodeConnection, why: string, failure: Failure): void {
     const { address, id } = connection.dial
-    this.#dispatcher.nodeErrors.set(address, why)
+    this.#calls.nodeErrors.set(address, why)
     if (connection.link?.drained === undefined) this.#close(connection)
     else {
       this.#drain(connection)
-      this.#dispatcher.channelLost(connection.channel)
+      this.#calls.channelLost(connection.channel)
     }
     this.#report({ type: "closed", id, failure })
     if (this.#active === null) this.#tickWithin(0)
@@ -336,10 +336,10 @@ export class Driver {
 
   #perform(action: Action): void {
     if (action.type === "dial") return this.#dial(action)
-    if (action.type === "resend") return this.#dispatcher.resendOverdue(action.ageMillis)
+    if (action.type === "resend") return this.#calls.resendOverdue(action.ageMillis)
     if (action.type === "renew") return this.#confirmWait()
     if (action.type === "fallback") {
-      this.#fallbackWarning = fallbackMessage(action.address, this.#dispatcher.nodeErrors.get(action.address))
+      this.#fallbackWarning = fallbackMessage(action.address, this.#calls.nodeErrors.get(action.address))
       return
     }
     const connection = this.#connections.get(action.id)
@@ -353,7 +353,7 @@ export class Driver {
 
   #dial(dial: Dial): void {
     const connection: NodeConnection = new NodeConnection(dial, {
-      dispatcher: this.#dispatcher,
+      calls: this.#calls,
       transport: this.#transport,
       fork: this.#fork,
       requiredClusterId: this.#nodes.includes(dial.address) ? undefined : this.#leaderClusterId,
@@ -367,21 +367,21 @@ export class Driver {
 
   #confirmWait(): void {
     // An in-memory cluster has no other node, and an early renewal would shift the expiry that a user's test expects.
-    if (this.#transport.capabilities !== undefined || this.#nodes.length > 1) this.#dispatcher.renewOneWait()
+    if (this.#transport.capabilities !== undefined || this.#nodes.length > 1) this.#calls.renewOneWait()
   }
 
   #activate(connection: NodeConnection, type: "switch" | "move"): void {
-    const dispatcher = this.#dispatcher
+    const calls = this.#calls
     if (type === "switch") this.#sessions.dropIdle()
     this.#active = connection
     this.#sessions.thread?.connected(connection.link!)
     this.#isStarting = false
     // The streaming API sends a session's notices only on the connections that have used the session.
     if (connection.state.node !== "") { for (const session of this.#sessions.inUse) session.renewEarly() }
-    dispatcher.connected(connection.channel, type)
+    calls.connected(connection.channel, type)
     this.#sessions.window.connected(connection.channel.isStream, connection)
-    dispatcher.nodeErrors.clear()
-    dispatcher.nodeErrors.set(connection.dial.address, "connected, awaiting a response")
+    calls.nodeErrors.clear()
+    calls.nodeErrors.set(connection.dial.address, "connected, awaiting a response")
     connection.wake()
     if (connection.dial.kind !== "http" || this.#fallbackWarning === null) return
     this.#fork(Effect.logWarning(this.#fallbackWarning))
@@ -391,7 +391,7 @@ export class Driver {
   /** Closing at once could withdraw a wait that has not moved yet, or lose the ID of a surplus session. */
   #drain(connection: NodeConnection): void {
     if (connection.drainsUntil < Infinity) return
-    const { now, size } = this.#dispatcher
+    const { now, size } = this.#calls
     this.#deactivate(connection)
     connection.drainsUntil = now + drainMillis + size * constants.httpWaitMillis
     const drained = connection.link?.drained
@@ -402,7 +402,7 @@ export class Driver {
   #close(connection: NodeConnection): void {
     this.#deactivate(connection)
     this.#connections.delete(connection.dial.id)
-    if (connection.link !== null) this.#dispatcher.channelLost(connection.channel)
+    if (connection.link !== null) this.#calls.channelLost(connection.channel)
     connection.close()
     this.#conflict.update()
   }
@@ -410,7 +410,7 @@ export class Driver {
   #deactivate(connection: NodeConnection): void {
     if (connection !== this.#active) return
     this.#active = null
-    this.#dispatcher.disconnected()
+    this.#calls.disconnected()
     this.#sessions.dropIdle()
   }
 }

@@ -52,7 +52,7 @@ export class HeldLock implements Handle {
   readonly #session: ClientSession
   /** The loss that the holder sees. */
   #lossReason: LossReason | null = null
-  /** Why the lock has ended. Work is told of a closed client as a loss, but keeps its lock. */
+  /** Why the lock has ended. A closed client signals a loss to the work, but keeps its lock. */
   #endReason: LossReason | null = null
   #loss: LockLost | null = null
   #diagnosis: Diagnosis | null = null
@@ -82,7 +82,7 @@ export class HeldLock implements Handle {
     this.#expiresAt = holdLostAt
     this.#expiryReason = grant.isRevoked ? "freed" : "max-hold"
     const { atLeastMillis } = session.options
-    this.#keepUntil = atLeastMillis === undefined ? -Infinity : session.dispatcher.now + atLeastMillis
+    this.#keepUntil = atLeastMillis === undefined ? -Infinity : session.calls.now + atLeastMillis
     if (holdLostAt < Infinity) this.#startTimer()
     session.notices.deliverTo(this)
   }
@@ -99,7 +99,7 @@ export class HeldLock implements Handle {
   /** Milliseconds until the lock is lost if no further renewal succeeds; 0 once it is lost. */
   get leftMillis(): number {
     if (this.loss !== null) return 0
-    return Math.max(0, Math.min(this.#session.lostAt, this.#expiresAt) - this.#session.dispatcher.exactNow)
+    return Math.max(0, Math.min(this.#session.lostAt, this.#expiresAt) - this.#session.calls.exactNow)
   }
 
   /** The error that explains why the lock was lost, or null while the lock is held. */
@@ -118,7 +118,7 @@ export class HeldLock implements Handle {
 
   /** Most locks have no deadline of their own, and need not read the clock. */
   get #hasExpired(): boolean {
-    return this.#expiresAt < Infinity && this.#session.dispatcher.now >= this.#expiresAt
+    return this.#expiresAt < Infinity && this.#session.calls.now >= this.#expiresAt
   }
 
   /** The error that explains why the lock was lost. Null if the lock is held, or if its holder released it. */
@@ -261,8 +261,8 @@ export class HeldLock implements Handle {
   finish(done: () => void): void {
     const session = this.#session
     this.checkExpiry()
-    const shouldKeep = session.dispatcher.now < this.#keepUntil && this.#notice === null && this.#endReason === null
-    if (!shouldKeep || this.#releaseState !== "none" || session.dispatcher.isClosed) return this.release(done)
+    const shouldKeep = session.calls.now < this.#keepUntil && this.#notice === null && this.#endReason === null
+    if (!shouldKeep || this.#releaseState !== "none" || session.calls.isClosed) return this.release(done)
     this.#awaitRelease(done)
     this.#releaseState = "pending"
     this.#isReleasedByHolder = this.#lossReason === null
@@ -316,9 +316,9 @@ export class HeldLock implements Handle {
   }
 
   #diagnose(reason: LossFacts["reason"]): Diagnosis {
-    const { maxHoldMillis, session: { dispatcher, facts } } = this.grant
+    const { maxHoldMillis, session: { calls, facts } } = this.grant
     const diagnosis = diagnose({ ...facts, reason, maxHoldMillis, notice: this.#latestNotice })
-    dispatcher.reports.add(this.grant, diagnosis, dispatcher.now)
+    calls.reports.add(this.grant, diagnosis, calls.now)
     return diagnosis
   }
 
@@ -337,7 +337,7 @@ export class HeldLock implements Handle {
 
   // Loops because a timer may fire slightly early.
   readonly #awaitExpiry: Effect.Effect<void> = Effect.suspend(() => {
-    const millis = Math.max(1, this.#expiresAt - this.#session.dispatcher.now)
+    const millis = Math.max(1, this.#expiresAt - this.#session.calls.now)
     const check = Effect.suspend(() => {
       this.checkExpiry()
       return this.#endReason === null ? this.#awaitExpiry : Effect.void
@@ -352,7 +352,7 @@ export class HeldLock implements Handle {
     claim?.beginRelease(token)
     session.notices.released(token)
     this.lose("released")
-    const { isClosed } = session.dispatcher
+    const { isClosed } = session.calls
     if (!isClosed && !sessionLosses.has(this.#endReason!)) {
       this.#submitRelease(session.seqs.next(), true)
       return this.#unregister()
@@ -365,7 +365,7 @@ export class HeldLock implements Handle {
 
   #submitRelease(seq: number, isAwaited: boolean): void {
     const { claim, session } = this.grant
-    const deadline = isAwaited ? session.dispatcher.now + releaseMillisMax : session.cleanupDeadline
+    const deadline = isAwaited ? session.calls.now + releaseMillisMax : session.cleanupDeadline
     const settle = ({ _tag }: CallResult) => {
       if (_tag === "TimedOut" && isAwaited) this.#submitRelease(seq, false)
       else {

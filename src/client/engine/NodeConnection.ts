@@ -1,5 +1,5 @@
 /**
- * The I/O of one connection, from its dial until it closes. It sends the dispatcher's calls while it is active, always
+ * The I/O of one connection, from its dial until it closes. It sends the pending calls while it is active, always
  * delivers their outcomes, and reports everything else as events for the connection manager.
  */
 import { Effect, Latch, type Scope } from "effect"
@@ -14,13 +14,13 @@ import { type DialOptions, failureOf, type NetworkTransport, NoCredentials } fro
 import type { Batch } from "./Batches.ts"
 import { Channel } from "./Channel.ts"
 import type { Fork } from "./ClientSession.ts"
-import type { Dispatcher } from "./Dispatcher.ts"
 import { failureFrom, hostOf } from "./Observations.ts"
+import type { PendingCalls } from "./PendingCalls.ts"
 
 export type Dial = Extract<Action, { readonly type: "dial" }>
 
 interface Owner {
-  readonly dispatcher: Dispatcher
+  readonly calls: PendingCalls
   readonly transport: NetworkTransport
   readonly fork: Fork
   /** Set if the address is not configured. The connection opens only if its node reports this cluster ID. */
@@ -53,7 +53,7 @@ export class NodeConnection {
 
   constructor(dial: Dial, owner: Owner) {
     this.dial = dial
-    this.dialedAt = owner.dispatcher.now
+    this.dialedAt = owner.calls.now
     this.#owner = owner
   }
 
@@ -85,7 +85,7 @@ export class NodeConnection {
   }
 
   close(): void {
-    this.#owner.dispatcher.observations.streams.delete(this)
+    this.#owner.calls.observations.streams.delete(this)
     this.#closed.openUnsafe()
   }
 
@@ -96,18 +96,18 @@ export class NodeConnection {
 
   /** Writes queued losses before it returns, because the process may exit next. A custom transport gets no reports. */
   reportLosses(): void {
-    const { dispatcher, fork, transport } = this.#owner
-    if (this.link === null || dispatcher.active !== this.channel || !transport.capabilities) return
-    const losses = dispatcher.reports.next([...this.#reports.values()].flat(), dispatcher.now)
+    const { calls, fork, transport } = this.#owner
+    if (this.link === null || calls.active !== this.channel || !transport.capabilities) return
+    const losses = calls.reports.next([...this.#reports.values()].flat(), calls.now)
     if (losses.length === 0) return
-    const id = dispatcher.nextId()
+    const id = calls.nextId()
     this.#reports.set(id, losses)
     fork(this.whileOpen(Effect.ignore(this.link.send([{ operations: [{ _tag: "Ping", id, losses }] }]))))
   }
 
   /** Resumes this connection's sender, and the one that waits for the outbox, which may no longer be active. */
   wake(): void {
-    this.#owner.dispatcher.options.outbox.wake()
+    this.#owner.calls.options.outbox.wake()
     this.#woken.openUnsafe()
   }
 
@@ -118,7 +118,7 @@ export class NodeConnection {
 
   #serve(): Effect.Effect<never, NoAnswer, Scope.Scope> {
     const { address, id, kind } = this.dial
-    const { dispatcher, onEvent, transport } = this.#owner
+    const { calls, onEvent, transport } = this.#owner
     const options: DialOptions = {
       kind,
       onNode: (state, clusterId, acceptsBacklogReports, hasSessionLimit) => {
@@ -131,13 +131,13 @@ export class NodeConnection {
         if (kind === "stream") this.#recordArrival()
         if (attempt === this.#pingId) return onEvent({ type: "pong", id })
         if (this.#reports.delete(attempt)) return
-        dispatcher.nodeErrors.set(address, why)
+        calls.nodeErrors.set(address, why)
         this.#observe({ kind: "unreachable", text: why })
-        dispatcher.attemptLost(attempt)
+        calls.attemptLost(attempt)
       }
     }
     return Effect.gen({ self: this }, function*() {
-      dispatcher.observations.recordSend(address, dispatcher.now)
+      calls.observations.recordSend(address, calls.now)
       const link = yield* transport.connect(address, (outcomes) => this.#receive(outcomes), options)
       if (this.#owner.requiredClusterId !== undefined) yield* this.#verifyCluster(link)
       this.#recordArrival()
@@ -147,7 +147,7 @@ export class NodeConnection {
       this.channel = new Channel(isPooled, this.state.node !== "", kind === "stream" && Boolean(transport.capabilities))
       this.channel.hasSessionLimit = hasSessionLimit
       if (link.nodeId !== undefined) this.state = { ...this.state, node: link.nodeId }
-      if (kind === "stream") dispatcher.observations.streams.add(this)
+      if (kind === "stream") calls.observations.streams.add(this)
       onEvent({ type: "opened", id, ...this.state })
       if (link.tokenReplaced) yield* Effect.forkChild(Effect.map(link.tokenReplaced, () => this.outdate()))
       return yield* Effect.raceFirst(link.ended, this.#sendForever(link))
@@ -165,37 +165,36 @@ export class NodeConnection {
   }
 
   #sendForever(link: Link): Effect.Effect<never, NoAnswer> {
-    const { dispatcher } = this.#owner
+    const { calls } = this.#owner
     const sendFrom = (batches: ReadonlyArray<Batch>, at: number): Effect.Effect<void, NoAnswer> => {
       if (at < batches.length) {
-        dispatcher.observations.recordSend(this.dial.address, dispatcher.now)
+        calls.observations.recordSend(this.dial.address, calls.now)
         return Effect.flatMap(link.send(batches[at]!), () => sendFrom(batches, at + 1))
       }
-      if (dispatcher.active === this.channel) return dispatcher.options.outbox.ready
+      if (calls.active === this.channel) return calls.options.outbox.ready
       return this.#woken.await
     }
     return Effect.forever(Effect.suspend(() => sendFrom(this.#takeBatches(), 0)), { disableYield: true })
   }
 
   #takeBatches(): ReadonlyArray<Batch> {
-    const { dispatcher } = this.#owner
+    const { calls } = this.#owner
     this.#woken.closeUnsafe()
-    const batches = dispatcher.active === this.channel ? dispatcher.takeBatches() : []
+    const batches = calls.active === this.channel ? calls.takeBatches() : []
     if (!this.#isPingDue) return batches
     this.#isPingDue = false
-    this.#pingId = dispatcher.nextId()
+    this.#pingId = calls.nextId()
     return [[{ operations: [{ _tag: "Ping", id: this.#pingId }] }], ...batches]
   }
 
   #receive(outcomes: ReadonlyArray<Outcome>): void {
-    const { dispatcher, onEvent, transport } = this.#owner
-    this.#recordArrival()
-    if (dispatcher.active === this.channel) dispatcher.observations.activeResponses += 1
+    const { calls, onEvent, transport } = this.#owner
+    if (calls.active === this.channel) calls.observations.activeResponses += 1
     // A failure may end a session, whose diagnosis must include it.
     for (const outcome of outcomes) {
-      if (outcome._tag === "Failed") this.#observe(failureFrom(outcome.problem, dispatcher.isRenewal(outcome.id)))
+      if (outcome._tag === "Failed") this.#observe(failureFrom(outcome.problem, calls.isRenewal(outcome.id)))
     }
-    dispatcher.receive(outcomes)
+    calls.receive(outcomes)
     for (const outcome of outcomes) {
       if (outcome._tag === "RenewNow") continue
       if (outcome._tag === "Leader") {
@@ -205,7 +204,7 @@ export class NodeConnection {
       } else if (outcome.id === this.#pingId) onEvent({ type: "pong", id: this.dial.id })
       else if (this.#reports.size > 0) this.#settleReport(outcome)
     }
-    if (!dispatcher.reports.isEmpty && this.#reports.size === 0 && outcomes.some(isServed)) this.reportLosses()
+    if (!calls.reports.isEmpty && this.#reports.size === 0 && outcomes.some(isServed)) this.reportLosses()
   }
 
   /** A report may meet the fault that caused its losses. They then stay queued until a node serves the client again. */
@@ -213,30 +212,30 @@ export class NodeConnection {
     const losses = this.#reports.get(outcome.id) ?? []
     this.#reports.delete(outcome.id)
     if (outcome._tag !== "Failed" || !transientErrors.has(outcome.problem._tag)) {
-      this.#owner.dispatcher.reports.remove(losses)
+      this.#owner.calls.reports.remove(losses)
     }
   }
 
   #recordArrival(): void {
-    const { now, observations } = this.#owner.dispatcher
+    const { now, observations } = this.#owner.calls
     observations.receivedAt = now
   }
 
   #observe(failure: Omit<NodeFailure, "node"> | null): void {
     if (failure === null) return
-    const { now, observations } = this.#owner.dispatcher
+    const { now, observations } = this.#owner.calls
     observations.recordFailure(this.dial.address, { node: this.name, ...failure }, now)
   }
 
   #setState(state: NodeState, clusterId: string | undefined): void {
-    const { dispatcher, onEvent } = this.#owner
+    const { calls, onEvent } = this.#owner
     this.#recordArrival()
     const hasNewLeader = state.leader !== "" && state.leader !== this.state.leader
     // RPC also names no leader to a caller that may not read the cluster's status.
     this.isLeaderless = state.leader === "" && (state.node !== "" || this.state.leader !== "")
     this.state = state
     this.#clusterId = clusterId
-    if (hasNewLeader && dispatcher.active === this.channel) dispatcher.endBackoffs()
+    if (hasNewLeader && calls.active === this.channel) calls.endBackoffs()
     if (this.link !== null) onEvent({ type: "node", id: this.dial.id, ...state })
     this.#hasState.openUnsafe()
   }

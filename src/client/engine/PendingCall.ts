@@ -1,5 +1,5 @@
 /**
- * A call is one operation that is waiting for its result. The dispatcher retries each call, across connections and
+ * A call is one operation that is waiting for its result. `PendingCalls` retries each call, across connections and
  * nodes, until the call completes or times out.
  */
 import type { SessionId } from "../../api/FieldSchemas.ts"
@@ -16,7 +16,7 @@ export interface TimedOut {
   readonly isConnected: boolean
 }
 
-/** The session state that the dispatcher needs in order to send a call. */
+/** The session state that is needed in order to send a call. */
 export interface CallSession {
   /** The session ID, or null until the session is open. The session's calls are not sent before then. */
   readonly id: SessionId | null
@@ -46,7 +46,7 @@ export interface CallOptions {
   readonly isBlocking: boolean
   /** Marks the operations with their own rules. A duplicate of `free` may fail, so it is resent late. */
   readonly kind?: "acquire" | "open" | "renewal" | "free" | "ping" | undefined
-  /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
+  /** The call is not sent while this function returns false. Call `PendingCalls.resend` when it becomes true. */
   readonly canSend?: (() => boolean) | undefined
   /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */
   readonly hasLocalDeadline?: (() => boolean) | undefined

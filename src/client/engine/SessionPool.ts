@@ -3,9 +3,8 @@
  * acquires wait at once, because the cluster retains a limited number of results per session. A lock with `progress` or
  * `atLeast` gets a dedicated session.
  *
- * An idle session is kept for the next acquire while its connection lasts. A copy of the process, as in a cloned
- * machine, loses the connection and must not use the session. A ping therefore precedes the first acquire after a
- * silence, and any first acquire with an explicit owner, which the copies would otherwise even be granted together.
+ * An idle session is kept for the next acquire while its connection lasts. `ConnectionCheck` confirms that after a
+ * silence, and for any acquire with an explicit owner, which two copies of a process would even be granted together.
  */
 import { Effect, Equal, Latch } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
@@ -16,7 +15,7 @@ import { ClientSession, type SessionOptions, ttlMillisMin } from "./ClientSessio
 import { WindowDriver } from "./WindowDriver.ts"
 import { Withdrawals } from "./Withdrawals.ts"
 
-interface PoolOptions extends Pick<SessionOptions, "dispatcher" | "fork" | "label" | "thread"> {
+interface PoolOptions extends Pick<SessionOptions, "calls" | "fork" | "label" | "thread"> {
   /** Keeps the process alive until the returned function is called. */
   readonly keepProcessAlive: () => () => void
 }
@@ -48,7 +47,7 @@ export class SessionPool {
 
   constructor(options: PoolOptions) {
     this.#options = options
-    this.window = new WindowDriver(options.dispatcher, options.fork)
+    this.window = new WindowDriver(options.calls, options.fork)
     this.withdrawals = new Withdrawals(options.fork)
   }
 
@@ -88,14 +87,17 @@ export class SessionPool {
   }
 
   /** Finds or opens a session for an acquire. An owner that already holds or awaits the lock reuses that session. */
-  sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
+  sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest, now: number): ClientSession {
     const needsDedicated = progressMillis !== undefined || atLeastMillis !== undefined
     const shared = needsDedicated
       ? []
-      : [...this.#byTtl.get(ttlMillis) ?? []].filter(({ isDedicated, isKnownOver }) => !isKnownOver && !isDedicated)
+      : [...this.#byTtl.get(ttlMillis) ?? []].filter((session) => !session.isOverAt(now) && !session.isDedicated)
     const ofOwner = owner === null ? undefined : shared.find(({ claims }) => claims.has(name, owner))
     const existing = ofOwner ?? shared.find(({ acceptsAcquires }) => acceptsAcquires)
-    if (existing?.isIdle === true && (owner !== null || this.#wasSilent)) existing.confirmConnection()
+    const wasSilent = now - this.#options.calls.observations.receivedAt >= silenceMillis
+    if ((wasSilent || owner !== null) && existing?.isIdle === true) {
+      existing.check.start(owner === null ? existing.seqDone + 1 : null, existing.lostAt)
+    }
     if (existing !== undefined) return existing
     const session = new ClientSession({
       ...this.#options,
@@ -116,25 +118,22 @@ export class SessionPool {
     for (const session of this.#all) if (id === undefined || Equal.equals(session.id, id)) session.renewNow()
   }
 
-  /**
-   * Drops the idle sessions, because their connection has ended. The client may be a copy of a process that is still
-   * using them, as in a cloned machine, so they are left to expire.
-   */
+  /** Drops the idle sessions, because their connection has ended. */
   dropIdle(): void {
-    for (const session of this.#all) if (session.isIdle) session.expired()
+    for (const session of this.#all) if (session.isIdle) session.drop()
   }
 
   /** Ends a session that a duplicate request has opened. A duplicated response can name a session that is in use. */
   endSurplus(session: SessionId): void {
-    if (!this.#all.some(({ id }) => Equal.equals(id, session))) endSurplusSession(this.#options.dispatcher, session)
+    if (!this.#all.some(({ id }) => Equal.equals(id, session))) endSurplusSession(this.#options.calls, session)
   }
 
   /** Closes all sessions, and rejects further acquires. */
   close(): void {
-    const { dispatcher } = this.#options
+    const { calls } = this.#options
     const all = this.#all
     if (!this.#isClosed) {
-      this.#closeDeadline = dispatcher.now +
+      this.#closeDeadline = calls.now +
         all.reduce((most, { ttlMillis }) => Math.max(most, ttlMillis), ttlMillisMin)
     }
     this.#isClosed = true
@@ -145,7 +144,7 @@ export class SessionPool {
       if (session.isLingering) this.#addLingering(session)
     }
     // The program may have just released a lost lock. During an outage, waiting for that would only delay the close.
-    if (!dispatcher.isResponsive) return
+    if (!calls.isResponsive) return
     const done = this.cleanup.add()
     if (!this.endRequests.wait(done)) done()
   }
@@ -167,14 +166,9 @@ export class SessionPool {
     return [...new Set([...this.#byTtl.values(), this.#lingering.keys()].flatMap((sessions) => [...sessions]))]
   }
 
-  get #wasSilent(): boolean {
-    const { now, observations } = this.#options.dispatcher
-    return now - observations.receivedAt >= silenceMillis
-  }
-
   /** Plain HTTP has no connection with which a session could end, and a limited account needs all its sessions. */
   #keepsIdle(ttlMillis: number): boolean {
-    const { active } = this.#options.dispatcher
+    const { active } = this.#options.calls
     return this.#byTtl.size <= ttlsKeptMax && ttlMillis <= idleTtlMillisMax && !active?.isPooled &&
       !active?.hasSessionLimit
   }

@@ -9,7 +9,7 @@ import { Clock, Context, Effect, Exit, Scope } from "effect"
 import type { BackgroundClock } from "../BackgroundClock.ts"
 import type { Block } from "./Block.ts"
 import { releaseMillisMax } from "./Cleanup.ts"
-import type { Dispatcher } from "./Dispatcher.ts"
+import type { PendingCalls } from "./PendingCalls.ts"
 import type { SessionPool } from "./SessionPool.ts"
 
 /** The blocks of the `withLock`, `withLocks` and `lead` calls around the current effect. */
@@ -23,21 +23,21 @@ const cleanupMillisMax = 1_000
 export class Shutdown {
   /** Whether `close` has completed. The engine may still be running in the background. */
   isComplete = false
-  readonly #dispatcher: Dispatcher
+  readonly #calls: PendingCalls
   readonly #sessions: SessionPool
   readonly #background: BackgroundClock
   readonly #scope: Scope.Closeable
 
   /** `scope` contains the engine's fibers and connections. */
-  constructor(dispatcher: Dispatcher, sessions: SessionPool, background: BackgroundClock, scope: Scope.Closeable) {
-    this.#dispatcher = dispatcher
+  constructor(calls: PendingCalls, sessions: SessionPool, background: BackgroundClock, scope: Scope.Closeable) {
+    this.#calls = calls
     this.#sessions = sessions
     this.#background = background
     this.#scope = scope
   }
 
   isWorking(blocks: ReadonlyArray<Block>): boolean {
-    return blocks.some((block) => block.grant.session.dispatcher === this.#dispatcher && block.isWorking)
+    return blocks.some((block) => block.grant.session.calls === this.#calls && block.isWorking)
   }
 
   readonly drain: Effect.Effect<void> = Effect.flatMap(EnclosingWork, (blocks) => {
@@ -47,14 +47,14 @@ export class Shutdown {
   })
 
   readonly halt: Effect.Effect<void> = Effect.suspend(() => {
-    this.#dispatcher.close()
+    this.#calls.close()
     return Scope.close(this.#scope, Exit.void)
   })
 
   readonly close: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const sessions = this.#sessions
     yield* this.drain
-    yield* this.#awaitCleanup(Math.min(cleanupMillisMax, sessions.closeDeadline - this.#dispatcher.now))
+    yield* this.#awaitCleanup(Math.min(cleanupMillisMax, sessions.closeDeadline - this.#calls.now))
     this.isComplete = true
     if (!sessions.hasWork) return yield* this.halt
     this.#background.unref()

@@ -10,8 +10,8 @@ import { AcquireWindow, type Action, noActions, type Report } from "../window/Ac
 import type { Ticket } from "../window/Ticket.ts"
 import { overloadedError } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
-import type { Dispatcher } from "./Dispatcher.ts"
 import type { Call } from "./PendingCall.ts"
+import type { PendingCalls } from "./PendingCalls.ts"
 
 export interface NewAcquire {
   /** Whether the acquire is unsent because its session is being opened. */
@@ -29,7 +29,7 @@ export interface ActiveNode {
 const heldBackMax = 1_000_000
 
 export class WindowDriver {
-  readonly #dispatcher: Dispatcher
+  readonly #calls: PendingCalls
   readonly #fork: Fork
   readonly #window = new AcquireWindow<NewAcquire>()
   readonly #awaitingSession = new Set<Ticket<NewAcquire>>()
@@ -41,8 +41,8 @@ export class WindowDriver {
   #timerAt = Infinity
   #cancelTimer = () => {}
 
-  constructor(dispatcher: Dispatcher, fork: Fork) {
-    this.#dispatcher = dispatcher
+  constructor(calls: PendingCalls, fork: Fork) {
+    this.#calls = calls
     this.#fork = fork
   }
 
@@ -96,13 +96,13 @@ export class WindowDriver {
   /** Called when a node has rejected an acquire or an open. */
   rejected(problem: Overloaded): void {
     if (problem.limit !== "load") return this.sessionsChanged()
-    this.#window.rejected(this.#dispatcher.now)
+    this.#window.rejected(this.#calls.now)
     return this.#perform(noActions)
   }
 
   /** Called for each new active connection. Without a stream, all acquires proceed. */
   connected(isStream: boolean, node: ActiveNode | null = null): void {
-    if (this.#ping !== null) this.#dispatcher.drop(this.#ping)
+    if (this.#ping !== null) this.#calls.drop(this.#ping)
     this.#ping = null
     this.#node = node
     this.#perform(this.#window.connected(isStream))
@@ -115,7 +115,7 @@ export class WindowDriver {
   }
 
   get #isAvailable(): boolean {
-    return this.#dispatcher.isResponsive && this.#node?.isLeaderless === false
+    return this.#calls.isResponsive && this.#node?.isLeaderless === false
   }
 
   /** An action can end its acquire at once, which starts the next. The queue keeps that from recursing. */
@@ -145,7 +145,7 @@ export class WindowDriver {
   #tickIfDue(): void {
     const { dueAt } = this.#window
     if (dueAt === Infinity) return this.#setTimer(Infinity)
-    const { now } = this.#dispatcher
+    const { now } = this.#calls
     if (dueAt <= now) return this.#perform(this.#window.tick(now, this.#isAvailable))
     return dueAt < this.#timerAt ? this.#setTimer(dueAt) : undefined
   }
@@ -156,7 +156,7 @@ export class WindowDriver {
     this.#cancelTimer = () => {}
     this.#timerAt = at
     if (at === Infinity) return
-    this.#cancelTimer = this.#fork(Effect.map(Effect.sleep(Math.max(1, Math.ceil(at - this.#dispatcher.now))), () => {
+    this.#cancelTimer = this.#fork(Effect.map(Effect.sleep(Math.max(1, Math.ceil(at - this.#calls.now))), () => {
       this.#cancelTimer = () => {}
       this.#timerAt = Infinity
       this.#perform(noActions)
@@ -165,7 +165,7 @@ export class WindowDriver {
 
   #sendPing(report: Report | undefined): void {
     let unreported = this.#node?.acceptsBacklogReports === true ? report : undefined
-    this.#ping = this.#dispatcher.submit({
+    this.#ping = this.#calls.submit({
       session: null,
       operation: (id) => {
         const ping = { _tag: "Ping" as const, id, ...unreported }
@@ -179,7 +179,7 @@ export class WindowDriver {
       // After a rejection, the acquires proceed and receive their own errors.
       settle: (result) => {
         this.#ping = null
-        this.#perform(this.#window.pong(this.#dispatcher.now, result._tag === "Pong" ? result.queued ?? 0 : 0))
+        this.#perform(this.#window.pong(this.#calls.now, result._tag === "Pong" ? result.queued ?? 0 : 0))
       }
     })
   }

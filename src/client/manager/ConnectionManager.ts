@@ -11,6 +11,7 @@ import type { Connection } from "./Connection.ts"
 import { clamp, constants, divide, never } from "./Constants.ts"
 import { Dialer } from "./Dialer.ts"
 import type { Action, Event, Failure, Load, NodeState, Options } from "./Events.ts"
+import { Timeouts } from "./Timeouts.ts"
 
 export const noLoad: Load = {
   sessions: 0,
@@ -37,6 +38,12 @@ export class ConnectionManager {
   readonly #options: Options
   readonly #actions: Array<Action> = []
   readonly #dialer: Dialer
+  readonly #timeouts = new Timeouts({
+    now: () => this.#now,
+    load: () => this.#load,
+    active: () => this.#active,
+    spare: () => this.#spare
+  })
   readonly #connecting = new Backoff()
   readonly #replacing = new Backoff()
   readonly #rerouting = new Backoff()
@@ -46,7 +53,6 @@ export class ConnectionManager {
   #active: Connection | null = null
   #spare: Connection | null = null
   #load = noLoad
-  #isRenewingInBulk = false
   /** Whether the last switch left a connection whose pong took longer than a whole handshake. */
   #wasBroken = false
   #leader = ""
@@ -61,17 +67,11 @@ export class ConnectionManager {
   #tickedAt = 0
   #usedAt = -never
   #acquiredAt = -never
-  #activity = 0
-  /** How long the active connection has left a request unanswered. */
-  #stalledMillis = 0
   /** The duration of the handshake with which the client last connected. */
   #handshakeMillis = 0
-  #raisedTimeoutMillis = 0
-  #raisedAt = 0
   #switchedAt = -never
   #resentAt = -never
   #faultySince = never
-  #newWaitAt = -never
   #unconfirmedSince = never
 
   constructor(options: Options) {
@@ -82,7 +82,7 @@ export class ConnectionManager {
 
   /** The interval of ticks while a request is pending. */
   get requestTickMillis(): number {
-    return this.#isBusy ? constants.busyTickMillis : constants.tickMillis
+    return this.#timeouts.requestTickMillis
   }
 
   /** Whether the client takes locks repeatedly, so that another acquire is likely. */
@@ -128,19 +128,9 @@ export class ConnectionManager {
 
   #tick(load: Load): void {
     const now = this.#now
-    const elapsed = now - this.#tickedAt
+    this.#timeouts.tick(load, now - this.#tickedAt)
     this.#tickedAt = now
-    // A wait that is only resent keeps its age.
-    if (load.waits > this.#load.waits || (load.hasNewWait && load.hasProgress)) this.#newWaitAt = now
     this.#load = load
-    this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
-    if (load.hasProgress) this.#active?.recordResponse(now, this.#stalledMillis)
-    // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-    const isAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
-    const counted = isAtRisk ? elapsed : Math.min(elapsed, this.requestTickMillis + constants.busyTickMillis)
-    this.#stalledMillis = Math.min(load.oldestMillis, this.#stalledMillis + counted)
-    const gain = load.hasProgress ? constants.activityMillis : 0
-    this.#activity = Math.min(Math.max(this.#activity - elapsed, 0) + gain, constants.activityMillisMax)
     if (this.#hasWork || load.hasProgress) this.#usedAt = now
     if (load.acquires > 0) {
       this.#wasRepeated = load.acquires > 1 || now - this.#acquiredAt < constants.repeatMillis
@@ -164,7 +154,7 @@ export class ConnectionManager {
     if (this.#active === null) {
       // A slow handshake predicts slow responses.
       this.#handshakeMillis = this.#now - opened.dialedAt
-      this.#raiseTimeout(this.#handshakeMillis)
+      this.#timeouts.raise(this.#handshakeMillis)
     }
     const spare = this.#spare
     const isWorse = spare !== null && this.#faultsOf(opened) > this.#faultsOf(spare)
@@ -175,7 +165,7 @@ export class ConnectionManager {
 
   #failing(connection: Connection): void {
     // An election fails the renewals of every client, and must not move them all.
-    if (connection.kind === "http" || this.#hasCaller) connection.failedAt = this.#now
+    if (connection.kind === "http" || this.#timeouts.hasCaller) connection.failedAt = this.#now
   }
 
   #closed(connection: Connection, failure: Failure): void {
@@ -196,103 +186,22 @@ export class ConnectionManager {
     return this.#load.sessions + this.#load.waits + this.#load.requests > 0
   }
 
-  get #isBusy(): boolean {
-    return this.#activity >= constants.busyMillis
-  }
-
-  /** Whether the spare would only forward requests to the active node. */
-  get #isOnLeader(): boolean {
-    return this.#active?.reaches(this.#spare?.state.leader ?? "") === true
-  }
-
-  /** Whether the application awaits a response. Otherwise only the leases limit how long a response may take. */
-  get #hasCaller(): boolean {
-    const { renewals, requests, waits } = this.#load
-    return requests > renewals || waits > 0 || this.#isBusy
-  }
-
-  /** Limits a timeout to a fraction of the TTL. Adds the time to resend all pending requests, and the allowance. */
-  #scaled(millis: number, ttlDivisor: number): number {
-    const { allowanceMillis, leaseMillis, requests, ttlMillis, waits } = this.#load
-    const millisMax = Math.min(constants.timeoutMillisMax, divide(ttlMillis, ttlDivisor))
-    const backlog = requests + waits * (this.#active?.kind === "http" ? constants.httpWaitMillis : 1)
-    const backlogMax = divide(ttlMillis, 6)
-    // A lease must leave time to try further nodes.
-    const extraMillis = Math.min(backlog, backlogMax) + Math.min(allowanceMillis, divide(leaseMillis, 2))
-    return Math.min(Math.min(millis, millisMax) + extraMillis, millisMax + backlogMax)
-  }
-
-  get #decayedTimeoutMillis(): number {
-    const halvings = divide(this.#now - this.#raisedAt, constants.timeoutHalfLifeMillis)
-    return this.#raisedTimeoutMillis >> Math.min(halvings, 30)
-  }
-
-  /** If both nodes usually respond slowly, the cluster is loaded, and a switch would only add to the load. */
-  get #busyTimeoutMillis(): number {
-    // Trying the spare is cheap for a single call, but not for many.
-    const { renewals, requests, waits } = this.#load
-    if (this.#isOnLeader && requests - renewals + waits > 1) return constants.timeoutMillis
-    const usualMillis = Math.min(this.#active?.usualMillis(this.#now) ?? 0, this.#spare?.usualMillis(this.#now) ?? 0)
-    return clamp(8 * usualMillis, constants.busyTimeoutMillis, constants.timeoutMillis)
-  }
-
-  get #baseTimeoutMillis(): number {
-    return Math.max(this.#isBusy ? this.#busyTimeoutMillis : constants.timeoutMillis, this.#decayedTimeoutMillis)
-  }
-
-  /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
-  get #renewalMillis(): number {
-    const { leaseMillis, renewals, requests, waits } = this.#load
-    // A node that still responds is probably loaded, and must not lose all of its long waiters at once.
-    const quietMillis = this.#now - (this.#active?.respondedAt ?? -never)
-    const waiterMillis = quietMillis < this.#stalledMillis + constants.pingMillis ? this.#waitDelayMillis : 0
-    const millisMax = waits === 0 || this.#isRenewingInBulk ? constants.renewalMillisMax : waiterMillis
-    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
-  }
-
-  /** The acceptable delay for waiters, which grows with the age of the newest wait. */
-  get #waitDelayMillis(): number {
-    return Math.min(divide(this.#now - this.#newWaitAt, 4), constants.waitPingMillisMax)
-  }
-
-  /** Frequent pings from a whole fleet would keep an overloaded node from ever catching up. */
-  get #repeatedPingMillis(): number {
-    return clamp(this.#load.oldestMillis, constants.pingMillis, this.#scaled(never, 4))
-  }
-
-  get #timeoutMillis(): number {
-    return Math.max(this.#renewalMillis, this.#scaled(this.#hasCaller ? this.#baseTimeoutMillis : never, 6))
-  }
-
   /** Over HTTP, each resent request opens a socket, which can sustain the slowness that caused the resend. */
   get #httpDelayMillis(): number {
     const isRepeated = this.#active?.kind === "http" && this.#replacing.attempts >= constants.quickDialsMax
     return isRepeated ? constants.httpReplaceMillis : 0
   }
 
-  #raiseTimeout(millis: number): void {
-    this.#raisedTimeoutMillis = clamp(millis, this.#decayedTimeoutMillis, constants.timeoutMillisMax)
-    this.#raisedAt = this.#now
-  }
-
   /** Follows a broken connection or a long pause. Neither is evidence of load. */
   #resetFailover(): void {
-    this.#raisedTimeoutMillis = this.#replacing.attempts = 0
+    this.#timeouts.reset()
+    this.#replacing.attempts = 0
     this.#wasBroken = false
   }
 
-  /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
-  #isOverdue({ awaitsPong, measuredAt, pingedAt, pongMillis }: Connection): boolean {
-    const quietMillis = Math.max(this.#now - measuredAt, awaitsPong ? this.#now - pingedAt : pongMillis)
-    const mayWait = this.#isOnLeader && this.#load.leaseMillis >= divide(this.#load.ttlMillis, 6)
-    return Math.min(this.#stalledMillis, mayWait ? quietMillis : never) > this.#timeoutMillis
-  }
-
   #faultsOf(connection: Connection): number {
-    const isOverdue = connection === this.#active ? this.#isOverdue(connection) : !connection.isDrained
-    const timeoutMillis = this.#load.waits > 0 ? this.#scaled(this.#baseTimeoutMillis, 6) : this.#timeoutMillis
-    const pongMillis = Math.max(timeoutMillis, this.#scaled(constants.pingMillis, 6))
-    const isSilent = connection.awaitsPong && this.#silentMillisOf(connection) > pongMillis
+    const isOverdue = connection === this.#active ? this.#timeouts.isOverdue(connection) : !connection.isDrained
+    const isSilent = connection.awaitsPong && this.#silentMillisOf(connection) > this.#timeouts.pongMillis
     const isFailing = this.#now - connection.failedAt < constants.failingMillis
     return (isOverdue || isFailing ? slow : 0) + (connection.state.isReady ? 0 : notReady) + (isSilent ? silent : 0)
   }
@@ -315,12 +224,18 @@ export class ConnectionManager {
   }
 
   get #mayFollowLeader(): boolean {
-    const firstMillis = this.#isBusy ? constants.busyLeaderMillis : constants.leaderMillis
+    const firstMillis = this.#timeouts.isBusy ? constants.busyLeaderMillis : constants.leaderMillis
     return this.#needsLeader && this.#now - this.#following.since >= this.#following.delay(1, firstMillis)
   }
 
+  /** Without node IDs, only another address is known to reach another node. */
+  #mayReachOtherNode(address: Address): boolean {
+    return this.#active?.state.node !== "" || address !== this.#active.address
+  }
+
   get #hasGoodSpare(): boolean {
-    return this.#spare !== null && this.#faultsOf(this.#spare) < notReady
+    const spare = this.#spare
+    return spare !== null && this.#faultsOf(spare) < notReady && this.#mayReachOtherNode(spare.address)
   }
 
   get #nextTickMillis(): number {
@@ -328,7 +243,7 @@ export class ConnectionManager {
     const isUnsettled = this.#active === null
       ? this.#hasWork
       : this.#active.awaitsPong || this.#unconfirmedSince !== never
-    if (requests > 0 || isUnsettled || (hasProgress && this.#isBusy)) return this.requestTickMillis
+    if (requests > 0 || isUnsettled || (hasProgress && this.#timeouts.isBusy)) return this.requestTickMillis
     return this.#open.length + this.#dialer.pending.length > 0 ? constants.quietTickMillis : never
   }
 
@@ -339,7 +254,7 @@ export class ConnectionManager {
     const { id, openedAt, pingedAt, respondedAt } = connection
     const silentMillis = this.#silentMillisOf(connection)
     if (connection.awaitsPong) {
-      if (silentMillis < constants.silentMillisMax + this.#timeoutMillis) return
+      if (silentMillis < constants.silentMillisMax + this.#timeouts.requestMillis) return
       this.#actions.push({ type: "close", id })
       return this.#closed(connection, "failed")
     }
@@ -354,12 +269,12 @@ export class ConnectionManager {
     let intervalMillis = divide(2 * connection.state.idleMillis, 3)
     // Most new waits are granted at once, and a renewal confirms the others.
     if (connection === this.#active && this.#load.waits > 0 && this.#unconfirmedSince === never) {
-      intervalMillis = Math.min(intervalMillis, Math.max(this.#waitDelayMillis, constants.pingMillis))
+      intervalMillis = Math.min(intervalMillis, Math.max(this.#timeouts.waitDelayMillis, constants.pingMillis))
     }
     // Before a switch is due, pings show which connections work at all.
     const isConfirmed = connection !== this.#active && this.#now <= Math.max(openedAt, respondedAt)
-    const isInDoubt = 2 * this.#stalledMillis > this.#timeoutMillis && this.#active !== null &&
-      this.#now - pingedAt >= this.#repeatedPingMillis && !isConfirmed
+    const isInDoubt = 2 * this.#timeouts.stalledMillis > this.#timeouts.requestMillis && this.#active !== null &&
+      this.#now - pingedAt >= this.#timeouts.repeatedPingMillis && !isConfirmed
     if (!isInDoubt && silentMillis < intervalMillis) return
     connection.awaitsPong = true
     connection.pingedAt = this.#now
@@ -380,10 +295,10 @@ export class ConnectionManager {
     const spareFaults = this.#faultsOf(spare)
     // The backoff of dials already limits the switches to new connections.
     const isNew = spare.openedAt === this.#now
-    const maySwitch = isNew || this.#now - this.#switchedAt >= this.#scaled(this.#baseTimeoutMillis, 6)
+    const maySwitch = isNew || this.#now - this.#switchedAt >= this.#timeouts.callMillis
     const isReplacement = isNew && spareFaults === 0 && this.#faultySince !== never
     if ((spareFaults < faults && maySwitch) || isReplacement) {
-      this.#raiseTimeout(2 * this.#baseTimeoutMillis)
+      this.#timeouts.double()
       this.#switchedAt = this.#now
       this.#wasBroken = active.awaitsPong && active.pingedAt <= spare.dialedAt
       if (active.reaches(this.#leader)) this.#following.record(this.#now, this.#dialer.random())
@@ -409,7 +324,7 @@ export class ConnectionManager {
     const old = this.#active
     this.#active = next
     this.#spare = old
-    this.#stalledMillis = 0
+    this.#timeouts.stalledMillis = 0
     this.#actions.push({ type, id: next.id })
     // An HTTP connection can open without a response from its node.
     if (next.kind === "http" && this.#load.waits > 0) this.#unconfirmedSince = this.#now
@@ -425,8 +340,8 @@ export class ConnectionManager {
 
   #retry(): void {
     if (this.#active === null) return
-    const resendMillis = Math.max(this.#renewalMillis, this.#httpDelayMillis, this.#scaled(never, 4))
-    if (Math.min(this.#stalledMillis, this.#now - this.#resentAt) > resendMillis) {
+    const resendMillis = Math.max(this.#timeouts.renewalMillis, this.#httpDelayMillis, this.#timeouts.fractionOfTtl(4))
+    if (Math.min(this.#timeouts.stalledMillis, this.#now - this.#resentAt) > resendMillis) {
       this.#resentAt = this.#now
       this.#actions.push({ type: "resend", ageMillis: divide(resendMillis, 2) })
     }
@@ -437,16 +352,22 @@ export class ConnectionManager {
     }
   }
 
+  /** Whether the client leaves a node that is not ready. Without work, it needs no replacement. */
+  #isAbandoned({ state }: Connection): boolean {
+    return !state.isReady && !this.#hasWork
+  }
+
   #closeSurplus(): void {
     const [active, spare] = [this.#active, this.#spare]
     const idleMillis = this.#now - this.#usedAt
-    const isIdle = idleMillis >= constants.spareIdleMillis
     const isHealthy = active !== null && this.#faultySince === never && !active.isOutdated
     if (spare !== null) {
+      const isIdle = idleMillis >= constants.spareIdleMillis || this.#isAbandoned(spare)
       const isTemporary = spare.kind === "http" || !this.#options.keepsSpare
       if (isIdle || spare.isOutdated || this.#isRedundant(spare) || (isTemporary && isHealthy)) this.#discard(spare)
     }
-    if (active !== null && idleMillis >= constants.idleMillis && !(active.kind === "stream" && this.isRepeating)) {
+    const isKept = idleMillis < constants.idleMillis || (active?.kind === "stream" && this.isRepeating)
+    if (active !== null && (!isKept || this.#isAbandoned(active))) {
       this.#discard(active)
       this.#dialer.restoreOrder()
     }
@@ -475,7 +396,7 @@ export class ConnectionManager {
     this.#connecting.update(now, active === null && this.#hasWork, connectMillisMax)
     this.#replacing.update(now, needsReplacement, backoffResetMillis)
     this.#rerouting.update(now, needsSearch, backoffResetMillis)
-    this.#following.update(now, this.#needsLeader, this.#isBusy ? backoffResetMillis : constants.repeatMillis)
+    this.#following.update(now, this.#needsLeader, this.#timeouts.isBusy ? backoffResetMillis : constants.repeatMillis)
     this.#searching.updateDeferred(now, needsSearch && active.kind === "stream")
     this.#upgrading.updateDeferred(now, needsSearch && active.kind === "http")
     if (active === null) {
@@ -488,7 +409,7 @@ export class ConnectionManager {
 
   #needsSearch(active: Connection): boolean {
     if (active.kind === "http") return this.#options.canStream && this.#now - this.#usedAt < constants.spareIdleMillis
-    return this.#options.keepsSpare && !this.#hasGoodSpare && (this.#load.sessions > 0 || this.#isBusy)
+    return this.#options.keepsSpare && !this.#hasGoodSpare && (this.#load.sessions > 0 || this.#timeouts.isBusy)
   }
 
   /** The longest delay of a dial that a request depends on. */
@@ -516,7 +437,7 @@ export class ConnectionManager {
       return this.#replacing.delay(1, constants.replaceMillis, Math.max(millisMax, this.#httpDelayMillis))
     }
     // A fault of two nodes is probably a fault of the cluster, which more connections would make worse.
-    const millis = this.#scaled(never, 4)
+    const millis = this.#timeouts.fractionOfTtl(4)
     const firstMillis = Math.min(millis + divide(millis * this.#searching.jitter, 2_000), this.#load.leaseMillis)
     if (this.#now - this.#faultySince < firstMillis) return null
     // An expired lease is no longer at risk.
@@ -530,10 +451,11 @@ export class ConnectionManager {
     const { followUp } = dialer
     if (followUp !== null) return void dialer.dial(now, followUp, dialer.kindAt(now, followUp))
     // When a whole fleet reconnects, each extra handshake delays another holder's first.
-    const isReconnecting = this.#active === null && !this.#hasCaller && dialer.pending.length === 1
-    const spacingMillisMin = isReconnecting ? this.#scaled(never, 4) : 0
+    const isReconnecting = this.#active === null && !this.#timeouts.hasCaller && dialer.pending.length === 1
+    const spacingMillisMin = isReconnecting ? this.#timeouts.fractionOfTtl(4) : 0
     const spacingMillisMax = this.#load.sessions > 0 ? this.#urgentMillis : never
-    const dueMillis = dialer.nextDialAt(this.#hasCaller ? dialer.majority : 2, spacingMillisMin, spacingMillisMax) - now
+    const dueMillis =
+      dialer.nextDialAt(this.#timeouts.hasCaller ? dialer.majority : 2, spacingMillisMin, spacingMillisMax) - now
     const isEarly = this.#load.deadlineMillis < dueMillis && dialer.mayDialEarly(now)
     if (now - backoff.since < delayMillis || (dueMillis > 0 && !isEarly)) return
     // After one round, the addresses in use get their turn: only their connections may be broken.
@@ -562,9 +484,7 @@ export class ConnectionManager {
     const spread = isUpgrade ? fallbackMillis : Math.min(searchSpreadMillisMax, divide(2 * this.#load.ttlMillis, 3))
     if (now - backoff.since < backoff.delay(0, searchMillis) + divide(spread * backoff.jitter, 1_000)) return
     if (this.#dialer.pending.some(({ dialedAt }) => now - dialedAt < laterDialMillis)) return
-    // Without node IDs, only another address is known to reach another node.
-    const mayShare = isUpgrade || active.state.node !== ""
-    this.#dialStream(backoff, this.#dialer.addresses.filter((address) => mayShare || address !== active.address))
+    this.#dialStream(backoff, this.#dialer.addresses.filter((address) => isUpgrade || this.#mayReachOtherNode(address)))
   }
 
   /**
@@ -580,7 +500,7 @@ export class ConnectionManager {
     // If the node responds to pings, an unfinished handshake indicates load.
     const isPongLate = active.awaitsPong && now - active.pingedAt >= constants.secondDialMillis
     if (dialer.pending.length > 0 && !isPongLate) return
-    const millis = Math.max(constants.secondDialMillis, this.#scaled(never, 20), this.#handshakeMillis)
+    const millis = Math.max(constants.secondDialMillis, this.#timeouts.fractionOfTtl(20), this.#handshakeMillis)
     if (now - dialer.lastDialAt < backoff.delay(0, millis, millis)) return
     backoff.record(now, dialer.random())
     dialer.dial(now, active.address, "stream").isExtra = true

@@ -85,6 +85,9 @@ type Slot = typeof Slot[keyof typeof Slot]
 
 export const never = -1
 
+/** Each grant and each release stores one of these, and a conversion is slow. */
+const [bigNever, bigMax] = [BigInt(never), BigInt(Number.MAX_SAFE_INTEGER)]
+
 /** Times in whole milliseconds, rounded down. */
 export class SharedTimes {
   readonly memory: SharedArrayBuffer
@@ -100,6 +103,7 @@ export class SharedTimes {
   }
 
   set(slot: Slot, millis: number): void {
-    Atomics.store(this.#slots, slot, BigInt(Math.floor(Math.min(millis, Number.MAX_SAFE_INTEGER))))
+    const value = millis === never ? bigNever : millis >= Number.MAX_SAFE_INTEGER ? bigMax : BigInt(Math.floor(millis))
+    Atomics.store(this.#slots, slot, value)
   }
 }

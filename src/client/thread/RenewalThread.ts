@@ -8,9 +8,9 @@ import type { SessionExpired } from "../../api/Problems.ts"
 import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Notice } from "../../api/rpc/StreamProtocol.ts"
 import { framed } from "../../api/rpc/Wire.ts"
-import type { Dispatcher } from "../engine/Dispatcher.ts"
 import { lostFraction, renewFraction } from "../engine/LeaseFractions.ts"
 import { failureFrom, hostOf } from "../engine/Observations.ts"
+import type { PendingCalls } from "../engine/PendingCalls.ts"
 import type { SessionFacts } from "../LossDiagnosis.ts"
 import { never, type Report, type Route, SharedTimes, Slot } from "./Protocol.ts"
 import { decodeReply, operationId } from "./Reports.ts"
@@ -33,7 +33,7 @@ const failedMessage = ({ message }: Error): string =>
   `the renewal thread has failed, so synchronous work can lose its lock: ${message}`
 
 export class RenewalThread {
-  readonly #dispatcher: Dispatcher
+  readonly #calls: PendingCalls
   readonly #onFailure: (error: Error) => void
   readonly #leases = new Map<number, SharedLease>()
   #route: Route | null = null
@@ -43,17 +43,17 @@ export class RenewalThread {
 
   /** The thread serves the client until the scope closes. */
   static make(
-    dispatcher: Dispatcher,
+    calls: PendingCalls,
     fork: (effect: Effect.Effect<void>) => unknown
   ): Effect.Effect<RenewalThread, never, Scope.Scope> {
     return Effect.acquireRelease(
-      Effect.sync(() => new RenewalThread(dispatcher, (error) => fork(Effect.logWarning(failedMessage(error))))),
+      Effect.sync(() => new RenewalThread(calls, (error) => fork(Effect.logWarning(failedMessage(error))))),
       (thread) => Effect.sync(() => thread.#stop())
     )
   }
 
-  constructor(dispatcher: Dispatcher, onFailure: (error: Error) => void) {
-    this.#dispatcher = dispatcher
+  constructor(calls: PendingCalls, onFailure: (error: Error) => void) {
+    this.#calls = calls
     this.#onFailure = onFailure
   }
 
@@ -71,7 +71,7 @@ export class RenewalThread {
     const id = ++this.#lastId
     const heartbeatMillis = Math.min(heartbeatMillisMax, ttlMillis * heartbeatFraction)
     const shared = new SharedLease(heartbeatMillis, () => this.#receive(), () => this.#leases.delete(id))
-    shared.heartbeat(renewedAt, this.#dispatcher.now)
+    shared.heartbeat(renewedAt, this.#calls.now)
     this.#leases.set(id, shared)
     const batch = BatchCodec.batch.encode([{ session, operations: [{ _tag: "RenewSession", id: operationId }] }])
     port.send({
@@ -114,7 +114,7 @@ export class RenewalThread {
     const failure = typeof response === "string"
       ? { kind: "unreachable", text: response } as const
       : response._tag === "Failed" && failureFrom(response.problem, true)
-    if (failure) this.#dispatcher.observations.recordFailure(address, { node: hostOf(address), ...failure }, sentAt)
+    if (failure) this.#calls.observations.recordFailure(address, { node: hostOf(address), ...failure }, sentAt)
     if (typeof response === "string") return
     if (response._tag === "SessionRenewed") lease.offer({ sentAt, notices: response.notices ?? [], expiry: null })
     else if (response.problem._tag === "SessionExpired") lease.offer({ sentAt, notices: [], expiry: response.problem })

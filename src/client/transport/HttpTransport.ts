@@ -11,7 +11,7 @@ import { isNotAllowed, NodeTooOld, type NotAllowed } from "../../api/Problems.ts
 import type { Group, Operation } from "../../api/rpc/StreamProtocol.ts"
 import { CurrentHostNames } from "../../net/HostNames.ts"
 import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
-import { WatchCursor } from "../WatchCursor.ts"
+import { WatchCursor, whileReady } from "../WatchCursor.ts"
 import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { describeHttpError, hadSocket } from "./ConnectionErrorHints.ts"
 import { makeRotation } from "./Credentials.ts"
@@ -168,7 +168,7 @@ const probe = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<Ap
     ({ message: why }) => new NoAnswer({ address, why })
   )
   yield* client.cluster.status().pipe(
-    // A refusal still proves that a node is responding. The next request will report the same error.
+    // A rejection still proves that a node is responding. The next request will report the same error.
     Effect.catchIf(isRefusal, () => Effect.void),
     Effect.mapError((error) => noAnswerOf(address, error))
   )
@@ -192,8 +192,9 @@ const followEvents = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<HttpNode>,
   prefix: string,
   queue: Queue.Enqueue<WatchEvent>
-): Effect.fn.Return<never, NoNodeAnswers | NotAllowed> {
+): Effect.fn.Return<never, NoNodeAnswers | NotAllowed, Scope.Scope> {
   const cursor = new WatchCursor()
+  const scope = yield* Effect.scope
   let hasStarted = false
   while (true) {
     const failures: Array<NoAnswer> = []
@@ -203,6 +204,8 @@ const followEvents = Effect.fnUntraced(function*(
         const client = yield* Effect.raceFirst(probe(node), timeout(node))
         const failure = yield* listenTo(client, prefix, cursor.after, onEvent)
         if (isRefusal(failure) || isPermanentRejection(failure)) return yield* noAnswerOf(node.url, failure)
+        // Behind a load balancer, an idle connection could lead to the same node again.
+        if (failure === null) yield* IdleConnections.close(node, scope)
         cursor.ended()
         hasStarted = true
         if (Schema.isSchemaError(failure) && cursor.after !== undefined) {
@@ -216,7 +219,7 @@ const followEvents = Effect.fnUntraced(function*(
   }
 })
 
-/** Reads watch events until the stream ends or goes idle, as with a paused node. Returns the error, if any. */
+/** Reads watch events until the stream ends or goes silent, or the node is not ready. Returns the error, if any. */
 const listenTo = (
   client: ApiClient,
   prefix: string,
@@ -224,9 +227,16 @@ const listenTo = (
   onEvent: (event: WatchEvent) => Effect.Effect<void>
 ): Effect.Effect<unknown> => {
   const headers = after === undefined ? {} : { "last-event-id": after }
-  return Stream.unwrap(client.events.watch({ query: { prefix, words: "2" }, headers })).pipe(
+  const events = Stream.unwrap(client.events.watch({ query: { prefix, words: "2" }, headers })).pipe(
     Stream.timeout(idleMillisMax),
-    Stream.runForEach((event) => onEvent(event as WatchEvent)),
+    Stream.map((event) => event as WatchEvent)
+  )
+  const isReady = Effect.suspend(() => client.health.ready()).pipe(
+    Effect.as(true),
+    Effect.catchTag("NoLeader", () => Effect.succeed(false))
+  )
+  return whileReady(events, isReady).pipe(
+    Stream.runForEach(onEvent),
     Effect.match({ onSuccess: () => null, onFailure: (error: unknown) => error })
   )
 }

@@ -129,6 +129,19 @@ describe("a faulty node", () => {
       world.run(15_000)
       expect([world.isLost, world.count("dial")]).toEqual([false, 1])
     }))
+
+  it("without node IDs, a spare at the active address is replaced when the other nodes return", () =>
+    scenario("spare-at-active-address", { hasNodeIds: false, canFallBack: false }, (world) => {
+      const node = establish(world)
+      world.wait()
+      world.change(world.nodes.filter((other) => other !== node), { isUp: false })
+      world.change([node], { isFailing: true })
+      world.run(30_000, () => world.connected.length === 2)
+      expect(world.connected).toEqual([node, node])
+      world.change(world.nodes, healthy)
+      world.run(15_000)
+      expect(new Set(world.connected).size).toBe(2)
+    }))
 })
 
 describe("a client without a spare", () => {

@@ -97,7 +97,7 @@ it("without the spacing of dials, the fleet collapses when its balancer restarts
 
 it("without the limits on pings, the fleet collapses after a stall", async () => {
   const Manager = await managerWith({
-    ">= this.#repeatedPingMillis": ">= constants.pingMillis",
+    ">= this.#timeouts.repeatedPingMillis": ">= constants.pingMillis",
     "constants.pingSpacing": "0"
   })
   expect(scenarios["the nodes stall for 2 s"](Manager).hasCollapsed).toBe(true)

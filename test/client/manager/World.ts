@@ -71,6 +71,8 @@ export interface Setup extends Partial<Options> {
   readonly isBalanced?: boolean
   /** Further addresses, which drop all packets. */
   readonly blackHoles?: number
+  /** False for RPC, whose nodes do not identify themselves. */
+  readonly hasNodeIds?: boolean
   readonly hasTranscript?: boolean
   readonly shared?: Shared
 }
@@ -93,6 +95,7 @@ export class World {
   readonly #shared: Shared
   readonly #manager: ConnectionManager
   readonly #ticker: Timer
+  readonly #hasNodeIds: boolean
   readonly #hasTranscript: boolean
   readonly #actions: Array<Action> = []
   readonly #requests = new Set<Request>()
@@ -106,13 +109,17 @@ export class World {
   /** The load balancer's turn, which differs between the clients of a fleet. */
   #turn: number
 
-  constructor({ blackHoles = 0, hasTranscript = false, isBalanced = false, nodes = 3, shared, ...chosen }: Setup) {
+  constructor(
+    { blackHoles = 0, hasNodeIds = true, hasTranscript = false, isBalanced = false, nodes = 3, shared, ...chosen }:
+      Setup
+  ) {
     const options = { canStream: true, canFallBack: true, keepsSpare: true, seed: 1, ...chosen }
     this.#shared = shared ??
       { timeline: new Timeline(), nodes: createNodes(nodes), process: (_, done) => done(), Manager: ConnectionManager }
     this.nodes = this.#shared.nodes
     this.#manager = new this.#shared.Manager(options)
     this.#ticker = this.#shared.timeline.ticker(() => this.#tick())
+    this.#hasNodeIds = hasNodeIds
     this.#hasTranscript = hasTranscript
     this.#turn = shared === undefined ? 0 : options.seed
     this.transcript.push(JSON.stringify(options))
@@ -323,7 +330,7 @@ export class World {
 
   #stateOf({ kind, node }: Socket): NodeState {
     return kind === "stream"
-      ? { node: node.id, leader: this.leader, isReady: node.isReady, idleMillis: 30_000 }
+      ? { node: this.#hasNodeIds ? node.id : "", leader: this.leader, isReady: node.isReady, idleMillis: 30_000 }
       : { node: "", leader: "", isReady: true, idleMillis: never }
   }
 

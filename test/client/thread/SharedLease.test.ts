@@ -69,7 +69,7 @@ describe("A read of a lock while the event loop is blocked", () => {
     "explains an expiry (the thread has tried: %s) as %s",
     (tried, cause) => {
       const { client, lock, times } = withThread()
-      client.dispatcher.observations.expectTick(0, 0)
+      client.calls.observations.expectTick(0, 0)
       if (tried) times.set(Slot.attemptedAt, 3_000)
       client.suspend(9_000)
       expect(lock.loss?.diagnosis?.cause).toBe(cause)

@@ -309,7 +309,14 @@ func (m *Manager) mayFollowLeader() bool {
 	return m.needsLeader() && m.now-m.following.since >= m.following.delay(1, firstMillis, backoffMillisMax)
 }
 
-func (m *Manager) hasGoodSpare() bool { return m.spare != nil && m.faultsOf(m.spare) < notReady }
+// mayReachOtherNode assumes that without node IDs, only another address reaches another node.
+func (m *Manager) mayReachOtherNode(a *address) bool {
+	return m.active == nil || m.active.state.Node != "" || a != m.active.address
+}
+
+func (m *Manager) hasGoodSpare() bool {
+	return m.spare != nil && m.faultsOf(m.spare) < notReady && m.mayReachOtherNode(m.spare.address)
+}
 
 func (m *Manager) nextTickMillis() int64 {
 	isUnsettled := m.hasWork()
@@ -452,16 +459,21 @@ func (m *Manager) retry() {
 	}
 }
 
+// isAbandoned reports whether the client leaves a node that is not ready. Without work, it needs no replacement.
+func (m *Manager) isAbandoned(c *connection) bool { return !c.state.IsReady && !m.hasWork() }
+
 func (m *Manager) closeSurplus() {
 	active, spare, unusedMillis := m.active, m.spare, m.now-m.usedAt
 	isHealthy := active != nil && m.faultySince == Never && !active.isOutdated
 	if spare != nil {
 		isTemporary := spare.kind == HTTP || !m.options.KeepsSpare
-		if unusedMillis >= spareIdleMillis || spare.isOutdated || m.isRedundant(spare) || (isTemporary && isHealthy) {
+		isIdle := unusedMillis >= spareIdleMillis || m.isAbandoned(spare)
+		if isIdle || spare.isOutdated || m.isRedundant(spare) || (isTemporary && isHealthy) {
 			m.discard(spare)
 		}
 	}
-	if active != nil && unusedMillis >= idleMillis && !(active.kind == Stream && m.IsRepeating()) {
+	isKept := unusedMillis < idleMillis || (active != nil && active.kind == Stream && m.IsRepeating())
+	if active != nil && (!isKept || m.isAbandoned(active)) {
 		m.discard(active)
 		m.dialer.restoreOrder()
 	}
@@ -604,9 +616,8 @@ func (m *Manager) search() {
 	if isDialing || m.now-b.since < b.delay(0, searchMillis, backoffMillisMax)+spread*b.jitter/1_000 {
 		return
 	}
-	// Without node IDs, only another address is known to reach another node.
-	mayShare := m.active.kind == HTTP || m.active.state.Node != ""
-	m.dialStream(b, filter(m.dialer.addresses, func(a *address) bool { return mayShare || a != m.active.address }))
+	isUpgrade := m.active.kind == HTTP
+	m.dialStream(b, filter(m.dialer.addresses, func(a *address) bool { return isUpgrade || m.mayReachOtherNode(a) }))
 }
 
 // dialExtra makes a few extra dials for a client without a spare, because a load balancer can send several dials in a

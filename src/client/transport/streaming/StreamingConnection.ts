@@ -108,7 +108,7 @@ export class StreamingConnection {
       if (Option.isNone(node)) return false
       const { backlogReports, clusterId, leaderId, limits, nodeId, ready } = node.value
       if (limits.losses === undefined) {
-        // The handshake has no version header, so the client leaves the refusal to plain HTTP.
+        // The handshake has no version header, so the client leaves the rejection to plain HTTP.
         const refused = new DialFailed({ kind: "refused", why: runsUnsupportedRelease })
         Deferred.doneUnsafe(this.#identified, Effect.fail(refused))
         return false

@@ -287,9 +287,14 @@ class ConnectionManager:
         first_millis = c.BUSY_LEADER_MILLIS if self._is_busy else c.LEADER_MILLIS
         return self._needs_leader and self._now - self._following.since >= self._following.delay(1, first_millis)
 
+    def _may_reach_other_node(self, address: Address) -> bool:
+        """Without node IDs, only another address is known to reach another node."""
+        return self._active is None or self._active.state.node != "" or address is not self._active.address
+
     @property
     def _has_good_spare(self) -> bool:
-        return self._spare is not None and self._faults_of(self._spare) < _NOT_READY
+        spare = self._spare
+        return spare is not None and self._faults_of(spare) < _NOT_READY and self._may_reach_other_node(spare.address)
 
     @property
     def _next_tick_millis(self) -> int:
@@ -393,15 +398,20 @@ class ConnectionManager:
             if self._load.requests == 0:
                 self._actions.append(Action("renew"))
 
+    def _is_abandoned(self, connection: Connection) -> bool:
+        """Whether the client leaves a node that is not ready. Without work, it needs no replacement."""
+        return not connection.state.is_ready and not self._has_work
+
     def _close_surplus(self) -> None:
         active, spare, idle_millis = self._active, self._spare, self._now - self._used_at
         is_healthy = active is not None and self._faulty_since == NEVER and not active.is_outdated
         if spare is not None:
-            is_idle = idle_millis >= c.SPARE_IDLE_MILLIS
+            is_idle = idle_millis >= c.SPARE_IDLE_MILLIS or self._is_abandoned(spare)
             is_temporary = spare.kind == "http" or not self._options.keeps_spare
             if is_idle or spare.is_outdated or self._is_redundant(spare) or (is_temporary and is_healthy):
                 self._discard(spare)
-        if active is not None and idle_millis >= c.IDLE_MILLIS and not (active.kind == "stream" and self.is_repeating):
+        is_kept = idle_millis < c.IDLE_MILLIS or (active is not None and active.kind == "stream" and self.is_repeating)
+        if active is not None and (not is_kept or self._is_abandoned(active)):
             self._discard(active)
             self._dialer.restore_order()
         if active is None or not is_healthy:
@@ -517,9 +527,8 @@ class ConnectionManager:
             return
         if any(now - dial.dialed_at < c.LATER_DIAL_MILLIS for dial in self._dialer.pending):
             return
-        # Without node IDs, only another address is known to reach another node.
-        may_share = is_upgrade or active.state.node != ""
-        self._dial_stream(backoff, [each for each in self._dialer.addresses if may_share or each is not active.address])
+        candidates = [each for each in self._dialer.addresses if is_upgrade or self._may_reach_other_node(each)]
+        self._dial_stream(backoff, candidates)
 
     def _dial_extra(self, active: Connection) -> None:
         """Makes a few extra dials for a client without a spare.

@@ -354,8 +354,13 @@ public final class ConnectionManager {
         return needsLeader() && now - following.since >= following.delay(1, firstMillis, Constants.BACKOFF_MAX);
     }
 
+    /** Without node IDs, only another address is known to reach another node. */
+    private boolean mayReachOtherNode(Address address) {
+        return active == null || !active.state.node().isEmpty() || address != active.address;
+    }
+
     private boolean hasGoodSpare() {
-        return spare != null && faultsOf(spare) < NOT_READY;
+        return spare != null && faultsOf(spare) < NOT_READY && mayReachOtherNode(spare.address);
     }
 
     // Decisions, in the order of a step
@@ -491,14 +496,20 @@ public final class ConnectionManager {
         }
     }
 
+    /** Whether the client leaves a node that is not ready. Without work, it needs no replacement. */
+    private boolean isAbandoned(Connection connection) {
+        return !connection.state.isReady() && !hasWork();
+    }
+
     private void closeSurplus() {
-        boolean isIdle = now - usedAt >= Constants.SPARE_IDLE;
+        boolean isIdle = now - usedAt >= Constants.SPARE_IDLE || (spare != null && isAbandoned(spare));
         boolean isHealthy = active != null && faultySince == NEVER && !active.isOutdated;
         boolean isStreaming = active != null && active.kind == Kind.STREAM;
         if (spare != null && (isIdle || spare.isOutdated || isRedundant(spare) || (isTemporary(spare) && isHealthy))) {
             discard(spare);
         }
-        if (active != null && now - usedAt >= Constants.IDLE && !(isStreaming && isRepeating())) {
+        boolean isKept = now - usedAt < Constants.IDLE || (isStreaming && isRepeating());
+        if (active != null && (!isKept || isAbandoned(active))) {
             discard(active);
             dialer.restoreOrder();
         }
@@ -618,9 +629,7 @@ public final class ConnectionManager {
         long delay = backoff.delay(0, Constants.SEARCH, Constants.BACKOFF_MAX) + spread * backoff.jitter / 1_000;
         if (now - backoff.since >= delay
                 && dialer.pending.stream().allMatch(dial -> now - dial.dialedAt >= Constants.LATER_DIAL)) {
-            // Without node IDs, only another address is known to reach another node.
-            boolean mayShare = isUpgrade || !current.state.node().isEmpty();
-            dialStream(backoff, dialer.addressesWhere(address -> mayShare || address != current.address));
+            dialStream(backoff, dialer.addressesWhere(address -> isUpgrade || mayReachOtherNode(address)));
         }
     }
 

@@ -22,7 +22,7 @@ import { Observations } from "./Observations.ts"
 import type { Outbox } from "./Outbox.ts"
 import { type Call, type CallOptions, type CallSession, isThrottled, priorityOf, withinLease } from "./PendingCall.ts"
 
-export interface DispatcherOptions {
+export interface PendingCallsOptions {
   readonly clock: LeaseClock["Service"]
   /** Returns a random number between 0 and 1. */
   readonly random: () => number
@@ -100,8 +100,8 @@ export const drainMillis = 30_000
 /** An overdue call with this many unanswered attempts is resent only after a switch. */
 const attemptsMax = 4
 
-export class Dispatcher {
-  readonly options: DispatcherOptions
+export class PendingCalls {
+  readonly options: PendingCallsOptions
   /** Maps each node address that was tried to the reason why the node did not respond. */
   readonly nodeErrors = new Map<string, string>()
   readonly observations = new Observations()
@@ -121,7 +121,7 @@ export class Dispatcher {
   #isUsed = false
   #acquires = 0
 
-  constructor(options: DispatcherOptions) {
+  constructor(options: PendingCallsOptions) {
     this.options = options
   }
 
@@ -154,7 +154,7 @@ export class Dispatcher {
 
   /** The transient error that is causing a pending call to be retried, or null. */
   get problem(): Problem | null {
-    return this.#calls().map((call) => this.#problemOf(call)).find((problem) => problem !== null) ?? null
+    return this.#all().map((call) => this.#problemOf(call)).find((problem) => problem !== null) ?? null
   }
 
   /** Whether a response is likely: the client is connected, and no node has timed out since the last response. */
@@ -162,12 +162,12 @@ export class Dispatcher {
     return this.#active !== null && !this.#hasTimedOut
   }
 
-  /** Whether the dispatcher has been closed and no longer sends calls. */
+  /** Whether `close` has been called. No call is sent after that. */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
-  /** Queues a call for sending. If the dispatcher is closed, the call is dropped and never completes. */
+  /** Queues a call for sending. After `close`, the call is dropped and never completes. */
   submit(options: CallOptions): Call {
     // V8 builds a literal much faster than a spread, and all calls then have the same shape.
     const call = {
@@ -236,7 +236,7 @@ export class Dispatcher {
 
   resendOverdue(ageMillis: number): void {
     const { now } = this
-    for (const call of this.#calls()) {
+    for (const call of this.#all()) {
       const isOverdue = !call.isBlocking && call.channel !== null && now - call.sentAt >= ageMillis &&
         !isRecentFree(call, now)
       if (isOverdue && call.olderAttempts + 1 < attemptsMax) this.#repeat(call)
@@ -245,19 +245,19 @@ export class Dispatcher {
 
   /** Retries the calls with transient errors at once, because the cluster has a new leader. */
   endBackoffs(): void {
-    for (const call of this.#calls()) {
+    for (const call of this.#all()) {
       if (call.failures > 0 && call.retryAt < Infinity && !isThrottled(call)) this.#repeat(call)
       call.failures = 0
     }
   }
 
   renewOneWait(): void {
-    this.#calls().findLast((call) => call.isBlocking && isReady(call))?.session?.renewEarly()
+    this.#all().findLast((call) => call.isBlocking && isReady(call))?.session?.renewEarly()
   }
 
-  /** Sends the calls that were waiting for this session to open. */
+  /** Sends the calls that were waiting for this session to be ready. */
   resendCallsOf(session: CallSession): void {
-    for (const call of this.#calls()) if (call.session === session) this.resend(call)
+    for (const call of this.#all()) if (call.session === session && call.channel === null) this.resend(call)
   }
 
   /** Makes a connection active. Resends the pending calls, and paces the waits if the connection is pooled. */
@@ -267,7 +267,7 @@ export class Dispatcher {
     this.options.outbox.takeAll()
     const { now } = this
     let waits = 0
-    for (const call of this.#calls().toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
+    for (const call of this.#all().toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
       call.failedOn = null
       const mayStay = type === "move"
         ? !call.isBlocking && call.kind !== "renewal"
@@ -289,7 +289,7 @@ export class Dispatcher {
   /** Resends the calls whose latest attempt was on a connection that has ended. */
   channelLost(channel: Channel): void {
     for (const [id, older] of this.#older) if (older.channel === channel) this.#takeOlder(id)
-    for (const call of this.#calls()) {
+    for (const call of this.#all()) {
       if (call.channel !== channel) continue
       this.#endAttempt(call)
       if (call.retryAt === Infinity) this.#repeat(call)
@@ -306,7 +306,7 @@ export class Dispatcher {
   /** Times out all pending calls. */
   close(): void {
     this.#isClosed = true
-    for (const call of this.#calls()) if (this.#isPending(call)) this.#timeOut(call)
+    for (const call of this.#all()) if (this.#isPending(call)) this.#timeOut(call)
   }
 
   /** Empties the outbox into batches and marks the calls as sent. Skips calls that have completed or are not ready. */
@@ -324,7 +324,7 @@ export class Dispatcher {
     this.#hasTimedOut = false
     // Updates the clock once for all outcomes: a grant is void if the system was suspended past the end of its lease.
     const now = this.options.clock.now()
-    this.#receivedAt = now
+    this.#receivedAt = this.observations.receivedAt = now
     for (const outcome of outcomes) {
       if (outcome._tag === "RenewNow") this.options.onRenewNow("session" in outcome ? outcome.session : undefined)
       else if (outcome._tag !== "Leader") this.#settle(outcome, now)
@@ -333,7 +333,7 @@ export class Dispatcher {
 
   /** Fails the calls whose access key was rejected. Used when the application has no newer key. */
   failUnauthenticated(): void {
-    for (const call of this.#calls()) {
+    for (const call of this.#all()) {
       if (call.authFailure !== null && this.#isPending(call)) this.#fail(call, call.authFailure)
     }
   }
@@ -345,7 +345,7 @@ export class Dispatcher {
     cleanup: "fail" | "continue" | "background",
     kind?: Call["kind"]
   ): void {
-    for (const call of this.#calls()) {
+    for (const call of this.#all()) {
       if (call.session !== session || (kind && call.kind !== kind) || !this.#isPending(call)) continue
       if (call.isCleanup !== true || cleanup === "fail") this.reject(call, problem)
       else if (cleanup === "background") call.onRejected?.(problem)
@@ -360,7 +360,7 @@ export class Dispatcher {
   /** Times out expired calls, resends the calls that are due, and summarizes the rest. */
   tick(): Summary {
     const { now } = this
-    for (const call of this.#calls()) {
+    for (const call of this.#all()) {
       if (this.#dueAt(call) > now || !this.#isPending(call)) continue
       if (call.deadline + this.#graceFor(call) <= now) this.#timeOut(call)
       else if (!call.isUpdated && call.updateAt !== undefined && call.updateAt <= now) this.#update(call)
@@ -425,7 +425,7 @@ export class Dispatcher {
   }
 
   /** Returns a copy of the pending calls. Completing a call may remove others, so check `#isPending` in loops. */
-  #calls(): ReadonlyArray<Call> {
+  #all(): ReadonlyArray<Call> {
     return [...this.#pending.values()]
   }
 
