@@ -305,7 +305,8 @@ async def test_failover_neither_keeps_nor_replaces_a_session(net: Network) -> No
     await asyncio.sleep(1)
     await net.release(held[1])
     await asyncio.sleep(100)
-    assert requests(net) == ["renew b", "end b", "end a"]
+    # Without work, the client closes its stream to the node that is not ready, whose idle session then expires.
+    assert requests(net) == ["renew b", "end b"]
 
 
 @simulated

@@ -18,9 +18,9 @@ from typing import Any
 from ._acquisition import Caller
 from ._backlog_reports import BacklogReports
 from ._errors import rejection
-from ._latch import Latch, post
+from ._latch import post
 from ._lifetime import Lifetime
-from ._runtime import Job
+from ._runtime import Job, now, unless
 from ._types import Json
 
 _INITIAL_SIZE, _SHARED_SIZE = 16, 128
@@ -84,9 +84,9 @@ class AcquireWindow:
             self._start_next(len(self._held_back))  # In a closed client, they raise `ClientClosed`.
 
     async def _end_of_round(self) -> None:
-        caught_up: Latch[bool] = Latch()
-        post(self._caller_loop or asyncio.get_running_loop(), partial(caught_up.set, True))
-        await caught_up.wait_async(_ROUND_TIMEOUT)
+        loop, caught_up = asyncio.get_running_loop(), asyncio.Event()
+        post(self._caller_loop or loop, partial(post, loop, caught_up.set))
+        await unless((), caught_up.wait(), now() + _ROUND_TIMEOUT)
 
     def _start_next(self, count: int) -> None:
         target = len(self._running) + count  # Cancelled acquires do not count.
@@ -116,11 +116,11 @@ class AcquireWindow:
         return list(jobs)
 
     def _launch(self, job: Job[Any], name: str) -> None:
-        if not (task := job.launch()).done():
+        if not job.launch().done():
             self._running[name] += 1
-            task.add_done_callback(partial(self._finished, name))
+            job.done.subscribe(partial(self._finished, name))
 
-    def _finished(self, name: str, _: object) -> None:
+    def _finished(self, name: str) -> None:
         self._running[name] -= 1
         if self._running[name] == 0:
             del self._running[name]

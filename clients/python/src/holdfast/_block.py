@@ -141,9 +141,13 @@ class Statement:
         self.is_explicit = True
         """Whether the program calls the methods itself. It may then drop the exit method, and keep using the lock."""
 
-    def has_ended(self) -> bool:
-        """True even if an interrupt, which can arrive before the first line of `__exit__`, prevented the release."""
-        return not self.is_explicit and self.exit is not None and self.exit() is None
+    def end_check(self) -> Callable[[], bool]:
+        """Returns a check of whether the statement has ended, even if an interrupt has prevented its `__exit__`.
+
+        The session keeps the check. If that referred to the statement, every lock would be part of a reference cycle.
+        """
+        exit = None if self.is_explicit else self.exit
+        return lambda: exit is not None and exit() is None
 
 
 class exit_per_statement:

@@ -86,23 +86,21 @@ class Dispatcher:
         A function is called for each attempt. `ttl` is that of the session, and limits the delay between attempts.
         """
         build = operation if callable(operation) else lambda: operation
-        first, reply = build(), None
+        first, loop = build(), asyncio.get_running_loop()
         lane = Lane.WAIT if first.wait else Lane.OPEN if first.name == "open" else Lane.REQUEST
         call = Call(build, lane, ttl, deadline=deadline)
-        result = call.result
+        timer = None if deadline == math.inf else loop.call_at(deadline, self._expire, call, first)
         try:
             self.submit(call)
-            reply = await (result if deadline == math.inf else unless((), result, deadline))
+            reply = await call.result
+        except BaseException:
+            self.finish(call)
+            if not call.result.cancelled() and call.result.exception() is None:  # The cancellation came too late.
+                call.result.result().operation.discard(call.result.result().response)
+            raise
         finally:
-            if reply is None:
-                self.finish(call)
-                if not result.cancelled() and result.exception() is None:  # The cancellation came too late.
-                    result.result().operation.discard(result.result().response)
-        if reply is None:
-            error = self._error(call)
-            if first.name in ("open", "acquire") and isinstance(error, Overloaded) and error.problem == _QUEUE_FULL:
-                self.backlog.add_failure()
-            raise error
+            if timer is not None:
+                timer.cancel()
         reply.raise_if_rejected()
         return reply
 
@@ -265,6 +263,14 @@ class Dispatcher:
         if not call.result.done():
             call.result.set_exception(error)
             self.finish(call)
+
+    def _expire(self, call: Call, operation: Operation) -> None:
+        if call.result.done():
+            return
+        error = self._error(call)
+        if operation.name in ("open", "acquire") and isinstance(error, Overloaded) and error.problem == _QUEUE_FULL:
+            self.backlog.add_failure()
+        self.abort(call, error)
 
     def _unpause(self, call: Call) -> None:
         call.pause = None

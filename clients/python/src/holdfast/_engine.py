@@ -111,7 +111,6 @@ class Stream(Generic[T]):
 
     def __init__(self, lifetime: Lifetime, start: Callable[[], _Source[T]]) -> None:
         self._lifetime = lifetime
-        self._unsubscribe: Callable[[], object] = lambda: None
         self._start = start
         self._source: _Source[T] | None = None
         self._is_reading = False
@@ -122,7 +121,7 @@ class Stream(Generic[T]):
             raise ClientClosed("the stream belongs to the process from which this one was forked")
         if self._source is None:
             self._source = self._start()
-            self._unsubscribe = self._lifetime.closed.subscribe(self._close)
+            self._lifetime.closed.subscribe(self._close)
         self._is_reading = True
         try:
             return await self._lifetime.while_open(self._source.next)
@@ -140,7 +139,7 @@ class Stream(Generic[T]):
             call_soon(self._close)
 
     def _close(self) -> None:
-        self._unsubscribe()
+        self._lifetime.closed.unsubscribe(self._close)
         # A cancelled `next` closes the connection itself, once the loop has stopped polling it.
         if self._source is not None and not self._is_reading:
             self._source.close()

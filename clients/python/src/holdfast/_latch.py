@@ -13,69 +13,85 @@ T = TypeVar("T")
 
 _MAX_WAIT = 86400.0
 
+_outboxes: dict[tuple[asyncio.AbstractEventLoop, asyncio.AbstractEventLoop], list[asyncio.Future[None]]] = {}
+"""The futures that one loop will pass to another in its next iteration."""
+
 
 class Latch(Generic[T]):
     """Has no mutex, which a signal handler could find locked. It relies on single `dict` operations being atomic."""
 
     def __init__(self) -> None:
         self.value: T | None = None
-        self._subscribers: dict[object, Callable[[], object]] = {}
+        self._subscribers: dict[Callable[[], object], bool] = {}
 
     def set(self, value: T) -> None:
         """Sets the value and calls the subscribers. Only the first call has an effect."""
         if self.value is None:
             self.value = value
-            for key in self._subscribers.copy():
-                self._notify(key)
+            for callback in self._subscribers.copy():
+                if self._subscribers.pop(callback, False):
+                    callback()
 
-    def subscribe(self, callback: Callable[[], object]) -> Callable[[], object]:
-        """Calls `callback`, which must not block or raise, once the value is set. Returns a function to unsubscribe."""
-        key = object()
-        self._subscribers[key] = callback
-        if self.value is not None:
-            self._notify(key)
-        return partial(self._subscribers.pop, key, None)
+    def subscribe(self, callback: Callable[[], object]) -> None:
+        """Calls `callback`, which must not block or raise, once the value is set. Equal callbacks count as one."""
+        self._subscribers[callback] = True
+        if self.value is not None and self._subscribers.pop(callback, False):
+            callback()
+
+    def unsubscribe(self, callback: Callable[[], object]) -> None:
+        self._subscribers.pop(callback, False)
 
     def wait(self, timeout: float = math.inf) -> None:
         """Blocks until the value is set, or for at most `timeout` seconds or a day."""
         gate = current_host().gate()
-        unsubscribe = self.subscribe(gate.open)
+        self.subscribe(gate.open)
         try:
             gate.wait(max(0, min(timeout, _MAX_WAIT)))
         finally:
-            unsubscribe()
+            self.unsubscribe(gate.open)
 
     async def wait_async(self, timeout: float | None = None) -> None:
-        """Like `wait`, on the caller's event loop."""
+        """Like `wait`, on the caller's event loop. Only for a latch that the I/O loop sets."""
         loop = asyncio.get_running_loop()
         woken = loop.create_future()  # Smaller than an `Event`, and each pending call has one.
-        wake = partial(_resolve, woken)
-        unsubscribe = self.subscribe(partial(post, loop, wake))
+        wake = partial(_wake, woken)
+        self.subscribe(wake)
         timer = None if timeout is None else loop.call_later(timeout, wake)
         try:
             await woken
         finally:
-            unsubscribe()
+            self.unsubscribe(wake)
             if timer is not None:
                 timer.cancel()
-
-    def _notify(self, key: object) -> None:
-        if (callback := self._subscribers.pop(key, None)) is not None:
-            callback()
 
 
 def wait_for_any(latches: Iterable[Latch[Any]], timeout: float) -> None:
     """Like `Latch.wait`, until one of the latches is set."""
     first: Latch[bool] = Latch()
+    wake = partial(first.set, True)
     with ExitStack() as subscriptions:
         for latch in latches:
-            subscriptions.callback(latch.subscribe(partial(first.set, True)))
+            latch.subscribe(wake)
+            subscriptions.callback(latch.unsubscribe, wake)
         first.wait(timeout)
 
 
-def _resolve(future: asyncio.Future[None]) -> None:
-    if not future.done():
-        future.set_result(None)
+def _wake(future: asyncio.Future[None]) -> None:
+    """Resolves a future. Those of another loop go there together, because each crossing is a system call."""
+    sender, receiver = route = asyncio.get_running_loop(), future.get_loop()
+    if sender is receiver:
+        _resolve([future])
+    elif route in _outboxes:
+        _outboxes[route].append(future)
+    else:
+        sender.call_soon(lambda: post(receiver, partial(_resolve, _outboxes.pop(route))))
+        _outboxes[route] = [future]
+
+
+def _resolve(futures: list[asyncio.Future[None]]) -> None:
+    for future in futures:
+        if not future.done():
+            future.set_result(None)
 
 
 def post(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:

@@ -8,7 +8,7 @@ from weakref import WeakSet
 
 from ._errors import Aborted, ClientClosed
 from ._latch import Latch
-from ._runtime import call_soon, spawn, unless
+from ._runtime import CancelScope, call_soon, spawn
 
 T = TypeVar("T")
 
@@ -21,7 +21,8 @@ class Lifetime:
         self._aborted_on_loop: Latch[bool] = Latch()
         self.cancelled_tasks: WeakSet[asyncio.Task[Any]] = WeakSet()
         """The application's tasks that `abort` or `close` has cancelled."""
-        self._pending: set[asyncio.Future[Any]] = set()
+        self._pending = 0
+        self._drained = asyncio.Event()
 
     def abort(self) -> None:
         """Any thread or signal handler can call this."""
@@ -33,33 +34,34 @@ class Lifetime:
 
         If the work is abortable, `abort` cancels it too, and the error is `Aborted`.
         """
-
-        async def boxed() -> tuple[T]:
-            return (await work(),)
-
-        finished = asyncio.get_running_loop().create_future()
-        self._track(finished)
-        latches = [self.closed, self._aborted_on_loop] if is_abortable else [self.closed]
+        latches = (self.closed, self._aborted_on_loop) if is_abortable else (self.closed,)
+        self._pending += 1
         try:
-            if self.closed.value or latches[-1].value or (result := await unless(latches, boxed())) is None:
-                raise ClientClosed("the client is closed") if self.closed.value else Aborted()
-            return result[0]
+            if not (self.closed.value or latches[-1].value):
+                with CancelScope(latches):
+                    return await work()
+            raise ClientClosed("the client is closed") if self.closed.value else Aborted()
         finally:
-            finished.set_result(None)
+            self._finished()
 
-    def spawn(self, work: Callable[[], Awaitable[object]], grace: float = 0) -> asyncio.Task[None]:
+    def spawn(self, work: Callable[[], Awaitable[object]], grace: float = 0) -> None:
         """Runs `work` in the background, and cancels it when it has run for `grace` seconds in a closed client."""
-
-        async def run() -> None:
-            await unless([self.closed], work(), grace=grace)
-
-        self._track(task := spawn(run()))
-        return task
+        spawn(self._run(work, grace))
+        self._pending += 1
 
     async def drain(self) -> None:
         while self._pending:
-            await asyncio.wait(self._pending)
+            self._drained.clear()
+            await self._drained.wait()
 
-    def _track(self, future: asyncio.Future[Any]) -> None:
-        self._pending.add(future)
-        future.add_done_callback(self._pending.discard)
+    async def _run(self, work: Callable[[], Awaitable[object]], grace: float) -> None:
+        try:
+            with CancelScope((self.closed,), grace=grace):
+                await work()
+        finally:
+            self._finished()
+
+    def _finished(self) -> None:
+        self._pending -= 1
+        if self._pending == 0:
+            self._drained.set()

@@ -28,7 +28,7 @@ class BaseLock:
         self._has_released = False
         self._is_detached = False
         """Whether the handle's block has ended, while another block keeps the lock."""
-        self._subscriptions: list[Callable[[], object]] = []
+        self._subscriptions: list[tuple[Latch[Any], Callable[[], object]]] = []
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} token={self.token} {self._loss or 'held'}>"
@@ -97,7 +97,8 @@ class BaseLock:
 
     def _subscribe(self, latch: Latch[Any], callback: Callable[[], object]) -> None:
         if not self._is_detached:
-            self._subscriptions.append(latch.subscribe(callback))
+            self._subscriptions.append((latch, callback))
+            latch.subscribe(callback)
 
     @property
     def _loss(self) -> LossReason | None:
@@ -149,7 +150,8 @@ class BaseLock:
         if self._reentry is not None and self.held:
             self._is_detached = True
             while self._subscriptions:
-                self._subscriptions.pop()()
+                latch, callback = self._subscriptions.pop()
+                latch.unsubscribe(callback)
 
     def _release_if_unused(self) -> None:
         """If the caller is interrupted halfway, the renewer completes the release."""

@@ -7,6 +7,7 @@ batches. Each new session starts a batch, so a longer interval would renew the o
 import asyncio
 import math
 from collections import Counter
+from functools import partial
 
 from ._dispatcher import Dispatcher
 from ._errors import SessionExpired, Unauthenticated
@@ -133,7 +134,7 @@ class Renewer:
             return None if session.loss or session.is_stalled else Operation("renew", {"session": session.id})
 
         def finished(result: asyncio.Future[Reply]) -> None:
-            unsubscribe()
+            session.stopped.unsubscribe(cancel)
             session.pending_renewals -= 1
             try:
                 if not result.cancelled():
@@ -144,9 +145,10 @@ class Renewer:
             self.scan_by(min(session.renew_at, session.deadline))
 
         call = Call(build, Lane.RENEWAL, session.ttl, session.lease_end)
+        cancel = partial(self._dispatcher.finish, call)
         self._dispatcher.submit(call)
         session.pending_renewals += 1
-        unsubscribe = session.stopped.subscribe(lambda: self._dispatcher.finish(call))
+        session.stopped.subscribe(cancel)
         call.result.add_done_callback(finished)
         return call.result
 

@@ -13,7 +13,7 @@ import select
 import selectors
 import sys
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, Generic, TypeVar
@@ -75,13 +75,25 @@ class _Loop(asyncio.SelectorEventLoop):
         self._host = current_host()
         self._warnings: deque[Callable[[], None]] = deque(maxlen=_MAX_QUEUED_WARNINGS)
         self._is_logging = False
+        self._reads = 0
+        self._woken_at = -1
+        """The value of `_reads` before the latest wakeup was written."""
 
     time = staticmethod(lease_clock)
 
+    def _write_to_self(self) -> None:
+        """One unread wakeup suffices. It is recorded after it is written, so an interrupt cannot suppress the next."""
+        if (reads := self._reads) != self._woken_at:
+            super()._write_to_self()  # type: ignore[misc]
+            self._woken_at = reads
+
     def _read_from_self(self) -> None:
         """asyncio reads wakeups until none is left, so a thread that keeps starting acquires would stall renewals."""
-        with suppress(BlockingIOError):
-            self._ssock.recv(4096)  # type: ignore[attr-defined]
+        try:
+            with suppress(BlockingIOError):
+                self._ssock.recv(4096)  # type: ignore[attr-defined]
+        finally:
+            self._reads += 1
 
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         self.log(partial(log.error, "internal error: %s", context["message"], exc_info=context.get("exception")))
@@ -106,7 +118,7 @@ class _Loop(asyncio.SelectorEventLoop):
 
 # The loops by process ID. A forked child retains its parent's loop and tasks, so that their cleanup never runs there.
 _loops: dict[int, _Loop] = {}
-_tasks: set[asyncio.Task[Any]] = set()
+_tasks: dict[asyncio.Task[Any], Callable[[asyncio.Task[Any]], object] | None] = {}
 
 
 def _loop() -> _Loop:
@@ -171,9 +183,11 @@ class Job(Generic[T]):
     def launch(self) -> asyncio.Task[T]:
         """Returns the job's task, which the first call creates. It runs on the I/O loop."""
         if self._task is None:
-            self._task = spawn(self._work())
-            self._task.add_done_callback(lambda task: self._schedule(partial(self.done.set, task)))
+            self._task = spawn(self._work(), self._finished)
         return self._task
+
+    def _finished(self, task: asyncio.Task[T]) -> None:
+        self._schedule(partial(self.done.set, task))
 
     def fail(self, error: Exception) -> None:
         """Ends a job that has not been launched. It runs on the I/O loop."""
@@ -228,12 +242,19 @@ def now() -> float:
     return asyncio.get_running_loop().time()
 
 
-def spawn(coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+def spawn(
+    coroutine: Coroutine[Any, Any, T], on_done: Callable[[asyncio.Task[T]], object] | None = None
+) -> asyncio.Task[T]:
     """Starts a task, and protects it from garbage collection."""
     task = asyncio.create_task(coroutine)
-    _tasks.add(task)
-    task.add_done_callback(_tasks.discard)
+    _tasks[task] = on_done
+    task.add_done_callback(_task_finished)
     return task
+
+
+def _task_finished(task: asyncio.Task[Any]) -> None:
+    if (on_done := _tasks.pop(task)) is not None:
+        on_done(task)
 
 
 class Tasks:
@@ -243,8 +264,7 @@ class Tasks:
         self._running: set[asyncio.Task[None]] = set()
 
     def spawn(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        self._running.add(task := spawn(coroutine))
-        task.add_done_callback(self._running.discard)
+        self._running.add(task := spawn(coroutine, self._running.discard))
         return task
 
     def cancel(self) -> None:
@@ -260,36 +280,46 @@ def warn(message: str, *args: object) -> None:
     _loop().log(partial(log.warning, message, *args))
 
 
-async def unless(
-    latches: Iterable[Latch[Any]], work: Awaitable[T], deadline: float = math.inf, grace: float = 0
-) -> T | None:
-    """Awaits `work`. At the deadline, or `grace` seconds after a latch is set, cancels the work and returns None."""
-    task = asyncio.current_task()
-    assert task is not None
-    loop, earlier_cancellations, has_expired = task.get_loop(), task.cancelling(), False
+class CancelScope:
+    """Cancels a `with` block at the deadline, or `grace` seconds after a latch is set. The task continues after it.
 
-    # Works like `asyncio.timeout`, at a fraction of its cost: every lock passes through here four times.
-    def expire() -> None:
-        nonlocal has_expired
-        has_expired = has_expired or task.cancel()
+    It works like `asyncio.timeout`, at a fraction of its cost: every lock passes through three of these.
+    """
 
-    def stop() -> None:
-        cleanups.append((loop.call_later(grace, expire) if grace else loop.call_soon(expire)).cancel)
+    def __init__(self, latches: Sequence[Latch[Any]], deadline: float = math.inf, grace: float = 0) -> None:
+        task = asyncio.current_task()
+        assert task is not None
+        self._task, self._earlier_cancellations, self._has_expired = task, task.cancelling(), False
+        self._latches, self._deadline, self._grace = latches, deadline, grace
+        self._timers: tuple[asyncio.Handle, ...] = ()
 
-    cleanups: list[Callable[[], object]] = [] if deadline == math.inf else [loop.call_at(deadline, expire).cancel]
-    try:
-        for latch in latches:
-            cleanups.append(latch.subscribe(stop))
+    def __enter__(self) -> None:
+        if self._deadline != math.inf:
+            self._timers = (self._task.get_loop().call_at(self._deadline, self._expire),)
+        for latch in self._latches:
+            latch.subscribe(self._stop)
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> bool:
+        for latch in self._latches:
+            latch.unsubscribe(self._stop)
+        for timer in self._timers:
+            timer.cancel()
+        is_ours = self._has_expired and self._task.uncancel() <= self._earlier_cancellations
+        return is_ours and isinstance(error, asyncio.CancelledError)
+
+    def _stop(self) -> None:
+        loop = self._task.get_loop()
+        self._timers += (loop.call_later(self._grace, self._expire) if self._grace else loop.call_soon(self._expire),)
+
+    def _expire(self) -> None:
+        self._has_expired = self._has_expired or self._task.cancel()
+
+
+async def unless(latches: Sequence[Latch[Any]], work: Awaitable[T], deadline: float = math.inf) -> T | None:
+    """Awaits `work`. At the deadline, or when a latch is set, cancels the work and returns None."""
+    with CancelScope(latches, deadline):
         return await work
-    except asyncio.CancelledError:
-        if has_expired and task.cancelling() <= earlier_cancellations + 1:
-            return None
-        raise
-    finally:
-        if has_expired:
-            task.uncancel()
-        for cleanup in cleanups:
-            cleanup()
+    return None
 
 
 async def in_thread(function: Callable[[], T]) -> T:

@@ -35,7 +35,7 @@ class Lock(BaseLock):
     _block: Block
 
     def __enter__(self) -> Self:
-        _begin([self])
+        self._block = _begin([self])
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
@@ -236,7 +236,7 @@ class _Scope(Scope[Block], Generic[T]):
 
     def __enter__(self) -> T:
         statement = self._entering()
-        locks = self._acquire(statement.has_ended)
+        locks = self._acquire(statement.end_check())
         if not all(map(is_genuine, locks)):
             with ExitStack() as stack:
                 entered, block = [stack.enter_context(lock) for lock in locks], Block([])
@@ -263,8 +263,6 @@ class _Scope(Scope[Block], Generic[T]):
 
 def _begin(locks: Sequence[Lock]) -> Block:
     block = Block(locks)
-    for lock in locks:
-        lock._block = block
     try:
         block.begin(threading.current_thread())
     except (LockLost, Aborted) as error:
