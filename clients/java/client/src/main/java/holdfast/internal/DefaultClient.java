@@ -48,7 +48,7 @@ public final class DefaultClient implements HoldfastClient {
     }
 
     public static HoldfastClient create(Settings settings) {
-        var scheduler = new ThreadScheduler();
+        var scheduler = ThreadScheduler.shared();
         var transport = new HttpTransport(settings, scheduler);
         return new DefaultClient(settings.urls(), settings.ttl(), transport.label, scheduler, transport);
     }

@@ -1,6 +1,7 @@
 package holdfast.internal;
 
 import holdfast.internal.Scheduler.Timer;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -14,11 +15,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs tasks in the order of their due times, on one thread that exits when it is idle. It is thread-safe.
+ * Several clients can share the loop, each through its own {@link Member}.
  *
  * <p>The JDK's scheduled executor has a lock. If a virtual thread is next in line for it while all carriers are busy,
  * the executor's own thread waits behind that thread. This class has no lock.
  *
- * <p>The thread survives every error, including an {@link OutOfMemoryError} in the loop itself, and passes it to a handler.
+ * <p>The thread survives every error, including an {@link OutOfMemoryError} in the loop itself. The error of a
+ * task goes to the handler of its member only.
  */
 final class EventLoop {
     static final long PAUSE_AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -27,7 +30,6 @@ final class EventLoop {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final ThreadFactory threads;
-    private final Consumer<Throwable> onFailure;
     private final long origin = System.nanoTime();
     private final AtomicLong submitted = new AtomicLong();
     private final AtomicReference<@Nullable Thread> thread = new AtomicReference<>();
@@ -37,35 +39,16 @@ final class EventLoop {
     private final Queue<Task> changes = new ConcurrentLinkedQueue<>();
     /** Only the loop's thread uses this set. */
     private final TreeSet<Task> timers = new TreeSet<>(Task::compare);
+    /** The top of a stack of the members with an unhandled error. They are its nodes, so a push needs no memory. */
+    private final AtomicReference<@Nullable Member> failed = new AtomicReference<>();
 
     /** When the loop next polls {@link #changes}, or 0 if it needs a wake-up. */
     private volatile long pollAt;
+    /** When the thread exits if it has no task. Only that thread uses this field. */
+    private long exitAt;
 
-    private volatile long idleNanos;
-    private volatile @Nullable Throwable failure;
-
-    EventLoop(ThreadFactory threads, long idleMillis, Consumer<Throwable> onFailure) {
-        this.onFailure = onFailure;
+    EventLoop(ThreadFactory threads) {
         this.threads = threads;
-        setIdleTimeout(idleMillis);
-    }
-
-    void setIdleTimeout(long millis) {
-        idleNanos = TimeUnit.MILLISECONDS.toNanos(millis);
-        LockSupport.unpark(thread.get());
-    }
-
-    /** Passes an error to the handler before the next task runs. This method needs no memory. */
-    void report(Throwable error) {
-        failure = error;
-        LockSupport.unpark(thread.get());
-    }
-
-    Timer schedule(long delay, Runnable action) {
-        long nanos = TimeUnit.MILLISECONDS.toNanos(Math.max(0, Math.min(delay, Millis.FOREVER)));
-        var task = new Task(elapsed() + nanos, submitted.incrementAndGet(), action);
-        announce(nanos == 0 ? ready : changes, task);
-        return task;
     }
 
     private long elapsed() {
@@ -82,7 +65,8 @@ final class EventLoop {
             }
             return;
         }
-        Thread fresh = threads.newThread(this::run);
+        long idleNanos = task.member.idleNanos;
+        Thread fresh = threads.newThread(() -> run(idleNanos));
         if (thread.compareAndSet(null, fresh)) {
             try {
                 fresh.start();
@@ -93,17 +77,18 @@ final class EventLoop {
         }
     }
 
-    private void run() {
+    private void run(long idleNanos) {
+        exitAt = elapsed() + idleNanos;
         while (true) {
             try {
                 runUntilIdle();
             } catch (Throwable e) {
-                failure = e;
+                // A member already has the error, or the loop has run out of memory and repeats its step.
                 LockSupport.parkNanos(this, PAUSE_AFTER_FAILURE_NANOS);
                 continue;
             }
             thread.set(null);
-            boolean isIdle = ready.isEmpty() && changes.isEmpty() && failure == null;
+            boolean isIdle = ready.isEmpty() && changes.isEmpty() && failed.get() == null;
             if (isIdle || !thread.compareAndSet(null, Thread.currentThread())) {
                 return;
             }
@@ -111,19 +96,14 @@ final class EventLoop {
     }
 
     private void runUntilIdle() {
-        long busyAt = elapsed();
         while (true) {
-            Throwable error = failure;
-            if (error != null) {
-                failure = null;
-                onFailure.accept(error);
-            }
+            recoverMembers();
             boolean hasChanged = applyChanges();
             Task next = ready.peek();
             if (next != null && (timers.isEmpty() || Task.compare(next, timers.first()) < 0)) {
                 ready.remove();
             } else {
-                long wait = (timers.isEmpty() ? busyAt + idleNanos : timers.first().dueAt) - elapsed();
+                long wait = (timers.isEmpty() ? exitAt : timers.first().dueAt) - elapsed();
                 if (wait > 0) {
                     park(wait, hasChanged);
                     continue;
@@ -133,11 +113,17 @@ final class EventLoop {
             if (next == null) {
                 return;
             }
-            if (!next.isOver) {
-                next.isOver = true;
-                next.action.run();
+            next.run();
+        }
+    }
+
+    /** Only this thread removes members from the stack. */
+    private void recoverMembers() {
+        for (Member member = failed.get(); member != null; member = failed.get()) {
+            if (failed.compareAndSet(member, member.nextFailed)) {
+                member.nextFailed = null;
+                member.run(member.recovery);
             }
-            busyAt = elapsed();
         }
     }
 
@@ -163,13 +149,64 @@ final class EventLoop {
         pollAt = 0;
     }
 
+    /** One client's access to the loop. */
+    final class Member {
+        private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+        private final Runnable recovery;
+        private @Nullable Member nextFailed;
+        private volatile long idleNanos;
+
+        Member(long idleMillis, Consumer<Throwable> onFailure) {
+            recovery = () -> onFailure.accept(Objects.requireNonNull(failure.getAndSet(null)));
+            idleNanos = TimeUnit.MILLISECONDS.toNanos(idleMillis);
+        }
+
+        /** Sets how long the thread waits for further tasks after a task of this member. */
+        void setIdleTimeout(long millis) {
+            idleNanos = TimeUnit.MILLISECONDS.toNanos(millis);
+            if (thread.get() != null) {
+                schedule(0, () -> {});
+            }
+        }
+
+        Timer schedule(long delay, Runnable action) {
+            long nanos = TimeUnit.MILLISECONDS.toNanos(Math.max(0, Math.min(delay, Millis.FOREVER)));
+            var task = new Task(this, elapsed() + nanos, submitted.incrementAndGet(), action);
+            announce(nanos == 0 ? ready : changes, task);
+            return task;
+        }
+
+        /** Passes an error to the handler before the next task runs. This method needs no memory. */
+        void report(Throwable error) {
+            if (failure.getAndSet(error) == null) {
+                do {
+                    nextFailed = failed.get();
+                } while (!failed.compareAndSet(nextFailed, this));
+            }
+            LockSupport.unpark(thread.get());
+        }
+
+        private void run(Runnable action) {
+            try {
+                action.run();
+            } catch (Throwable e) {
+                report(e);
+                throw e;
+            } finally {
+                exitAt = elapsed() + idleNanos;
+            }
+        }
+    }
+
     private final class Task implements Timer {
+        final Member member;
         final long dueAt;
         final long number;
         final Runnable action;
         volatile boolean isOver;
 
-        Task(long dueAt, long number, Runnable action) {
+        Task(Member member, long dueAt, long number, Runnable action) {
+            this.member = member;
             this.dueAt = dueAt;
             this.number = number;
             this.action = action;
@@ -177,6 +214,13 @@ final class EventLoop {
 
         static int compare(Task a, Task b) {
             return a.dueAt != b.dueAt ? Long.compare(a.dueAt, b.dueAt) : Long.compare(a.number, b.number);
+        }
+
+        void run() {
+            if (!isOver) {
+                isOver = true;
+                member.run(action);
+            }
         }
 
         @Override

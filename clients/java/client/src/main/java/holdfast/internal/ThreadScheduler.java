@@ -9,8 +9,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,13 +27,23 @@ final class ThreadScheduler implements Scheduler {
     /** All clients share their workers, because starting a thread blocks an event loop while the JVM is busy. */
     private static final ThreadPoolExecutor WORKERS = new ThreadPoolExecutor(
             0, Integer.MAX_VALUE, WORKER_IDLE_SECONDS, SECONDS, new SynchronousQueue<>(), daemons("holdfast-worker"));
+    /** With a loop for each of many clients, every request, response and timer would have to wake a thread. */
+    private static final List<Loops> SHARED_LOOPS = Stream.generate(Loops::new)
+            .limit(Runtime.getRuntime().availableProcessors())
+            .toList();
+
+    private static final AtomicInteger SHARING_CLIENTS = new AtomicInteger();
+
+    private record Loops(EventLoop tasks, EventLoop alarms) {
+        Loops() {
+            this(new EventLoop(daemons("holdfast-loop")), new EventLoop(daemons("holdfast-alarms")));
+        }
+    }
 
     private final LeaseClock clock = LeaseClock.system();
     private final List<Consumer<Throwable>> recoveries = new CopyOnWriteArrayList<>();
-    private final EventLoop loop =
-            new EventLoop(daemons("holdfast-loop"), SECONDS.toMillis(IDLE_SECONDS), this::recover);
-    private final EventLoop alarms =
-            new EventLoop(daemons("holdfast-alarms"), SECONDS.toMillis(IDLE_SECONDS), loop::report);
+    private final EventLoop.Member loop;
+    private final EventLoop.Member alarms;
     // A log handler may write to a full pipe or an unreachable server. Warnings are then dropped.
     private final ThreadPoolExecutor log = new ThreadPoolExecutor(
             0,
@@ -43,6 +55,22 @@ final class ThreadScheduler implements Scheduler {
             new ThreadPoolExecutor.DiscardPolicy());
 
     private volatile boolean isRetired;
+
+    /** Creates a scheduler with its own event loop. */
+    ThreadScheduler() {
+        this(new Loops());
+    }
+
+    private ThreadScheduler(Loops loops) {
+        loop = loops.tasks.new Member(SECONDS.toMillis(IDLE_SECONDS), this::recover);
+        alarms = loops.alarms.new Member(SECONDS.toMillis(IDLE_SECONDS), loop::report);
+    }
+
+    /** Returns a scheduler on one of the JVM's event loops, of which there is one per processor. */
+    static ThreadScheduler shared() {
+        int index = Math.floorMod(SHARING_CLIENTS.getAndIncrement(), SHARED_LOOPS.size());
+        return new ThreadScheduler(SHARED_LOOPS.get(index));
+    }
 
     @Override
     public long now() {
@@ -106,7 +134,9 @@ final class ThreadScheduler implements Scheduler {
         try {
             recoveries.forEach(action -> action.accept(error));
             warn("the client has recovered from an internal error; the requests in progress have failed", error);
-        } catch (RuntimeException | LinkageError e) {
+        } catch (OutOfMemoryError e) {
+            throw e; // The event loop repeats the recovery.
+        } catch (RuntimeException | Error e) {
             warn("the client cannot recover from " + error, e); // Another attempt would fail in the same way.
         }
     }
