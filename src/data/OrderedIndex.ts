@@ -49,9 +49,11 @@ export class OrderedIndex<K, T> {
   }
 
   /** Iterates in order, starting at this key. The index must not change during iteration. */
-  from(key: K): Generator<T> {
+  *from(key: K): Generator<T> {
     this.#flush()
-    return this.#walk(this.#root, key)
+    for (const leaf of this.#leaves(this.#root, key)) {
+      for (let at = this.#itemAt(leaf, key); at < leaf.items.length; at++) yield leaf.items[at]!
+    }
   }
 
   /** Flushes the buffered items into the tree. */
@@ -64,13 +66,11 @@ export class OrderedIndex<K, T> {
     this.#buffer.clear()
   }
 
-  *#walk(node: Node<K, T>, key: K): Generator<T> {
-    if (isBranch(node)) {
-      for (let at = this.#childAt(node, key); at < node.children.length; at++) {
-        yield* this.#walk(node.children[at]!, key)
-      }
-    } else {
-      for (let at = this.#itemAt(node, key); at < node.items.length; at++) yield node.items[at]!
+  /** Yields whole leaves, because each yielded value passes through one generator per level. */
+  *#leaves(node: Node<K, T>, key: K): Generator<Leaf<T>> {
+    if (!isBranch(node)) return yield node
+    for (let at = this.#childAt(node, key); at < node.children.length; at++) {
+      yield* this.#leaves(node.children[at]!, key)
     }
   }
 

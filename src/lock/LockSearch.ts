@@ -104,11 +104,11 @@ function* queues({ queueHeads }: LockState, { after }: SearchQuery): Candidates 
 /** Yields the locks in the search's scope, in name order. */
 function* names({ lockOrder }: LockState, { after, within }: SearchQuery): Candidates {
   for (const scope of within.toSorted((left, right) => compareUtf8(prefixOf(left), prefixOf(right)))) {
-    const start = prefixOf(scope)
+    const [start, isPrefix] = [prefixOf(scope), scope.endsWith("*")]
     const isResumed = typeof after === "string" && compareUtf8(start, after) < 0
     for (const lock of lockOrder.from(isResumed ? after : start)) {
       if (lock.name === after) continue
-      if (!covers(scope, lock.name)) break
+      if (isPrefix ? !lock.name.startsWith(start) : lock.name !== start) break
       yield [lock.name, lock]
     }
   }

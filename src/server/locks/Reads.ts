@@ -16,7 +16,7 @@ import type { Draining } from "./Drain.ts"
 import { orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
 import type { LockPrimitives } from "./Locks.ts"
 import { asCurrentSender } from "./Propose.ts"
-import { ReadLimiter } from "./ReadLimiter.ts"
+import { ReadLimiter, smallReadMax } from "./ReadLimiter.ts"
 
 /** A function that runs a lock query. The result has the same `_tag` as the query. */
 type Run = <Query extends LockQuery>(
@@ -24,16 +24,21 @@ type Run = <Query extends LockQuery>(
   consistency: Consistency
 ) => Effect.Effect<Extract<LockQueryResult, Pick<Query, "_tag">>, Unreadable>
 
+type Result = Effect.Effect<{ readonly _tag: string }, Unreadable>
+
 export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
   const limiter = new ReadLimiter()
-  const send = (query: LockQuery, consistency: Consistency): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
-    draining.read(
-      asCurrentSender((sender): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
-        consistency === "stale" && !node.isDiverged()
-          ? limiter.local(node.readSize(query), node.queryStale(query))
-          : limiter.throughLeader(node.readSize(query), withDiagnosis(node, orUnreadable(node.query(query, sender))))
-      )
-    )
+  const send = (query: LockQuery, consistency: Consistency): Result =>
+    Effect.suspend(() => {
+      const [size, isLocal] = [node.readSize(query), consistency === "stale" && !node.isDiverged()]
+      // Such a read never waits, so neither a shutdown nor a revocation needs to interrupt it.
+      if (isLocal && size <= smallReadMax && !draining.isDone) return node.queryStale(query)
+      return draining.read(asCurrentSender((sender): Result =>
+        isLocal
+          ? limiter.local(size, node.queryStale(query))
+          : limiter.throughLeader(size, withDiagnosis(node, orUnreadable(node.query(query, sender))))
+      ))
+    })
   return readsOf(send as Run)
 }
 
