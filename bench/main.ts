@@ -10,6 +10,7 @@ import { all, report } from "./all/Command.ts"
 import { backlog } from "./backlog/Command.ts"
 import { cost } from "./cost/Command.ts"
 import { failover } from "./failover/Command.ts"
+import { features } from "./features/Command.ts"
 import { gray, stability } from "./gray/Command.ts"
 import { ordinary } from "./ordinary/Command.ts"
 import { peers } from "./peers/Command.ts"
@@ -22,7 +23,7 @@ import { start } from "./start/Command.ts"
 const benchmarks = Command.make("bench").pipe(
   Command.withSubcommands([
     { group: "Compare", commands: [cost, ordinary, peers, previous, sites, standing, start] },
-    { group: "Analyze", commands: [scale, stability] },
+    { group: "Analyze", commands: [features, scale, stability] },
     { group: "Inject faults", commands: [backlog, failover, gray] },
     { group: "Write docs/performance.md", commands: [all, report] }
   ]),

@@ -4,9 +4,10 @@
  * figures.
  */
 import { Cause, Console, Effect } from "effect"
-import { Command } from "effect/cli"
+import { Command, Flag } from "effect/cli"
 import { execFileSync, spawnSync } from "node:child_process"
 import { join } from "node:path"
+import { isDeepStrictEqual } from "node:util"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import * as Page from "../report/Page.ts"
@@ -14,24 +15,47 @@ import { launcherOf } from "../standing/Systems.ts"
 import * as Figures from "./Figures.ts"
 import { type Measurement, measurements } from "./Parts.ts"
 
-const flags = { parts: Flags.selection("part", Figures.parts), runs: Flags.runs(3) }
+const flags = {
+  parts: Flags.selection("part", Figures.parts),
+  runs: Flags.runs(Figures.runsMin),
+  add: Flag.Boolean("add").pipe(
+    Flag.withDescription("Keep the stored runs of a fleet or the backlog, if the product and the machine are the same"),
+    Flag.withDefault(false)
+  )
+}
+
+interface Options {
+  readonly runs: number
+  readonly add: boolean
+}
+
+const isComparable = ({ commit, machine }: Figures.Taken<unknown>): boolean =>
+  isDeepStrictEqual(machine, Machine.machine()) &&
+  spawnSync("git", ["diff", "--quiet", commit, "--", "src", "clients", ":!*.md"]).status === 0
 
 /** Returns the missed targets. */
-const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, runs: number) {
-  const { measure, repeats, seconds }: Measurement<Figures.Results[P]> = measurements[part]
+const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, { add, runs }: Options) {
+  const { combine, measure, repeats, seconds }: Measurement<Figures.Results[P]> = measurements[part]
+  const stored = add && combine ? Figures.read()[part] as Figures.Taken<Figures.Results[P]> | undefined : undefined
+  if (stored !== undefined && !isComparable(stored)) {
+    return yield* Effect.die(new Error("the stored runs are of another product or machine: omit --add"))
+  }
   const commit = execFileSync("git", ["rev-parse", "--short=10", "HEAD"], { encoding: "utf8" }).trim()
   const [before, since] = [Machine.load(), performance.now()]
   yield* Console.error(`\n${part}`)
-  const { misses, results } = yield* Effect.scoped(measure(runs))
+  const measured = yield* Effect.scoped(measure(runs))
+  const [allRuns, misses] = [(stored?.runs ?? 0) + runs, [...stored?.misses ?? [], ...measured.misses]]
   yield* Console.error(`${part} took ${((performance.now() - since) / 1000).toFixed(0)} s`)
   const taken: Figures.Taken<Figures.Results[P]> = {
-    command: `${Figures.commandOf(part)}${repeats ? ` --runs ${runs}` : ""}`,
+    command: `${Figures.commandOf(part)}${repeats ? ` --runs ${allRuns}` : ""}`,
     machine: Machine.machine(),
     load: { before, after: Machine.load() },
     at: new Date().toISOString(),
     commit,
     seconds,
-    results
+    runs: repeats && allRuns,
+    misses,
+    results: stored && combine ? combine(stored.results, measured.results) : measured.results
   }
   // Save after each part, so that a later failure does not lose it.
   Figures.write({ ...Figures.read(), [part]: taken })
@@ -42,10 +66,10 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, runs: 
   return lines
 })
 
-const takeAll = Effect.fnUntraced(function*(parts: ReadonlyArray<Figures.Part>, runs: number) {
+const takeAll = Effect.fnUntraced(function*(parts: ReadonlyArray<Figures.Part>, options: Options) {
   const failed = (part: Figures.Part) => (cause: Cause.Cause<unknown>) =>
     Effect.as(Console.error(Cause.pretty(cause)), [`${part} did not finish`])
-  const problems = (yield* Effect.forEach(parts, (part) => Effect.catchCause(take(part, runs), failed(part)))).flat()
+  const problems = (yield* Effect.forEach(parts, (part) => Effect.catchCause(take(part, options), failed(part)))).flat()
   yield* Console.log(problems.length === 0 ? "No target was missed." : problems.join("\n"))
   if (problems.length > 0) process.exitCode = 1
 })
@@ -61,7 +85,7 @@ const rerunWithBuiltNodes = Effect.map(launcherOf("current"), (launcher) => {
 export const all = Command.make(
   "all",
   flags,
-  ({ parts, runs }) => builtProgram in process.env ? takeAll(parts, runs) : rerunWithBuiltNodes
+  ({ parts, ...options }) => builtProgram in process.env ? takeAll(parts, options) : rerunWithBuiltNodes
 ).pipe(Command.withDescription("Measure the published figures, check their targets, and regenerate the tables"))
 
 export const report = Command.make("report", {}, () => Effect.sync(() => Page.write(Figures.read()))).pipe(

@@ -59,6 +59,9 @@ export const parts = [
 ] as const
 export type Part = typeof parts[number]
 
+/** A published median needs this many runs. */
+export const runsMin = 3
+
 export const commandOf = (part: Part): string => `npm run bench -- all --part ${part}`
 
 export interface Taken<Result> {
@@ -70,6 +73,10 @@ export interface Taken<Result> {
   readonly commit: string
   /** The duration of the load or the fault, if the page states it. */
   readonly seconds?: number | undefined
+  /** The number of runs, if the part is repeated. */
+  readonly runs?: number | undefined
+  /** Describes each missed target. */
+  readonly misses?: ReadonlyArray<string>
   readonly results: Result
 }
 

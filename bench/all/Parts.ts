@@ -2,7 +2,7 @@
  * How each part of the performance page is measured. A part runs only the cases that the page shows, and checks the
  * targets of its benchmark.
  */
-import { Effect, type Scope } from "effect"
+import { Array, Effect, type Scope } from "effect"
 import type { Distribution } from "../../test/support/Distribution.ts"
 import type { NoAnswer } from "../../test/support/Http.ts"
 import * as Backlog from "../backlog/Backlog.ts"
@@ -35,6 +35,8 @@ interface Outcome<R> {
 export interface Measurement<R> {
   /** Whether the part is repeated `--runs` times. */
   readonly repeats?: true
+  /** Adds new runs to stored ones, for `--add`. */
+  readonly combine?: (stored: R, added: R) => R
   /** The duration of the load or the fault, if the page states it. */
   readonly seconds?: number
   readonly measure: (runs: number) => Effect.Effect<Outcome<R>, NoAnswer, Scope.Scope>
@@ -52,6 +54,7 @@ const standingFleet = (
   rate: number = Standing.defaults.rate
 ): Measurement<Results["standing"]> => ({
   repeats: true,
+  combine: Array.appendAll,
   measure: (runs) =>
     checked(
       Standing.measure({ ...Standing.defaults, clients, clientNames, scenarioNames, rate, runs }),
@@ -70,17 +73,18 @@ const backlogCases: ReadonlyArray<Backlog.Case> = [
   ["overload", "etcd"]
 ]
 
-const backlog = Effect.map(
-  Backlog.measure(backlogCases, { capacity: undefined, percent: 100, trace: false, release: "current" }),
-  (trials): Outcome<Results["backlog"]> => {
-    const results = trials.filter((row) => row !== null)
-    const absent = backlogCases.length - results.length
-    return {
-      results,
-      misses: [...BacklogReport.misses(results), ...absent > 0 ? [`${absent} trials did not finish`] : []]
+const backlog = (runs: number) =>
+  Effect.map(
+    Backlog.measure(backlogCases, { capacity: undefined, percent: 100, trace: false, release: "current", runs }),
+    (trials): Outcome<Results["backlog"]> => {
+      const results = trials.filter((row) => row !== null)
+      const absent = runs * backlogCases.length - results.length
+      return {
+        results,
+        misses: [...BacklogReport.misses(results), ...absent > 0 ? [`${absent} trials did not finish`] : []]
+      }
     }
-  }
-)
+  )
 
 const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen", cut: "Leader partitioned" }
 
@@ -126,7 +130,7 @@ export const measurements: { readonly [P in Part]: Measurement<Results[P]> } = {
   active: standingFleet(3_000, ["go"], ["active-killed-leader", "active-frozen-leader"], 50),
   restarts: standingFleet(3_000, ["go"], ["rolling-restart"]),
   reconnects: standingFleet(1_000, ["go"], ["balancer-restart"]),
-  backlog: { measure: () => backlog },
+  backlog: { repeats: true, combine: Array.appendAll, measure: backlog },
   failover: { measure: () => failover },
   gray: {
     measure: () =>

@@ -38,9 +38,14 @@ export const casesOf = ({ clientNames, scenarioNames, short }: Selection): Reado
     : combinations.filter(([scenario, client]) => scenarios[scenario].clientNames.includes(client))
 }
 
-/** Returns null for a trial that cannot finish, so that it does not discard the other results. */
+interface Options extends Trial.Options {
+  readonly release: Release
+  readonly runs: number
+}
+
+/** Interleaves the runs. Returns null for a trial that cannot finish, so that it does not discard the other results. */
 export const measure = Effect.fnUntraced(
-  function*(selected: ReadonlyArray<Case>, options: Trial.Options & { readonly release: Release }) {
+  function*(selected: ReadonlyArray<Case>, options: Options) {
     if (!(yield* isInstalled({ needs: ["taskset", "go"], hint: "install util-linux and Go" }))) return []
     const cases = yield* Effect.filter(selected, ([, client]) => isInstalled(clients[client]))
     const builds = yield* Effect.all(Record.map(clients, ({ build }) => Effect.cached(build("current"))))
@@ -68,7 +73,7 @@ export const measure = Effect.fnUntraced(
       return row
     })
     return yield* Effect.forEach(
-      cases,
+      Array.replicate(cases, options.runs).flat(),
       (one) =>
         Effect.catchDefect(runCase(one), (defect) => Effect.as(Console.error(`  Aborted: ${String(defect)}`), null))
     )

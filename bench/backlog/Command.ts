@@ -24,6 +24,7 @@ const flags = {
   ),
   percent: Flags.percent("of each burst and of the duration of each overload"),
   release: Flags.release("release", "the nodes"),
+  runs: Flags.runs(1),
   trace: toggle("trace", "Print each second's calls, latencies in ms, and CPU percentages of the nodes and the load"),
   json: Flags.json
 }

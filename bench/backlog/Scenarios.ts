@@ -159,8 +159,8 @@ export const scenarios = {
   "one-client": { ...inGo, clients: 1 },
   "many-clients": { ...inGo, clients: 500 },
   "tls": { ...inGo, setup: "secure" },
-  // Only the goodput above the steady load drains the backlog, so even a minute requires 55% of the capacity.
-  "pause": { ...besideEtcd, targets: targets.pause, steadyShare: 0.5, recoveryMs: 60_000, run: pause },
+  // Only the goodput above the steady load drains the backlog, so 25 s require 65% of the capacity.
+  "pause": { ...besideEtcd, targets: targets.pause, steadyShare: 0.5, run: pause },
   "overload": { ...besideEtcd, targets: targets.overload, run: overload },
   "contended": withCalls({ locks: 10, holdMs: 0 }),
   "pairs": withCalls({ pairs: true }, ["go", "typescript", "java"]),

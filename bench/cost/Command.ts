@@ -42,7 +42,12 @@ const flags = {
   top: Flag.Int("top").pipe(Flag.withDescription("Functions to list (default 40)"), Flag.withDefault(40)),
   systemCalls: toggle("system-calls", "Count system calls with strace, instead of instructions"),
   check: toggle("check", `Fail if a figure exceeds the baseline by more than ${Baseline.tolerance * 100}%`),
-  write: toggle("write", "Record the figures in bench/cost/baseline.json"),
+  write: toggle("write", "Record improvements and new figures in bench/cost/baseline.json, and check the others"),
+  reason: Flag.String("reason").pipe(
+    Flag.filter((reason) => reason.trim() !== "", () => "a sentence"),
+    Flag.withDescription(`With --write, accept each rise of over ${Baseline.tolerance * 50}% for this reason`),
+    Flag.withDefault(undefined)
+  ),
   json: Flags.json
 }
 
@@ -81,8 +86,8 @@ export const cost = Command.make("cost", flags, (options) =>
       for (const [name, value] of Object.entries(measured)) figures[`${load}: ${name}`] = rounded(value)
     }
     yield* Console.log(options.json ? JSON.stringify(figures, null, 2) : comparison(baseline, figures))
-    if (options.write) Baseline.write(Baseline.updated(baseline, figures))
-    if (options.check) yield* check(baseline, figures)
+    if (options.write) Baseline.write(Baseline.updated(baseline, figures, options.reason))
+    if (options.check || options.write) yield* check(Baseline.read(), figures)
   }).pipe(Effect.scoped)).pipe(Command.withDescription("Count instructions, allocation and system calls per cycle"))
 
 const rolesIn = (load: LoadName, selected: ReadonlyArray<Role>): ReadonlyArray<Role> =>
@@ -95,7 +100,7 @@ const skip = (reason: string): Effect.Effect<void> => exitWith(skipped, `Cannot 
 
 const check = (baseline: Baseline.Baseline, figures: Measure.Figures): Effect.Effect<void> => {
   const worse = Baseline.regressions(baseline, figures)
-  const advice = "If the change is intended, record it with `npm run bench -- cost --write`."
+  const advice = "If the change is intended, record it with `npm run bench -- cost --write --reason TEXT`."
   return worse.length === 0 ? Effect.void : exitWith(1, `\nWorse than the baseline: ${worse.join(", ")}.\n${advice}`)
 }
 
@@ -107,7 +112,7 @@ const comparison = (baseline: Baseline.Baseline, figures: Measure.Figures): stri
   table([
     ["per cycle or process", "measured", "baseline", "change"],
     ...Record.collect(figures, (name, value) => {
-      const before = baseline.platform === Baseline.platform ? baseline.figures[name] : undefined
+      const before = baseline.platform === Baseline.platform ? Baseline.referencesOf(baseline)[name] : undefined
       return [name, formatted(value), ...before === undefined ? [] : [formatted(before), percent(value / before - 1)]]
     })
   ])

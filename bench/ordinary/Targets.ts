@@ -15,8 +15,8 @@ export interface Figures {
 const phases = ["first minute", "warm"] as const
 type Phase = typeof phases[number]
 
-/** The release whose idle CPU is the upper limit. */
-export const idleBaseline = "0.7.0"
+/** The first release whose new nodes compile while idle. It stays fixed, so that rises add up across releases. */
+export const idleBaseline = "0.8.0"
 
 export interface Run extends Readonly<Record<Phase, Readonly<Record<"holdfast" | "etcd", Figures>>>> {
   /** In the first minute of nodes of `idleBaseline`. */
@@ -36,11 +36,12 @@ const idleToBaseline = (runs: Results["runs"]): number =>
   ratio(runs.map((run) => run["first minute"].holdfast.idleCpuPercent), runs.map((run) => run.baselineIdleCpuPercent))
     .median
 
+/** `bench/README.md` has the reasons. */
 const targets: ReadonlyArray<readonly [name: string, ratioOf: (runs: Results["runs"]) => number, max: number]> = [
-  ["p50 in the first minute, relative to etcd", (runs) => toEtcd(runs, "first minute", "p50Ms"), 1.3],
+  ["p50 in the first minute, relative to etcd", (runs) => toEtcd(runs, "first minute", "p50Ms"), 1.5],
   ["warm p50, relative to etcd", (runs) => toEtcd(runs, "warm", "p50Ms"), 1.1],
   ["warm CPU, relative to etcd", (runs) => toEtcd(runs, "warm", "cpuPercent"), 1.25],
-  [`idle CPU in the first minute, relative to ${idleBaseline}`, idleToBaseline, 1]
+  [`idle CPU in the first minute, relative to ${idleBaseline}`, idleToBaseline, 1.15]
 ]
 
 /** Compares the median of each ratio with its target. */

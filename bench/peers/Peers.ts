@@ -63,8 +63,9 @@ const startSystems = Effect.fnUntraced(
   function*(network: Network.Network, { release, systems: selected = systemKeys }: Options) {
     const usesHoldfast = Holdfast.clientKeys.some((key) => selected.includes(key))
     const systems: Array<System> = usesHoldfast ? yield* Holdfast.start(network, selected, release) : []
+    const withPython = systems.some(({ name }) => name.startsWith("Holdfast, Python"))
     for (const [key, peer] of Object.entries(peers)) {
-      if (selected.includes(key) && (yield* isInstalled(peer))) systems.push(...yield* peer.make(network))
+      if (selected.includes(key) && (yield* isInstalled(peer))) systems.push(...yield* peer.make(network, withPython))
     }
     return systems
   }

@@ -14,7 +14,8 @@ export const clients = [
   ["TypeScript with TLS and an access key", "Holdfast, TLS and access key", etcd],
   ["Go", "Holdfast, Go", etcd],
   ["Java", "Holdfast, Java", "ZooKeeper, Curator's mutex"],
-  ["Python", "Holdfast, Python", etcd],
+  ["Python with asyncio", "Holdfast, Python with asyncio", "etcd, aetcd's lock"],
+  ["Python with threads", "Holdfast, Python", "One Redis, redis-py's lock"],
   ["Go over plain HTTP", "Holdfast, Go over plain HTTP", etcd],
   ["etcd's Go client", "concurrency.Mutex on Holdfast", etcd],
   ["Redlock", "Redlock on Holdfast", "Redlock over 3 Redis"]

@@ -69,8 +69,8 @@ export interface Requirements {
 }
 
 export interface Peer extends Requirements {
-  /** Starts one cluster, and returns one system for each locking method. */
-  readonly make: (network: Network) => Effect.Effect<ReadonlyArray<System>, never, Scope.Scope>
+  /** Starts one cluster, and returns one system for each locking method. `withPython` adds its Python client. */
+  readonly make: (network: Network, withPython?: boolean) => Effect.Effect<ReadonlyArray<System>, never, Scope.Scope>
 }
 
 /** Clients are spread over the servers in this order, so that a single client connects to the leader. */
@@ -106,11 +106,12 @@ export const lineServer = Effect.fnUntraced(function*(command: string, args: Rea
     })
   })
   yield* nextLine
-  return (line: string) =>
+  const request = (line: string) =>
     Effect.suspend(() => {
       child.stdin.write(`${line}\n`)
       return nextLine
     })
+  return Object.assign(request, { pid: child.pid! })
 })
 
 /** Returns the first version number in a program's `--version` output. */

@@ -3,11 +3,12 @@
  */
 import { Array } from "effect"
 import { table } from "../lib/Table.ts"
-import { type Difference, figures, type Row } from "./Verdict.ts"
+import { type Difference, type Figure, figures, type Row } from "./Verdict.ts"
 
 const legend =
   `Each cell has old clients on old nodes, new clients on old nodes, old clients on new nodes, and both new.
-A hand-written client has old nodes and new nodes. delay: the mean duration of a call, in milliseconds.`
+A hand-written client has old nodes and new nodes. delay: the mean duration of a call, in milliseconds.
+The table shows the first run of each situation.`
 
 const lineOf = (rows: Array.NonEmptyReadonlyArray<Row>): ReadonlyArray<string> => [
   `${rows[0].situation}, ${rows[0].client}`,
@@ -22,12 +23,17 @@ export const tableOf = (rows: ReadonlyArray<Row>): string => {
 
 const messagesMax = 3
 
-export const describe = ({ baseline, figure, row }: Difference): string =>
-  [
-    `${row.situation}, ${row.client}, ${row.clients} clients on ${row.nodes} nodes: ` +
-    `${figure} ${row[figure]} instead of ${baseline[figure]}`,
-    ...row.messages.slice(0, messagesMax)
-  ].join("\n    ")
+const valuesOf = (rows: ReadonlyArray<Row>, figure: Figure): string => rows.map((row) => row[figure]).join(", ")
 
-export const describeUnusable = ({ calls, client, failed, situation }: Row): string =>
-  `NO VERDICT: ${situation}, ${client}: ${failed} of ${calls} calls failed with both old. Is the machine busy?`
+export const describe = ({ baselines, figure, rows }: Difference): string => {
+  const [{ client, clients, nodes, situation }] = rows
+  return [
+    `${situation}, ${client}, ${clients} clients on ${nodes} nodes: ` +
+    `${figure} ${valuesOf(rows, figure)} instead of ${valuesOf(baselines, figure)}`,
+    ...Array.dedupe(rows.flatMap(({ messages }) => messages)).slice(0, messagesMax)
+  ].join("\n    ")
+}
+
+export const describeUnusable = (rows: Array.NonEmptyReadonlyArray<Row>): string =>
+  `NO VERDICT: ${rows[0].situation}, ${rows[0].client}: ${valuesOf(rows, "failed")} of ${rows[0].calls} calls ` +
+  "failed with both old. Is the machine busy?"

@@ -2,7 +2,7 @@
  * Builds the generated sections of the performance page. Each ends with its commands, commit and machine.
  */
 import { Array, Number as Num, Record } from "effect"
-import { commandOf, type Figures, type Part, type Results, type Taken } from "../all/Figures.ts"
+import { commandOf, type Figures, type Part, type Results, runsMin, type Taken } from "../all/Figures.ts"
 import { scenarios } from "../backlog/Scenarios.ts"
 import { own } from "../gray/Systems.ts"
 import { ratio, spread } from "../lib/Measured.ts"
@@ -91,21 +91,35 @@ const standingScenarios: Readonly<Record<string, string>> = {
 
 const systemOf = (client: string): string => client.startsWith("etcd") ? client : own
 
-const standing = (figures: Figures): string => {
-  const rows = standingParts.flatMap((part) => figures[part]?.results ?? [])
-  return table(
+const total = <A>(runs: ReadonlyArray<A>, of: (run: A) => number): string => number(Num.sumAll(runs.map(of)), 0)
+
+/** A table with one line for each scenario and client. It states in bold if a line has too few runs. */
+const tableOfRuns = <A extends { readonly scenario: string; readonly client: string }>(
+  head: ReadonlyArray<string>,
+  rows: ReadonlyArray<A>,
+  cellsOf: (runs: Array.NonEmptyReadonlyArray<A>) => ReadonlyArray<string>
+): string => {
+  const groups = Object.values(Array.groupBy(rows, ({ client, scenario }) => `${scenario} ${client}`))
+  const text = table([...head, "runs"], groups.map((runs) => [...cellsOf(runs), `${runs.length}`]))
+  return groups.every(({ length }) => length >= runsMin)
+    ? text
+    : `${text}\n\n**Rows with fewer than ${runsMin} runs are preliminary.**`
+}
+
+const standing = (figures: Figures): string =>
+  tableOfRuns(
     ["fleet and fault", "system", "locks lost", "failed calls", "all served, s", "nodes' CPU %", "MB per node"],
-    Object.values(Array.groupBy(rows, ({ client, scenario }) => `${scenario} ${client}`)).map((runs) => [
+    standingParts.flatMap((part) => figures[part]?.results ?? []),
+    (runs) => [
       standingScenarios[runs[0].scenario]!,
       systemOf(runs[0].client),
-      number(Num.sumAll(runs.map(({ establishedLost, lost }) => establishedLost + lost)), 0),
-      number(Num.sumAll(runs.map(({ failed }) => failed)), 0),
+      total(runs, ({ establishedLost, lost }) => establishedLost + lost),
+      total(runs, ({ failed }) => failed),
       median(runs, ({ servedSeconds }) => servedSeconds ?? Infinity, 1),
       median(runs, ({ nodesCpuPercent }) => nodesCpuPercent, 0),
       median(runs, ({ nodeMegabytes }) => nodeMegabytes, 0)
-    ])
+    ]
   )
-}
 
 const backlogScenarios: Readonly<Record<string, string>> = {
   "burst": "A burst of 20,000 calls",
@@ -119,8 +133,14 @@ const backlogScenarios: Readonly<Record<string, string>> = {
 
 const recoveryLimits: Readonly<Record<string, number>> = Record.map(scenarios, ({ recoveryMs }) => recoveryMs)
 
+/** Null is an infinite time, which JSON cannot store. */
+const medianTime = (times: ReadonlyArray<number | null>, ifInfinite: string): string => {
+  const middle = spread(times.map((time) => time ?? Infinity)).median
+  return Number.isFinite(middle) ? number(middle, 0) : ifInfinite
+}
+
 const backlog = (rows: Results["backlog"]): string =>
-  table(
+  tableOfRuns(
     [
       "scenario",
       "system",
@@ -131,17 +151,21 @@ const backlog = (rows: Results["backlog"]): string =>
       "bystanders: locks lost",
       "p99 ms"
     ],
-    rows.map((row) => [
-      backlogScenarios[row.scenario]!,
-      systemOf(row.client),
-      row.shareOfCapacity === null ? "" : `${number(100 * row.shareOfCapacity, 0)}%`,
-      number(row.failed, 0),
-      number(row.lost, 0),
-      row.recoverySeconds === null ? `over ${recoveryLimits[row.scenario]! / 1_000}` : number(row.recoverySeconds, 0),
-      number(row.bystandersLost, 0),
-      // JSON stores an infinite latency as null.
-      Number.isFinite(row.bystanderP99Ms) ? number(row.bystanderP99Ms, 0) : "no grant"
-    ])
+    rows,
+    (runs) => {
+      const [{ client, scenario, shareOfCapacity }] = runs
+      const recoveryLimit = `over ${recoveryLimits[scenario]! / 1_000}`
+      return [
+        backlogScenarios[scenario]!,
+        systemOf(client),
+        shareOfCapacity === null ? "" : `${median(runs, (run) => 100 * run.shareOfCapacity!, 0)}%`,
+        median(runs, ({ failed }) => failed, 0),
+        total(runs, ({ lost }) => lost),
+        medianTime(runs.map(({ recoverySeconds }) => recoverySeconds), recoveryLimit),
+        total(runs, ({ bystandersLost }) => bystandersLost),
+        medianTime(runs.map(({ bystanderP99Ms }) => bystanderP99Ms), "no grant")
+      ]
+    }
   )
 
 const failover = (events: Results["failover"]): string =>

@@ -11,6 +11,7 @@ import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
 import * as Http from "../../test/support/Http.ts"
+import { sourceLauncher } from "../../test/support/Program.ts"
 import { installationOf, type Release } from "../../test/support/Release.ts"
 import { startEtcdCluster } from "../../test/support/servers/EtcdServer.ts"
 import { tempDir } from "../../test/support/TempDir.ts"
@@ -50,7 +51,8 @@ type Start = (site: Cluster.Site) => Effect.Effect<System, never, Scope.Scope>
 /** Builds the `holdfast` command as it is shipped, because running the sources takes more memory. */
 export const launcherOf = Effect.fnUntraced(function*(release: Release) {
   const installation = yield* installationOf(release)
-  if (release !== "current") return installation.launcher
+  // `bench -- all` builds the command once for all its parts.
+  if (release !== "current" || installation.launcher !== sourceLauncher) return installation.launcher
   const directory = yield* tempDir
   for (const path of ["bin", "package.json"]) {
     cpSync(join(installation.directory, path), join(directory, path), { recursive: true })

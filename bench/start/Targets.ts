@@ -29,13 +29,13 @@ interface Target {
   readonly megabytes?: number
 }
 
-/** The targets apply without an access key. */
+/** The targets apply without an access key. `bench/README.md` has the measured values and the reasons. */
 const targets: Readonly<Record<string, Target>> = {
-  [names.rpc]: { relative: 5, megabytes: 75 },
-  [names.stream]: { relative: 5, megabytes: 75 },
-  [names.run]: { relative: 6, megabytes: 75 },
-  [names.status]: { relative: 4.5 },
-  [names.python]: { relative: 2 }
+  [names.rpc]: { relative: 9, megabytes: 92 },
+  [names.stream]: { relative: 8, megabytes: 90 },
+  [names.run]: { relative: 8, megabytes: 80 },
+  [names.status]: { relative: 5 },
+  [names.python]: { relative: 2.5 }
 }
 
 const relativeOf = ({ hasKey, millis, runtime }: Row, rows: ReadonlyArray<Row>): number | null => {

@@ -1,16 +1,22 @@
-/** Finds the published figures that were not measured for this release. */
+/** Finds the published figures that a release must measure again. */
 
-/** The parts of `bench/all/figures.json`. */
-type Figures = Readonly<Record<string, { readonly commit: string }>>
-
-/** Returns a warning that names each part whose commit does not contain the previous release, or null if all do. */
-export const outdatedFiguresWarning = (
-  figures: Figures,
-  previousRelease: string,
-  containsPreviousRelease: (commit: string) => boolean
-): string | null => {
-  const lines = Object.entries(figures)
-    .filter(([, { commit }]) => !containsPreviousRelease(commit))
-    .map(([part, { commit }]) => `  ${part}, measured at ${commit}: npm run bench -- all --part ${part}`)
-  return lines.length === 0 ? null : [`Warning: these figures predate release ${previousRelease}:`, ...lines].join("\n")
+/** A part of `bench/all/figures.json`. */
+interface Part {
+  readonly commit: string
+  readonly runs?: number
+  readonly misses?: ReadonlyArray<string>
 }
+
+/** The benchmarks publish medians of this many runs. */
+const runsMin = 3
+
+/** Returns the names of the parts that measured another product, missed a target, or have too few runs. */
+export const partsToMeasure = (
+  figures: Readonly<Record<string, Part>>,
+  hasSameProduct: (commit: string) => boolean
+): ReadonlyArray<string> =>
+  Object.entries(figures)
+    .filter(([, { commit, misses = [], runs = runsMin }]) =>
+      !hasSameProduct(commit) || misses.length > 0 || runs < runsMin
+    )
+    .map(([name]) => name)

@@ -1,13 +1,12 @@
 /**
- * `npm run release -- ADDRESS` runs all checks, and writes every artifact and the list of changes to `release/`. It
- * publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks itself and passes
- * `--checked`.
+ * `npm run release -- ADDRESS` runs the benchmarks and all checks, and writes every artifact and the list of changes to
+ * `release/`. It publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks
+ * itself and passes `--checked`.
  */
 import { Effect } from "effect"
 import { execFileSync, spawnSync } from "node:child_process"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { earlierReleases } from "../../src/data/Releases.ts"
 import { optionsOf, usageError } from "../CommandLine.ts"
 import { missingJava, outdatedJavaFiles } from "../packages/maven.ts"
 import { missingPython, root } from "../packages/tools.ts"
@@ -15,7 +14,7 @@ import { buildArtifacts } from "./artifacts.ts"
 import { channelOf } from "./channel.ts"
 import { coordinatesOf } from "./Coordinates.ts"
 import { chartPath } from "./edits.ts"
-import { outdatedFiguresWarning } from "./figures.ts"
+import { partsToMeasure } from "./figures.ts"
 import { notesOf } from "./notes.ts"
 
 const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE]"
@@ -72,13 +71,17 @@ if (why !== null) {
   console.error(why)
   process.exit(1)
 }
-const previous = earlierReleases.at(-1)!
-const warning = outdatedFiguresWarning(
+const parts = partsToMeasure(
   JSON.parse(read("bench/all/figures.json")),
-  previous.name,
-  (commit) => spawnSync("git", ["merge-base", "--is-ancestor", previous.commit, commit], { cwd: root }).status === 0
+  (commit) =>
+    spawnSync("git", ["diff", "--quiet", commit, "--", "src", "clients", ":!*.md"], { cwd: root }).status === 0
 )
-if (warning !== null) console.error(warning)
+if (parts.length > 0) console.error(`These figures are outdated, preliminary or miss a target: ${parts.join(", ")}.`)
+if (parts.length > 0 && !checked) {
+  run("npm", "run", "bench", "--", "all", ...parts.flatMap((part) => ["--part", part]))
+  console.error("Compare README.md with the new figures in docs/performance.md, commit, and run this command again.")
+  process.exit(1)
+}
 if (!checked) {
   run(".ci/run")
   run("bash", ".ci/nightly", "compatibility", "release")

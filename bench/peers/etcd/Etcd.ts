@@ -1,6 +1,6 @@
 /**
  * A three-node etcd cluster with default settings, which sync before responding. A Go client drives it with
- * `concurrency.Mutex`, and with the cheapest transaction that can serve as a lock.
+ * `concurrency.Mutex`, and with the cheapest transaction that can serve as a lock. A Python client uses its own lock.
  */
 import { Effect } from "effect"
 import { dirname, join } from "node:path"
@@ -8,6 +8,8 @@ import { fileURLToPath } from "node:url"
 import { loopback } from "../../../test/support/Cluster.ts"
 import { startEtcdCluster } from "../../../test/support/servers/EtcdServer.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
+import { systemsOf } from "../Package.ts"
+import { Aetcd } from "../python/Python.ts"
 import { decodeFigures, leaderFirst, output, type Peer, type System, versionOf } from "../System.ts"
 
 /** Compiles a Go program with the dependencies in `bench/go.mod`. */
@@ -46,12 +48,17 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
 export const mutexOn = (name: string, pids: ReadonlyArray<number>, endpoints: ReadonlyArray<string>) =>
   Effect.map(loadOn(pids, endpoints), (system) => system(name))
 
-const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
+const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }, withPython) {
   const site = { ...loopback, advertisedHost: host }
   const { addresses, leader, pids } = yield* startEtcdCluster([site, site, site], { expose })
-  const system = yield* loadOn(pids, leaderFirst(addresses, yield* leader))
+  const endpoints = leaderFirst(addresses, yield* leader)
+  const system = yield* loadOn(pids, endpoints)
   const version = `etcd ${yield* versionOf("etcd")}`
-  return [{ ...system("etcd, concurrency.Mutex"), version }, { ...system("etcd, a transaction", ["-txn"]), version }]
+  return [
+    { ...system("etcd, concurrency.Mutex"), version },
+    { ...system("etcd, a transaction", ["-txn"]), version },
+    ...withPython ? yield* systemsOf(Aetcd, pids, endpoints) : []
+  ]
 })
 
 /** The requirements of the Go load generator. */

@@ -1,12 +1,15 @@
 /**
  * Redlock on one or three Redis servers that sync every write. An acquire sends SET NX to all servers and needs a
- * majority; a release runs a delete script on all. The hot lock load is skipped, because waiters poll.
+ * majority; a release runs a delete script on all. The hot lock load is skipped, because waiters poll. The first server
+ * also serves redis-py's lock.
  */
 import { Effect } from "effect"
 import * as Net from "node:net"
 import type { PortAddress } from "../../../test/support/Cluster.ts"
 import { RedisConnection } from "../../../test/support/RedisConnection.ts"
 import { redisPrograms, startRedis } from "../../../test/support/servers/RedisServer.ts"
+import { systemsOf } from "../Package.ts"
+import { RedisPy } from "../python/Python.ts"
 import { type Figures, figuresOf, type Peer, type RunRequest, type System, versionOf, warmUpMillis } from "../System.ts"
 
 const releaseScript = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
@@ -76,7 +79,7 @@ export const redlockOn = (
   }, Effect.scoped)
 })
 
-const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
+const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }, withPython) {
   const flags = ["--appendonly", "yes", "--appendfsync", "always"]
   const servers = yield* Effect.replicateEffect(startRedis({ flags }), 3)
   const [pids, ports] = [servers.map(({ pid }) => pid), servers.map(({ port }) => port)]
@@ -85,7 +88,8 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const version = `Redis ${yield* versionOf("redis-server")}`
   return [
     { ...redlockOn("Redlock over 3 Redis", pids, [addresses]), version },
-    { ...redlockOn("Redlock on one Redis", pids.slice(0, 1), [addresses.slice(0, 1)]), version }
+    { ...redlockOn("Redlock on one Redis", pids.slice(0, 1), [addresses.slice(0, 1)]), version },
+    ...withPython ? yield* systemsOf(RedisPy, pids.slice(0, 1), [`${host}:${ports[0]}`]) : []
   ]
 })
 

@@ -1,11 +1,14 @@
-/** The release's warning about outdated figures. */
+/** The figures that a release measures again. */
 import { assert, it } from "@effect/vitest"
-import { outdatedFiguresWarning } from "../../../scripts/release/figures.ts"
+import { partsToMeasure } from "../../../scripts/release/figures.ts"
 
-const warningFor = (commit: string) =>
-  outdatedFiguresWarning({ peers: { commit: "new" }, scale: { commit } }, "0.7.0", (found) => found === "new")
-
-it("the release warns about only those figures that predate the previous release", () => {
-  assert.match(warningFor("old")!, /^Warning: .* 0\.7\.0:\n {2}scale, measured at old: .*scale$/)
-  assert.isNull(warningFor("new"))
+it.each([
+  [{}, []],
+  [{ runs: 3, misses: [] }, []],
+  [{ commit: "old" }, ["scale"]],
+  [{ runs: 2 }, ["scale"]],
+  [{ misses: ["no call fails"] }, ["scale"]]
+])("with %j stored for one part, a release measures %j", (stored, expected) => {
+  const figures = { peers: { commit: "new" }, scale: { commit: "new", ...stored } }
+  assert.deepStrictEqual(partsToMeasure(figures, (commit) => commit === "new"), expected)
 })
