@@ -8,10 +8,7 @@ import { AccessState, AccountLimits, DeclaredAccount } from "./AccessState.ts"
 /** Changes only the account limits that are present. A value of 0 removes that limit. */
 const limits = Schema.optionalKey(AccountLimits)
 
-/**
- * A flag that adds the changed limits to the access log entry. Commands from older releases lack the flag, and older
- * nodes ignore it. That is safe because the flag affects only what is displayed.
- */
+/** A flag that adds the changed limits to the access log entry. Log entries of earlier releases lack it. */
 const showsLimits = Schema.optionalKey(Schema.Boolean)
 
 /** The request ID, the sender's name (an account, or `operator` for the cluster key) and the sender's address. */

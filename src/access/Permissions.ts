@@ -1,7 +1,7 @@
 /**
  * Parses and evaluates an account's permissions, such as `acquire:jobs/*`, `look:*` and `see`.
  *
- * Permissions are additive, so their order does not matter. Older nodes store the `backup` permission but ignore it.
+ * Permissions are additive, so their order does not matter.
  */
 import { Result } from "effect"
 

@@ -66,6 +66,13 @@ const node = {
   insecure: toggle(
     "insecure",
     "Whether a node without clusterKeyFile or tlsCaFile may listen beyond loopback, and serve anyone who reaches it"
+  ),
+  runtimeTuning: choice(
+    "runtimeTuning",
+    ["enabled", "disabled"],
+    "enabled",
+    "Whether the node changes V8's compiler and heap flags while it runs, which saves CPU time and memory, but which " +
+      "Node does not officially support"
   )
 }
 
@@ -185,13 +192,6 @@ const http = {
     ["enabled", "disabled"],
     "enabled",
     "Whether the node serves /v1/stream; without it, clients use plain HTTP, to which a gateway's rules apply"
-  ),
-  runtimeTuning: choice(
-    "runtimeTuning",
-    ["enabled", "disabled"],
-    "enabled",
-    "Whether the node changes V8's compiler and heap flags while it runs, which saves CPU time and memory, but which " +
-      "Node does not officially support"
   ),
   connectionsMax: count(
     "connectionsMax",

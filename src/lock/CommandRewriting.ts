@@ -82,8 +82,8 @@ const freeOf = (state: LockState, command: Free): Free => {
   if (holder === undefined || another !== undefined) return { ...command, ...fields }
   const resolved = { ...command, ...fields, token: holder.token! }
   // If the holder's client can learn of the loss only through session expiry, the session's other locks end too. A
-  // caller that may not end those must be rejected even for an immediate force-release. Nodes of earlier releases
-  // reject it only if `withinMs` is positive.
+  // caller that may not end those must be rejected even for an immediate force-release. The state machine rejects
+  // it only if `withinMs` is positive, and the effect of a released entry format cannot change.
   const isRefused = command.withinMs === 0 && command.dryRun !== true &&
     !mayForceRelease(holder, { ...resolved, withinMs: 1 })
   return isRefused ? { ...resolved, withinMs: 1 } : resolved

@@ -11,10 +11,7 @@ import { FencingToken, LockName, Ms, msWithWireName, Owner, RequestId, Seq, Sess
 import { KeyTxn } from "./keys/EtcdTxnSchemas.ts"
 import { type FormatVersion, newerFormat } from "./snapshot/Format.ts"
 
-/**
- * The account that owns the session, if the client is authenticated. Older nodes never receive this field, because the
- * cluster issues no access key until all members support it.
- */
+/** The account that owns the session, if the client is authenticated. */
 const account = Schema.optionalKey(Schema.String)
 
 /** The settings of a new session. A TTL of Infinity means no expiry. */
@@ -22,8 +19,8 @@ export const SessionSettings = Schema.Struct({ ttlMs: msWithWireName("ttlMillis"
 export type SessionSettings = typeof SessionSettings.Type
 
 /**
- * The tokens of the holders that support revocation notices. A node that once ran an older release may not know which
- * holders these are. The leader therefore lists them in the command, and all nodes apply the command identically.
+ * The tokens of the holders that support revocation notices. A state that an early release has stored may not record
+ * which holders these are. The leader therefore lists them, and all nodes apply the command identically.
  */
 const notifiableTokens = Schema.optionalKey(Schema.Array(FencingToken).pipe(withWireName("hearing")))
 
@@ -35,8 +32,7 @@ const mayEnd = Schema.optionalKey(Schema.Array(Schema.String))
 
 /**
  * A flag that makes every renewal reply repeat the revocation notice until the client acknowledges the loss. The leader
- * sets the flag. Log entries of earlier releases lack it, so they end grants without a notice. Nodes of those releases
- * can safely ignore the flag, because it never affects who holds a lock.
+ * sets the flag. Log entries of earlier releases lack it, so they end grants without a notice.
  */
 const repeatsNotice = Schema.optionalKey(Schema.Boolean.pipe(withWireName("tells")))
 
@@ -92,7 +88,7 @@ export const FlatCommand = Schema.TaggedUnion({
     session: SessionHash,
     ttlMs: msWithWireName("ttlMillis"),
     label: Schema.String,
-    /** Whether the client supports revocation notices. Older nodes skip this field. */
+    /** Whether the client supports revocation notices. */
     notices: Schema.optionalKey(Schema.Boolean),
     account
   },
@@ -271,7 +267,7 @@ const isProbe = ({ seq, seqDone = -1 }: RenewSession): boolean => seq !== undefi
 const ttlsIn = (parts: ReadonlyArray<{ readonly _tag?: string; readonly ttlMs?: number }>): ReadonlyArray<number> =>
   parts.flatMap(({ ttlMs }) => ttlMs ?? [])
 
-/** Whether the renewal only restarts the TTL, like all renewals of earlier releases. */
+/** Whether the renewal only restarts the TTL. */
 export const isPlainRenewal = ({ leaves, ttlMs }: RenewSession): boolean => leaves === undefined && ttlMs === undefined
 
 /**

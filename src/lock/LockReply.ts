@@ -14,7 +14,7 @@ export const account = Schema.optionalKey(Schema.String)
 
 /**
  * Marks a session or grant that never expires. Its duration fields are then set to `endlessMs` (see `ReplyFields`),
- * because earlier releases require numbers in those fields.
+ * because the protocols require numbers in those fields.
  */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
@@ -114,7 +114,7 @@ export const LockReply = Schema.TaggedUnion({
   Superseded: {},
   /**
    * The lock is released. The `ended` field is true if this request ended the grant, and false if an earlier request
-   * did. The field is absent in the reply to a duplicate, and in replies from nodes of earlier releases.
+   * did. The field is absent in the reply to a duplicate.
    */
   Released: { ended: Schema.optionalKey(Schema.Boolean) },
   ValueSet: {},

@@ -2,8 +2,7 @@
  * Notifies clients of grants that ended without a release. Every renewal reply reports the loss until the client
  * acknowledges it. The client acknowledges by releasing the lock, which shows that it has stopped using the lock.
  *
- * These notifications never affect who holds a lock. Nodes of earlier releases do not track lost grants, but still
- * agree on the state of every lock.
+ * These notifications never affect who holds a lock.
  */
 import { type Claim, type Notice, noticeOf } from "./Claim.ts"
 import type { FencingToken, LockName } from "./Identifiers.ts"

@@ -19,7 +19,9 @@ import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
 import { LogStore, type LogStoreError } from "../../src/storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
+import { acquire } from "../lock/support/commands.ts"
 import { restored as restoredTable, snapshotChunksOf } from "../lock/support/snapshots.ts"
+import { Story } from "../lock/support/Story.ts"
 import { tempDir } from "../support/TempDir.ts"
 import { backupBytes, invalidBackups, writeBackup } from "./support/BackupFile.ts"
 import { holdfast } from "./support/running.ts"
@@ -75,11 +77,20 @@ describe("holdfast snapshot restore", () => {
         `restored from ${at.file} at entry 42.`,
         "Sessions ended: 2; locks freed: 1.",
         `Tokens continue above ${micros}; the last token in the backup is 1.`,
-        "No locks are granted until the node has run for 1m, the longest known TTL.",
+        "No locks are granted until the cluster has run for 1m, the longest known TTL.",
         "Authentication is disabled, as in the old cluster: clients need no key.",
         `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081 --cluster-key-file FILE; ` +
         "start additional nodes on empty data directories."
       ])
+    }))
+
+  it.effect("a restore reports the locks that stay held", () =>
+    Effect.gen(function*() {
+      const at = yield* makePaths
+      const story = new Story({ ann: Infinity })
+      story.at(1_000, acquire("a", "ann"))
+      writeFileSync(at.file, backupBytes(snapshotChunksOf(story.table.snapshot())))
+      assert.include((yield* restore(at)).stdout, "Locks still held: 1. Each has a minimum hold or no expiry;")
     }))
 
   it.effect("a restore writes the log and snapshot of a new single-node cluster", () =>

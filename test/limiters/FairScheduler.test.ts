@@ -10,7 +10,7 @@ import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Group, Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
 import * as FairScheduler from "../../src/limiters/FairScheduler.ts"
-import { Pacer, sliceMillis, stepsPerMilli } from "../../src/ports/CpuPacer.ts"
+import { Pacer } from "../../src/ports/CpuPacer.ts"
 import { batchDecoder } from "../../src/ports/rpc/BatchSchema.ts"
 import type { StartBatch } from "../../src/ports/rpc/ClientStreams.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
@@ -95,7 +95,7 @@ it.effect("An RPC stream starts a small batch as a whole after waiting for a tim
   Effect.gen(function*() {
     const pace = new Pace()
     const pacer = new Pacer(pace.takeTurn)
-    pacer.charge(sliceMillis * stepsPerMilli)
+    pacer.charge(Infinity)
     const started: Array<{ groups: number; slice: number }> = []
     const start: StartBatch = (batch) => void started.push({ groups: batch.length, slice: pacer.slice })
     const frame = packed([{ operations: [ping(1)] }, { operations: [ping(2)] }])

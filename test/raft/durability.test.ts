@@ -125,7 +125,7 @@ describe("A batch of messages", () => {
   })
 })
 
-describe("A sole voter that leads a learner", () => {
+describe("A sole voter with a learner", () => {
   const group = { log: [1], voters: 1, learners: 1 }
 
   it("a sole voter sends nothing until its term is on disk, because it could win that term again", () => {

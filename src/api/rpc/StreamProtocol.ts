@@ -152,7 +152,7 @@ export const Outcome = Schema.TaggedUnion({
   /** `queued` is the connection's backlog at the node (`docs/reference/streaming.md`). It is omitted if it is 0. */
   Pong: { id, queued: Schema.optionalKey(Schema.Natural) },
   SessionOpened: { id, session: SessionId },
-  /** The response to a renewal. `ttlMs` is the effective TTL if the renewal requested a TTL; older nodes omit it. */
+  /** The response to a renewal. `ttlMs` is the effective TTL if the renewal requested a TTL. */
   SessionRenewed: {
     id,
     notices: Schema.optionalKey(Schema.Array(Notice)),

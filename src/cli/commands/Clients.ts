@@ -79,12 +79,7 @@ type Listing = Effect.Success<ReturnType<typeof readPages>>
 const textOf = ({ backlog, clients, missingNodes, more, summary, total }: Listing, style: Style): string => {
   const heading = [
     total === 0 ? "No clients found." : `${total} ${total === 1 ? "client" : "clients"}`,
-    ...missingNodes.map(({ nodeId, reason }) =>
-      style(
-        "yellow",
-        `${nodeId} ${reason === "too-old" ? "runs an older release" : "did not respond"}, so its clients are missing.`
-      )
-    )
+    ...missingNodes.map(({ nodeId }) => style("yellow", `${nodeId} did not respond, so its clients are missing.`))
   ].join("\n")
   if (total === 0) return heading
   const hint = more ? `\n${style("dim", "… and more; raise --limit to see them")}` : ""

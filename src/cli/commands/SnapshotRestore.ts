@@ -64,7 +64,7 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
   const host = hostFlag(raft)
   const grants = grantsAfterMillis === 0
     ? "Locks are granted immediately."
-    : `No locks are granted until the node has run for ${duration(grantsAfterMillis)}, the longest known TTL.`
+    : `No locks are granted until the cluster has run for ${duration(grantsAfterMillis)}, the longest known TTL.`
   return [
     `${dataDir} is the data directory of ${nodeId}, the only member of the new cluster ${clusterId},`,
     `restored from ${path} at entry ${snapshot.index}.`,
@@ -72,7 +72,7 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
     ...(locksKept === 0
       ? []
       : [
-        `Locks still held: ${locksKept}. They never expire or have a minimum hold; \`holdfast free\` ends one.`
+        `Locks still held: ${locksKept}. Each has a minimum hold or no expiry; \`holdfast free\` ends one.`
       ]),
     `Tokens continue above ${tokensFrom}; the last token in the backup is ${tokensBefore}.`,
     ...restored.isAheadOfClock ? ["That is ahead of the clock, so a later restore needs --tokens-above too."] : [],

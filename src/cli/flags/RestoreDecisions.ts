@@ -27,7 +27,7 @@ export interface Decisions {
 
 interface Question {
   readonly reason: string
-  /** Stands for the answer in the printed command, which fails if it is pasted unchanged. */
+  /** The placeholder in the printed command, which fails if it is pasted unchanged. */
   readonly placeholder: string
   readonly hint: string
   readonly ask: Effect.Effect<Partial<Decisions>, Terminal.QuitError, Prompt.Environment>

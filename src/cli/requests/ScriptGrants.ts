@@ -80,7 +80,7 @@ export const afterFailure = (session: SessionId, args: ReadonlyArray<string>, ac
 }
 
 /**
- * Withdraws the unsettled acquires of a live session. Nobody uses their grants, so a retry would wait for ever behind
+ * Withdraws the unsettled acquires of a live session. Nobody uses their grants, so a retry would wait forever behind
  * them while it renews the session. An acquire without a wait removes the owner's waiter, or returns its grant.
  */
 export const withdrawUnsettled = (send: Send, session: SessionId, { unsettled }: ScriptGrants) =>

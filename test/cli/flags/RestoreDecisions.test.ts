@@ -79,7 +79,7 @@ describe("A restore without a terminal", () => {
 })
 
 describe("A restore at a terminal", () => {
-  it.effect("asks for the longest TTL until the answer is a duration, and lists the keys", () =>
+  it.effect("asks for the longest TTL until the input is a duration, and lists the keys", () =>
     Effect.gen(function*() {
       const decisions = yield* atTerminal("return", "return", "9", "return", "m", "return", "return")
       assert.deepStrictEqual(decisions, { longestTtl: 540_000, grantNow: false, forgetKeys: true })

@@ -97,7 +97,7 @@ describe("A Kubernetes restore", () => {
       assert.include(yield* stderr, "current cluster denies:\n  key leaked")
     }))
 
-  it.effect("leaves the nodes stopped after a refusal if a discarded claim was deleted", () =>
+  it.effect("leaves the nodes stopped after a failed check if a discarded claim was deleted", () =>
     Effect.gen(function*() {
       const fake = Object.assign(new FakeInstallation(old(), old(), "corrupt"), { terminating: [1] })
       assert.match(yield* errorOf(fake, { discard: ["data-1"] }), /no export of data-2.*\n.*has 0 replicas/)

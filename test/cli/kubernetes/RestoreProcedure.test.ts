@@ -170,7 +170,7 @@ describe("A Kubernetes restore", () => {
       }))
   }
 
-  it.effect("leaves the nodes stopped after a refusal if an earlier restore is unfinished", () =>
+  it.effect("leaves the nodes stopped after a failed check if an earlier restore is unfinished", () =>
     Effect.gen(function*() {
       const fake = (yield* failAtEveryPoint()).find(({ activated }) => activated.length > 0)!
       fake.disks[1] = "corrupt"

@@ -42,7 +42,7 @@ describe("Caller permissions", () => {
       }).pipe(Effect.provide(live))
   )
 
-  it.effect("a caller without a key has all but admin rights, or those of `anonymous` with authentication", () =>
+  it.effect("a caller without a key has all permissions but admin, or with authentication those of `anonymous`", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* mayEach(noCredentials), [true, true, false])
       yield* change({ _tag: "Close" })

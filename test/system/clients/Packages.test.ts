@@ -29,6 +29,7 @@ const python = findPython(...modules) ?? "python3"
 const debianPython = "/usr/bin/python3"
 const fleet = join(root, "bench/standing/fleet.py")
 const backlog = join(root, "bench/backlog")
+const features = join(root, "bench/features")
 const peers = join(root, "bench/peers")
 
 const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
@@ -37,7 +38,15 @@ const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-bu
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
 
 describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
-  const programs = [join(adapters, "python"), join(peers, "python"), fleet, backlog, apiListers, ...filesOf("py")]
+  const programs = [
+    join(adapters, "python"),
+    join(peers, "python"),
+    fleet,
+    backlog,
+    features,
+    apiListers,
+    ...filesOf("py")
+  ]
   const sources = ["src", "tests", ...programs]
   const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
   itSucceeds(
@@ -65,7 +74,7 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
 })
 
 describe.runIf(has(go))("The Go package", () => {
-  const programs = [adapters, controllerModule, peers, backlog, apiListers, ...filesOf("go")]
+  const programs = [adapters, controllerModule, peers, backlog, features, apiListers, ...filesOf("go")]
   const unformatted = runIn(goPackage)("gofmt", "-l", ".", ...programs)
   itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
   itSucceeds("passes go vet", vet(goPackage, join(adapters, "go")))
