@@ -52,9 +52,6 @@ const cpuStep = 4 / 3
 /** A limit is in use if the demand exceeds this fraction of it. */
 const usedFraction = 1 / 4
 
-/** Below this utilization, an event loop clearly has time to spare. */
-const idleUtilizationMax = 3 / 4
-
 export class WindowEstimator {
   readonly #size: WindowSize
   #targetMillis = targetMillis.min
@@ -103,14 +100,13 @@ export class WindowEstimator {
   }
 
   /**
-   * Only demand raises the limit, because the next burst would otherwise bypass the queue. If the event loop has idle
-   * time, the requests are waiting for commits, and the limit follows the demand at once. Otherwise the window grows by
-   * one step, whichever limit has determined it.
+   * Only demand raises the limit, because the next burst would otherwise bypass the queue. The window grows by one
+   * step, whichever limit has determined it, or to the size that would have kept the event loop busy in this round.
    */
   #adjustCpuLimit({ peakDemand, utilization }: Round, window: number): void {
     const { initial, max } = this.#size
     const needed = Math.min(max, Math.max(initial, peakDemand / usedFraction))
-    const allowed = utilization < idleUtilizationMax ? max : window * cpuStep
+    const allowed = window * Math.max(cpuStep, 1 / utilization)
     this.#cpuLimit = Math.min(allowed, Math.max(this.#cpuLimit, needed))
   }
 

@@ -45,7 +45,7 @@ describe("The delay limit", () => {
   it.each([
     ["an idle period", { throughput: 0 }, [3_000, 3_000]],
     ["a stall", { latencyMillis: 8_000, throughput: 0.3 }, [3_000, 3_000]],
-    ["a slow commit behind few requests", { latencyMillis: 300, demand: 750 }, [6_750, 6_750]],
+    ["a slow commit behind few requests", { latencyMillis: 300, demand: 750, utilization: 0.2 }, [6_750, 6_750]],
     ["a full window that meets the target", { latencyMillis: 400, demand: 3_000, throughput: 1 }, [3_000, 3_000]],
     ["a full window that misses the target", { latencyMillis: 401, demand: 3_000, throughput: 3 }, [3_000, 1_500]]
   ])("after %s (%j), the limits are %j", (_, round, expected) => {
@@ -110,7 +110,7 @@ describe("The CPU limit", () => {
     assert.deepStrictEqual(limits.slice(-6), [96, 128, 171, 228, 256, 256])
   })
 
-  it.each([[0.74, [8_000, 8_000]], [0.75, [4_000, 5_334]]])(
+  it.each([[0.1, [8_000, 8_000]], [0.5, [6_000, 8_000]], [0.75, [4_000, 5_334]], [1, [4_000, 5_334]]])(
     "before any saturation, a burst at a utilization of %d raises the window to %j",
     (utilization, limits) => {
       const burst = { demand: 10_000, peakDemand: 10_000, throughput: 20, utilization }
@@ -118,7 +118,7 @@ describe("The CPU limit", () => {
     }
   )
 
-  it.each([[0.74, 2_000], [0.75, 128]])(
+  it.each([[0, 2_000], [0.1, 960], [0.5, 192], [0.75, 128], [1, 128]])(
     "at a utilization of %d, a demand of 500 raises it to %d",
     (utilization, limit) => {
       const saturated = times(13, { isCpuSaturated: true, throughput: 1 })

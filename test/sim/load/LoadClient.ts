@@ -22,7 +22,8 @@ export interface Recorder {
   readonly rejections: Array<number>
   /** A reply is sent before its CPU time has been spent, so the client waits for the rest. */
   readonly replyMillis: () => number
-  hasQueued: boolean
+  /** When a window last had no room for a request. */
+  queuedAtMillis: number
   lastId: number
 }
 
@@ -99,7 +100,7 @@ export class LoadClient {
             isProblem(result) ? Effect.fail(result._tag) : Effect.as(Effect.sleep(this.#recorder.replyMillis()), result)
           )
         })
-        this.#recorder.hasQueued ||= this.flow.queued > 0
+        if (this.flow.queued > 0) this.#recorder.queuedAtMillis = this.#recorder.now()
       })
     )
     return Effect.catchIf(

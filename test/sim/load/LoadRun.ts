@@ -25,7 +25,8 @@ export interface Observations {
   /** The calls, renewals and waits of clients that send few requests. */
   readonly bystanderCalls: ReadonlyArray<Call>
   readonly rejections: ReadonlyArray<number>
-  readonly hasQueued: boolean
+  /** When a request was last queued, or `-Infinity`. */
+  readonly queuedAtMillis: number
   readonly elections: number
   /** When the last call ended. */
   readonly drainedAtMillis: number
@@ -62,7 +63,7 @@ class LoadRun {
     this.#scenario = scenario
     this.#cluster = cluster
     const replyMillis = cluster.leaderBacklogMillis
-    this.#recorder = { now: cluster.now, replyMillis, rejections: [], hasQueued: false, lastId: 0 }
+    this.#recorder = { now: cluster.now, replyMillis, rejections: [], queuedAtMillis: -Infinity, lastId: 0 }
     this.#rng = new Rng(scenario.seed + 1).fork()
   }
 
@@ -85,7 +86,7 @@ class LoadRun {
         calls: this.#calls,
         bystanderCalls: this.#bystanderCalls,
         rejections: this.#recorder.rejections,
-        hasQueued: this.#recorder.hasQueued,
+        queuedAtMillis: this.#recorder.queuedAtMillis,
         elections: Math.max(...yield* terms) - firstTerm,
         drainedAtMillis,
         counters: [

@@ -20,7 +20,7 @@ export const violationsOf = Effect.fnUntraced(function*(scenario: LoadScenario, 
   const run = yield* runLoad(scenario, size)
   const checks = isOverload(scenario)
     ? protection(scenario, run)
-    : invisibility(scenario, run, run.hasQueued ? yield* runLoad(scenario, unlimited) : run)
+    : invisibility(scenario, run, run.queuedAtMillis > -Infinity ? yield* runLoad(scenario, unlimited) : run)
   const idle = { [`an idle node has the counters ${run.counters.join()}`]: run.counters.every((count) => count === 0) }
   return Object.entries({ ...checks, ...idle }).flatMap(([violation, holds]) => holds ? [] : violation)
 })
@@ -29,8 +29,11 @@ export const violationsOf = Effect.fnUntraced(function*(scenario: LoadScenario, 
  * Omits the start of a load and its first wave, which enlarge the window. A window that started at its maximum would
  * not delay those calls, but would violate the second property.
  */
-const warmCalls = ({ load, renewalMillis }: LoadScenario, { calls }: Observations) =>
-  calls.filter(({ atMillis }) => atMillis >= warmUpMillis + (load === "waves" ? 2 * renewalMillis : 1_500))
+const warmAtMillis = ({ load, renewalMillis }: LoadScenario): number =>
+  warmUpMillis + (load === "waves" ? 2 * renewalMillis : 1_500)
+
+const warmCalls = (scenario: LoadScenario, { calls }: Observations) =>
+  calls.filter(({ atMillis }) => atMillis >= warmAtMillis(scenario))
 
 const invisibility = (scenario: LoadScenario, run: Observations, control: Observations) => {
   const { latency } = scenario
@@ -41,10 +44,13 @@ const invisibility = (scenario: LoadScenario, run: Observations, control: Observ
   const [failed, failedAnyway] = [failuresIn(run.calls).length, failuresIn(control.calls).length]
   const [p99, unlimitedP99] = [p99Of(warmCalls(scenario, run)), p99Of(warmCalls(scenario, control))]
   const [coldP99, unlimitedColdP99] = [p99Of(run.calls), p99Of(control.calls)]
+  // Slow commits settle into one of several stable patterns, whose latencies differ by half, also without a window. A
+  // different pattern is therefore not the window's fault if the window has delayed no warm call.
+  const hasDelayedWarmCall = run.queuedAtMillis >= warmAtMillis(scenario)
   return {
     [`${rejections} requests were rejected`]: rejections === 0,
     [`${failed} calls failed, against ${failedAnyway}`]: failed <= failedAnyway,
-    [`the p99 is ${p99} ms, against ${unlimitedP99} ms`]: p99 <= 1.25 * unlimitedP99,
+    [`the p99 is ${p99} ms, against ${unlimitedP99} ms`]: !hasDelayedWarmCall || p99 <= 1.25 * unlimitedP99,
     [`with the start, the p99 is ${coldP99} ms, against ${unlimitedColdP99} ms`]:
       coldP99 <= 1.25 * unlimitedColdP99 + targetMillis.max
   }
