@@ -30,12 +30,6 @@ const slotsPerOpen = 4
  */
 const slotsPerRenewal = 1 / 4
 
-/** A longer time without a decided request is a stall. */
-const stallMillisMin = 1_000
-
-/** Limits how long a stall suspends the rejection of sessions. */
-const catchUpMillisMax = 10_000
-
 const slotsOf = (pending: Pending): number => {
   const { operation } = pending
   if (isRenewal(pending)) return slotsPerRenewal
@@ -70,10 +64,6 @@ export class Window {
   #requests = 0
   #round: CurrentRound | null = null
   #leaderChangedAt = -Infinity
-  /** When a request was last decided, or entered the empty window. */
-  #progressedAtMillis = 0
-  #stallEndedAtMillis = -Infinity
-  #catchUpEndsAtMillis = -Infinity
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -93,13 +83,7 @@ export class Window {
     return this.#slots < this.#limit
   }
 
-  /** Whether a stall has just ended, so that the load includes its backlog. That state lasts as long as the stall. */
-  get isCatchingUp(): boolean {
-    return this.#deps.now() < this.#catchUpEndsAtMillis
-  }
-
   enter(pending: Pending): void {
-    if (this.#requests === 0) this.#progressedAtMillis = this.#deps.now()
     if (this.#round?.latencyMillis !== null) this.#startRoundIfDue(pending)
     this.#slots += slotsOf(pending)
     this.#requests += 1
@@ -113,7 +97,6 @@ export class Window {
     if (this.#requests < 0 || (this.#requests === 0 && this.#slots !== 0)) {
       throw new Error("each request frees the slots that it took, once")
     }
-    if (isDecided) this.#recordProgress()
     const round = this.#round
     if (round === null) return
     if (isDecided) round.freedSlots += slots
@@ -125,19 +108,6 @@ export class Window {
 
   get #demand(): number {
     return this.#slots + this.#deps.backlog.size
-  }
-
-  #recordProgress(): void {
-    const sinceMillis = this.#progressedAtMillis
-    const nowMillis = this.#deps.now()
-    this.#progressedAtMillis = nowMillis
-    if (nowMillis - sinceMillis <= stallMillisMin) return
-    // Consecutive stalls are slow commits, which must not suspend the rejection of sessions indefinitely.
-    if (sinceMillis - this.#stallEndedAtMillis > stallMillisMin) {
-      const endsAtMillis = nowMillis + Math.min(nowMillis - sinceMillis, catchUpMillisMax)
-      this.#catchUpEndsAtMillis = Math.max(this.#catchUpEndsAtMillis, endsAtMillis)
-    }
-    this.#stallEndedAtMillis = nowMillis
   }
 
   /** A round ends when the next one starts, so that it includes the whole batch in which its first request finished. */

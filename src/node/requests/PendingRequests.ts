@@ -81,12 +81,10 @@ const unreservedShare = 7 / 8
 export const capacityFor = ({ operation }: Pending, capacity: number): number =>
   isNewWork(priorityOf(operation)) ? capacity * unreservedShare : capacity
 
-/** Observes the local requests that are in progress: those in the table that are not waiting in a lock's queue. */
+/** Observes the requests that are in progress: those in the table that are not waiting in a lock's queue. */
 export interface Progress {
   readonly started: (pending: Pending) => void
   readonly finished: (pending: Pending, isDecided: boolean) => void
-  /** Called for a request from another node, which is not observed further. */
-  readonly forwarded: (pending: Pending) => void
 }
 
 export class Requests {
@@ -114,8 +112,7 @@ export class Requests {
     if (isFull || this.#table.has(pending.request)) return false
     this.#table.set(pending.request, pending)
     this.#bytes = bytes
-    if (pending.origin === null) this.#progress?.started(pending)
-    else this.#progress?.forwarded(pending)
+    this.#progress?.started(pending)
     return true
   }
 
@@ -248,7 +245,7 @@ export class Requests {
   }
 
   #finish(pending: Pending, isDecided: boolean): void {
-    if (pending.origin === null && !pending.isQueued) this.#progress?.finished(pending, isDecided)
+    if (!pending.isQueued) this.#progress?.finished(pending, isDecided)
   }
 
   #fail(pending: Pending, failure: Failure): void {

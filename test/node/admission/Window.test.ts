@@ -189,37 +189,3 @@ it("after saturation, the demand that builds up during one slow commit raises th
   run(200, 1)
   assert.strictEqual(window.limit, 2_000)
 })
-
-it.each([[1_001, 1_001], [3_000, 3_000], [3_600_000, 10_000]])(
-  "after a stall of %i ms, the window is catching up for %i ms",
-  (stallMillis, catchUpMillis) => {
-    const { run, sleep, window } = roundsOf()
-    run(stallMillis, 2)
-    sleep(catchUpMillis - 1)
-    assert.isTrue(window.isCatchingUp)
-    sleep(1)
-    assert.isFalse(window.isCatchingUp)
-  }
-)
-
-it("a short stall does not end the catch-up after a long stall", () => {
-  const { run, sleep, window } = roundsOf()
-  run(10_000)
-  sleep(2_000)
-  run(1_100)
-  sleep(5_000)
-  assert.isTrue(window.isCatchingUp)
-})
-
-it("if every commit takes over a second, the window is not catching up", () => {
-  const { run, window } = roundsOf()
-  for (let round = 0; round < 2; round++) run(1_200)
-  assert.isFalse(window.isCatchingUp)
-})
-
-it("an idle period and a commit of a second are not stalls", () => {
-  const { run, sleep, window } = roundsOf()
-  sleep(5_000)
-  run(1_000)
-  assert.isFalse(window.isCatchingUp)
-})
