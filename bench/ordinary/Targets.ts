@@ -15,7 +15,7 @@ export interface Figures {
 const phases = ["first minute", "warm"] as const
 type Phase = typeof phases[number]
 
-/** The first release whose new nodes compile while idle. It stays fixed, so that rises add up across releases. */
+/** The reference for the idle CPU. It stays fixed, so that rises add up across releases. */
 export const idleBaseline = "0.8.0"
 
 export interface Run extends Readonly<Record<Phase, Readonly<Record<"holdfast" | "etcd", Figures>>>> {
@@ -41,7 +41,7 @@ const targets: ReadonlyArray<readonly [name: string, ratioOf: (runs: Results["ru
   ["p50 in the first minute, relative to etcd", (runs) => toEtcd(runs, "first minute", "p50Ms"), 1.5],
   ["warm p50, relative to etcd", (runs) => toEtcd(runs, "warm", "p50Ms"), 1.1],
   ["warm CPU, relative to etcd", (runs) => toEtcd(runs, "warm", "cpuPercent"), 1.25],
-  [`idle CPU in the first minute, relative to ${idleBaseline}`, idleToBaseline, 1.15]
+  [`idle CPU in the first minute, relative to ${idleBaseline}`, idleToBaseline, 0.7]
 ]
 
 /** Compares the median of each ratio with its target. */

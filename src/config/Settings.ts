@@ -71,8 +71,8 @@ const node = {
     "runtimeTuning",
     ["enabled", "disabled"],
     "enabled",
-    "Whether the node changes V8's compiler and heap flags while it runs, which saves CPU time and memory, but which " +
-      "Node does not officially support"
+    "Whether the node changes V8's heap flags while it runs, which saves CPU time and memory, but which Node does " +
+      "not officially support"
   )
 }
 
