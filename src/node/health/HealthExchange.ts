@@ -111,7 +111,9 @@ export class HealthExchange {
   /** The number of clients whose renewals the followers forward to this node. */
   get remoteClients(): number {
     if (!isLeading(this.#deps.state())) return 0
-    return [...this.#peers.values()].reduce((sum, { report }) => sum + (report.renewingClients ?? 0), 0)
+    const since = this.#deps.env.now() - reportMillisMax
+    const recent = [...this.#peers.values()].filter(({ receivedAtMillis }) => receivedAtMillis > since)
+    return recent.reduce((sum, { report }) => sum + (report.renewingClients ?? 0), 0)
   }
 
   /** The cluster's latest leadership transfer that this node knows of, whether or not it succeeded. */

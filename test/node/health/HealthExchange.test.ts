@@ -82,6 +82,17 @@ it("Only a leader reports its limit on sessions, and counts the renewing clients
   assert.deepStrictEqual(read(), [undefined, 0])
 })
 
+it("A leader stops counting the renewing clients of a silent peer", () => {
+  let now = 0
+  const { exchange } = setUp(() => now)
+  const report = { ...reports.get(peer)!, renewingClients: 3 }
+  exchange.receive(peer, { _tag: "Health", report, sentAt: 0, echo: null, transfer: null })
+  now = 4_999
+  assert.strictEqual(exchange.remoteClients, 3)
+  now += 1
+  assert.strictEqual(exchange.remoteClients, 0)
+})
+
 it("A node adopts a reported limit on sessions", () => {
   const { exchange, sessions } = setUp(() => 0)
   const sessionLimit = { isRejecting: true, renewalsMin: 7 }
