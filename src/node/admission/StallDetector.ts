@@ -1,9 +1,9 @@
 /**
  * Detects stalls, such as a slow sync, whose backlog must not count as the load of renewals (ADR 21). It observes
- * forwarded requests too, because the leader counts them as load.
+ * forwarded commands too, because the leader counts them as load, but no reads, which do not wait for the disk.
  */
 
-/** A longer time without a decided request is a stall. */
+/** A longer time without a decided command is a stall. */
 const stallMillisMin = 1_000
 
 /** Limits how long a stall suspends the rejection of sessions. */
@@ -11,8 +11,8 @@ const catchUpMillisMax = 10_000
 
 export class StallDetector {
   readonly #now: () => number
-  #requests = 0
-  /** When a request was last decided, or started on an idle node. */
+  #commands = 0
+  /** When a command was last decided, or started on an idle node. */
   #progressedAtMillis = 0
   #stallEndedAtMillis = -Infinity
   #catchUpEndsAtMillis = -Infinity
@@ -27,11 +27,11 @@ export class StallDetector {
   }
 
   started(): void {
-    if (this.#requests++ === 0) this.#progressedAtMillis = this.#now()
+    if (this.#commands++ === 0) this.#progressedAtMillis = this.#now()
   }
 
   finished(isDecided: boolean): void {
-    this.#requests -= 1
+    this.#commands -= 1
     if (!isDecided) return
     const sinceMillis = this.#progressedAtMillis
     const nowMillis = this.#now()

@@ -27,14 +27,14 @@ const leaderWaitMillis = 3_000
  */
 const setUp = Effect.fnUntraced(function*(
   requestsMax = 100_000,
-  { isCpuSaturated = false, size = { min: 1, initial: 1, max: 1 } } = {}
+  { isBusy = false, isCpuSaturated = false, size = { min: 1, initial: 1, max: 1 } } = {}
 ) {
   const clock = yield* Clock.Clock
   const now = () => monotonicMillis(clock)
   const leaderTracker = { changedAt: -Infinity, leaderlessSince: null as number | null }
   const unread = new Map<object, number>()
   const control = new AdmissionControl({
-    busyMillis: () => 0,
+    busyMillis: isBusy ? now : () => 0,
     health: { isCpuSaturated, remoteClients: 0 },
     leaderTracker,
     leaderWaitMillis,
@@ -83,7 +83,7 @@ const setUp = Effect.fnUntraced(function*(
   })
   yield* Effect.forkScoped(control.run(start), { startImmediately: true })
   offer(release("first", "first", 1))
-  return { control, drain, inProgress, leaderTracker, offer, unread, outcomes }
+  return { control, drain, inProgress, leaderTracker, now, offer, unread, outcomes }
 })
 
 const read: Query = { _tag: "Lock", lock: name("l") }
@@ -223,7 +223,7 @@ describe("The order of admission", () => {
     ([millis, resends, expected]) =>
       Effect.gen(function*() {
         const [{ drain, offer }, flow] = [yield* setUp(), busyFlow({ resends })]
-        offer(open("expired", 1_000), busyFlow({ resends: true }))
+        offer(open("expired", 15_000), busyFlow({ resends: true }))
         yield* TestClock.adjust(resendingQueueMillisMax + sweepMillis + millis)
         for (const session of ["a", "b", "c"]) offer(open(session, 1_000, session), flow)
         assert.deepStrictEqual(yield* drain(), [...expected])
@@ -400,6 +400,26 @@ describe("The limits of the queue", () => {
       assert.deepStrictEqual([control.readings.rejected, flow.rejected], [1_500, 1_500])
     }))
 
+  it.effect.each(
+    [
+      [3_000, true, 500],
+      [15_000, true, resendingQueueMillisMax],
+      [Infinity, true, resendingQueueMillisMax],
+      [3_000, false, queueMillisMax]
+    ] as const
+  )(
+    "an open with a TTL of %d ms, from a client that resends (%s), is rejected after %d ms",
+    ([ttl, resends, millis]) =>
+      Effect.gen(function*() {
+        const { offer, outcomes } = yield* setUp()
+        offer(open("s", ttl, "open"), new Flow({ resends }))
+        yield* TestClock.adjust(millis - 1)
+        assert.deepStrictEqual(outcomes, {})
+        yield* TestClock.adjust(sweepMillis)
+        assert.deepStrictEqual(outcomes, { open: "overloaded" })
+      })
+  )
+
   it.effect("the readings include the requests that a port has not read yet", () =>
     Effect.gen(function*() {
       const { control, offer, unread } = yield* setUp()
@@ -470,4 +490,29 @@ describe("The limits of the queue", () => {
       const reported = flow.reportedBacklog(samplesKept * sampleMillis)
       assert.deepStrictEqual([outcomes, reported], [{ open: "overloaded", implicit: "overloaded" }, 2])
     }))
+
+  it.effect.each([[0, true], [5_000, false]] as const)(
+    "after a stall of forwarded commands for %d ms, in which reads succeed, a busy leader rejects sessions: %s",
+    ([stallMillis, rejects]) =>
+      Effect.gen(function*() {
+        const { control, drain, now } = yield* setUp(100, { isBusy: true })
+        const forward = (operation: Pending["operation"]) => {
+          const pending = { operation, origin: "follower", receivedAtMillis: now() } as Pending
+          control.started(pending)
+          return () => control.finished(pending, true)
+        }
+        yield* drain()
+        const commit = forward({ command: renew("s") })
+        for (let millis = 0; millis < stallMillis; millis += 500) {
+          yield* TestClock.adjust(500)
+          forward({ query: read })()
+        }
+        commit()
+        for (let sample = 0; sample < samplesKept - 1; sample++) {
+          for (let at = 0; at < defaultSessionRates.busyRenewalsMin; at++) forward({ command: renew("s") })()
+          yield* TestClock.adjust(sampleMillis)
+        }
+        assert.strictEqual(control.sessionRejection.limit(now())?.isRejecting === true, rejects)
+      })
+  )
 })

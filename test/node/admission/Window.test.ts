@@ -141,8 +141,7 @@ const roundsOf = () => {
     for (const pending of requests) window.leave(pending, true)
     now += Math.max(0, 100 - latencyMillis)
   }
-  const sleep = (millis: number) => void (now += millis)
-  return { health, run, sleep, window, electIn: (millis: number) => void (leaderTracker.changedAt = now + millis) }
+  return { health, run, window, electIn: (millis: number) => void (leaderTracker.changedAt = now + millis) }
 }
 
 it.each([[false, 2_560], [true, 256]])(

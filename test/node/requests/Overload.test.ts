@@ -88,7 +88,7 @@ it.each([["Released", true], ["LimitReached", false], ["NodeTooOld", false]])(
   (_tag, expected) => {
     const decided: Array<boolean> = []
     const finished = (_: Pending, isDecided: boolean) => decided.push(isDecided)
-    const progress = { started: () => {}, forwarded: () => {}, finished }
+    const progress = { started: () => {}, finished }
     const requests = new Requests({ countMax: 8, bytesMax: 1, progress })
     requests.add(
       { request: "r", origin: null, operation: { command: renew("s") }, settle: () => {} } as unknown as Pending

@@ -2,7 +2,7 @@
  * The properties of admission control (`docs/adr/0021-admission-control.md`):
  *
  * 1. Below 70% of the capacity, it is invisible. Compared with an unlimited window, no further call fails, and the p99
- *    is within a quarter. From a second after a stall has drained, nothing is rejected.
+ *    is within a quarter if a warm call was queued. From a second after a stall has drained, nothing is rejected.
  * 2. Above the capacity, no bystander loses a lock or its place, no election occurs, and the backlog drains.
  * 3. When a node is idle, its counters are zero.
  */
