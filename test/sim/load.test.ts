@@ -7,7 +7,7 @@ import { scaled, unlimited, violationsOf } from "./load/Properties.ts"
 
 const timeoutMillis = 120_000
 
-const regressions = [799_146_170, 799_146_171, 910_000_271, 910_000_293, 920_000_948]
+const regressions = [799_146_170, 799_146_171, 910_000_271, 910_000_293, 920_000_948, 930_000_743]
 
 for (const seed of [7, 11, 29, 157, 313, 361, 424, 24, 36, ...regressions]) {
   const scenario = drawScenario(seed)

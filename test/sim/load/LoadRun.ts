@@ -22,6 +22,8 @@ export interface Call {
 export interface Observations {
   /** The calls of the load, including its renewals. */
   readonly calls: ReadonlyArray<Call>
+  /** The opens of the sessions that the load renews throughout. */
+  readonly opens: ReadonlyArray<Call>
   /** The calls, renewals and waits of clients that send few requests. */
   readonly bystanderCalls: ReadonlyArray<Call>
   readonly rejections: ReadonlyArray<number>
@@ -56,6 +58,7 @@ class LoadRun {
   readonly #rng: Rng
   readonly #clients: Array<LoadClient> = []
   readonly #calls: Array<Call> = []
+  readonly #opens: Array<Call> = []
   readonly #bystanderCalls: Array<Call> = []
   #hasDrained = false
 
@@ -84,6 +87,7 @@ class LoadRun {
       const readings = yield* Effect.forEach(nodes, ({ node }) => node.readings)
       return {
         calls: this.#calls,
+        opens: this.#opens,
         bystanderCalls: this.#bystanderCalls,
         rejections: this.#recorder.rejections,
         queuedAtMillis: this.#recorder.queuedAtMillis,
@@ -145,7 +149,7 @@ class LoadRun {
     const hold = Effect.fnUntraced({ self: this }, function*(this: LoadRun, at: number) {
       const [client, offset] = [clients[at % clients.length]!, renewalMillis * at / count]
       yield* this.#sleepUntil(warmUpMillis + offset)
-      const session = yield* client.open(60_000)
+      const session = yield* this.#observe(client.open(60_000), this.#opens)
       const first = renewalMillis + (load === "waves" ? 0 : offset)
       for (let due = first; due <= loadMillis; due += renewalMillis) {
         // Like a real client, the holder sends one late renewal after a stall, and not one for each missed period.
@@ -185,11 +189,16 @@ class LoadRun {
     })
   }
 
-  #record(call: Effect.Effect<unknown, Failure>, calls: Array<Call>): Effect.Effect<unknown> {
+  #record(call: Effect.Effect<unknown, Failure>, calls: Array<Call>): Effect.Effect<void> {
+    return Effect.ignore(this.#observe(call, calls))
+  }
+
+  #observe<A>(call: Effect.Effect<A, Failure>, calls: Array<Call>): Effect.Effect<A, Failure> {
     return Effect.suspend(() => {
       const atMillis = this.#cluster.now()
-      const end = (failure: Failure | null) => calls.push({ atMillis, millis: this.#cluster.now() - atMillis, failure })
-      return Effect.match(call, { onFailure: end, onSuccess: () => end(null) })
+      const end = (failure: Failure | null) =>
+        Effect.sync(() => calls.push({ atMillis, millis: this.#cluster.now() - atMillis, failure }))
+      return call.pipe(Effect.tapError(end), Effect.tap(end(null)))
     })
   }
 

@@ -35,13 +35,15 @@ const warmAtMillis = ({ load, renewalMillis }: LoadScenario): number =>
 const warmCalls = (scenario: LoadScenario, { calls }: Observations) =>
   calls.filter(({ atMillis }) => atMillis >= warmAtMillis(scenario))
 
+const withOpens = ({ calls, opens }: Observations): ReadonlyArray<Call> => [...calls, ...opens]
+
 const invisibility = (scenario: LoadScenario, run: Observations, control: Observations) => {
   const { latency } = scenario
   const stallEndsAt = latency.atMillis + latency.stallMillis
-  const queuedInStall = run.calls.filter(({ atMillis }) => atMillis < stallEndsAt)
+  const queuedInStall = withOpens(run).filter(({ atMillis }) => atMillis < stallEndsAt)
   const drainedAt = Math.max(stallEndsAt, ...queuedInStall.map(({ atMillis, millis }) => atMillis + millis))
   const rejections = run.rejections.filter((at) => latency.kind !== "stalled" || at >= drainedAt + 1_000).length
-  const [failed, failedAnyway] = [failuresIn(run.calls).length, failuresIn(control.calls).length]
+  const [failed, failedAnyway] = [failuresIn(withOpens(run)).length, failuresIn(withOpens(control)).length]
   const [p99, unlimitedP99] = [p99Of(warmCalls(scenario, run)), p99Of(warmCalls(scenario, control))]
   const [coldP99, unlimitedColdP99] = [p99Of(run.calls), p99Of(control.calls)]
   // Slow commits settle into one of several stable patterns, whose latencies differ by half, also without a window. A
