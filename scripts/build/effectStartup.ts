@@ -10,12 +10,6 @@ interface Patch {
 }
 
 const patches: ReadonlyArray<Patch> = [
-  // Creating a segmenter loads the locale data, and only the help formatter needs it.
-  {
-    module: /[\\/]effect[\\/]dist[\\/]cli[\\/]CliOutput\.js$/,
-    from: /(?<=const graphemeSegmenter = )\/\*#__PURE__\*\/(new Intl\.Segmenter\([^)]*\))/,
-    to: "{ segment(text) { return (this.created ??= $1).segment(text) } }"
-  },
   // Effect reads a stack trace to detect tail calls, for which V8 indexes the lines of the whole bundle. Without stack
   // traces, Effect selects a variant that works on every engine.
   {

@@ -5,8 +5,8 @@
  * Path syntax: `.name` is a property, `.name?` an optional one, `(0)` a parameter, `()` a result, `[]` an element,
  * `<0>` a type argument, and `{Tag}` a member of a discriminated union.
  */
-import { SyntaxKind } from "typescript/unstable/ast"
-import { type Checker, SignatureKind, type Symbol, SymbolFlags, type Type, TypeFlags } from "typescript/unstable/sync"
+import { SyntaxKind } from "typescript/ast"
+import { type Checker, SignatureKind, type Symbol, SymbolFlags, type Type, TypeFlags } from "typescript/sync"
 
 /** Returns the name under which a type appears at `path`, or undefined to expand it. */
 export type NameOf = (type: Type, path: string) => string | undefined

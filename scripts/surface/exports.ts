@@ -2,7 +2,7 @@
  * Lists the exports of every entry point of the package, with the members of their types.
  */
 import { join } from "node:path"
-import { type Checker, type Project, type Symbol, SymbolFlags, type Type } from "typescript/unstable/sync"
+import { type Checker, type Project, type Symbol, SymbolFlags, type Type } from "typescript/sync"
 import { entries as entryPoints } from "../reference/PublicName.ts"
 import { TypeWalker } from "./TypeWalker.ts"
 

@@ -14,8 +14,8 @@ import {
   isPropertyAssignment,
   isStringLiteral,
   type Node
-} from "typescript/unstable/ast"
-import { type Checker, type Project, SignatureKind, type Type } from "typescript/unstable/sync"
+} from "typescript/ast"
+import { type Checker, type Project, SignatureKind, type Type } from "typescript/sync"
 import { publicOperationName } from "./product.ts"
 import { TypeWalker } from "./TypeWalker.ts"
 

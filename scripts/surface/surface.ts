@@ -2,7 +2,7 @@
  * Generates the public surface from the current source. Human-readable text is not part of it.
  */
 import { join } from "node:path"
-import { API } from "typescript/unstable/sync"
+import { API } from "typescript/sync"
 import { chartEntries } from "./chart.ts"
 import { commandEntries } from "./commands.ts"
 import { exportEntries } from "./exports.ts"

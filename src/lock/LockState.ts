@@ -89,7 +89,7 @@ export class LockState {
 
   /** Must be called before mutating a record, so that a snapshot in progress can copy the record's current content. */
   changing<R extends Session | Lock | Claim>(record: R): R {
-    if (this.snapshots.length > 0) { for (const snapshot of this.snapshots) snapshot.keep(record) }
+    for (const snapshot of this.snapshots) snapshot.keep(record)
     return record
   }
 

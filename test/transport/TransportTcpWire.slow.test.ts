@@ -39,7 +39,7 @@ const connect = (port: number): Effect.Effect<Raw, never, Scope.Scope> =>
       const chunks: Array<Buffer> = []
       const socket = Net.connect({ port, host, noDelay: true })
       const closed = new Promise<Buffer>((settle) => socket.on("close", () => settle(Buffer.concat(chunks))))
-      socket.on("data", (chunk) => chunks.push(chunk)).on("error", () => {})
+      socket.on("data", (chunk: Buffer) => chunks.push(chunk)).on("error", () => {})
       socket.on("connect", () => resume(Effect.succeed({ socket, end: Effect.promise(() => closed) })))
     }),
     ({ socket }) => Effect.sync(() => socket.destroy())

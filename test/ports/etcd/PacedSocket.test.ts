@@ -4,7 +4,7 @@
 import { assert, describe, it, vi } from "@effect/vitest"
 import { Deferred, Effect, Exit, Fiber } from "effect"
 import { once } from "node:events"
-import { connect as connectHttp2, createServer } from "node:http2"
+import { connect as connectHttp2, createServer, type ServerHttp2Stream } from "node:http2"
 import { connect, type Socket } from "node:net"
 import { text } from "node:stream/consumers"
 import { Budget } from "../../../src/limiters/Budget.ts"
@@ -96,7 +96,7 @@ describe("PacedSocket", () => {
   it.effect("A gRPC response and its trailers leave in one write", () =>
     Effect.gen(function*() {
       const { client, paced, socket } = yield* connectPaced(unlimited())
-      createServer().on("stream", (stream) => {
+      createServer().on("stream", (stream: ServerHttp2Stream) => {
         const call = new Call(stream.resume(), { buffers: new Budget(1_000), messageBytesMax: 0, pacer: unlimited() })
         stream.on("end", () => {
           Effect.runSync(call.sendLast(Buffer.from("response")))
