@@ -71,11 +71,14 @@ const peers = (rows: Results["peers"]): string => {
     )
   const rates = clients.filter(([, name]) => rows.some(({ system }) => system === name))
     .map(([client, system, peer]) => [client, peer, ...loads.map((load) => rateOf(load, system, peer))])
-  const text = table(["client of Holdfast", "compared with", ...loads], [
-    ...rates,
-    ["*TypeScript: p50 / p99 ms*", "", ...latenciesOf(own)],
-    ["*etcd: p50 / p99 ms*", "", ...latenciesOf(etcd)]
-  ])
+  const text = table(
+    ["client of Holdfast", "compared with", ...loads],
+    [
+      ...rates,
+      ["*TypeScript: p50 / p99 ms*", "", ...latenciesOf(own)],
+      ["*etcd: p50 / p99 ms*", "", ...latenciesOf(etcd)]
+    ]
+  )
   return `${text}\n\n${versionsOf(rows)}`
 }
 
@@ -206,25 +209,33 @@ const scale = ({ held, renewals = [], scrub }: Results["scale"]): string => {
   const mebibytes = (bytes: number) => `${number(bytes / 2 ** 20, 0)} MiB`
   const withPause = (seconds: number, millis: number) =>
     `${number(seconds, 1)} s; longest pause ${number(millis, 0)} ms`
-  return table(["measurement", "result"], [
-    ...held === undefined ? [] : [
-      [
-        `Acquiring ${number(held.locks, 0)} locks in ${number(held.sessions, 0)} sessions`,
-        `${number(held.fillSeconds, 0)} s`
+  return table(
+    ["measurement", "result"],
+    [
+      ...held === undefined ? [] : [
+        [
+          `Acquiring ${number(held.locks, 0)} locks in ${number(held.sessions, 0)} sessions`,
+          `${number(held.fillSeconds, 0)} s`
+        ],
+        ["Resident memory of the largest node", mebibytes(Math.max(...held.residentBytes))],
+        ["V8 heap of the leader", mebibytes(held.heapBytes)],
+        ["Acquire latency, relative to an empty cluster", number(held.p50Ratio.median, 2)],
+        [
+          `A snapshot of ${mebibytes(held.snapshot.bytes)}`,
+          withPause(held.snapshot.seconds, held.snapshot.pauses.maxMs)
+        ],
+        ["Restart of a killed follower, from its snapshot", `${inSeconds(held.restart.millis)} s`]
       ],
-      ["Resident memory of the largest node", mebibytes(Math.max(...held.residentBytes))],
-      ["V8 heap of the leader", mebibytes(held.heapBytes)],
-      ["Acquire latency, relative to an empty cluster", number(held.p50Ratio.median, 2)],
-      [`A snapshot of ${mebibytes(held.snapshot.bytes)}`, withPause(held.snapshot.seconds, held.snapshot.pauses.maxMs)],
-      ["Restart of a killed follower, from its snapshot", `${inSeconds(held.restart.millis)} s`]
-    ],
-    ...scrub === undefined ? [] : [
-      ["A scrub", withPause(scrub.seconds, scrub.pauseMillisMax)],
-      ["Scrubs at the default interval", `${number(100 * Scrub.coreShare(scrub), 2)}% of a core`]
-    ],
-    ...renewals.map(({ connections, runs }) => [
-      `${median(runs, (run) => run.renewalsPerSecond, 0)} renewals per second on ${number(connections, 0)} connections`,
-      `${median(runs, (run) => 100 * run.leaderShare, 0)}% of the leader's core`
-    ])
-  ])
+      ...scrub === undefined ? [] : [
+        ["A scrub", withPause(scrub.seconds, scrub.pauseMillisMax)],
+        ["Scrubs at the default interval", `${number(100 * Scrub.coreShare(scrub), 2)}% of a core`]
+      ],
+      ...renewals.map(({ connections, runs }) => [
+        `${median(runs, (run) => run.renewalsPerSecond, 0)} renewals per second on ${
+          number(connections, 0)
+        } connections`,
+        `${median(runs, (run) => 100 * run.leaderShare, 0)}% of the leader's core`
+      ])
+    ]
+  )
 }

@@ -103,10 +103,10 @@ export const run = Effect.fnUntraced(function*(options: Options, scenario: Scena
   })
   const servedSeconds = yield* fleet.untilServed
   yield* settle
-  const cpu = yield* Effect.all({
-    nodesCpuPercent: cpuPercent(pids, seconds),
-    clientsCpuPercent: cpuPercent([holders.pid, fleet.pid], seconds)
-  }, { concurrency: "unbounded" })
+  const cpu = yield* Effect.all(
+    { nodesCpuPercent: cpuPercent(pids, seconds), clientsCpuPercent: cpuPercent([holders.pid, fleet.pid], seconds) },
+    { concurrency: "unbounded" }
+  )
   const steady = { ...footprintOf(pids), ...yield* totals, calls: fleet.counts().calls }
   // By the end of the delay, every lease from before the fault has been renewed or has expired.
   const after = fault === undefined

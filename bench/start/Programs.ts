@@ -31,8 +31,7 @@ export interface Program {
 }
 
 /** The source of a program that imports `library`. Its argument lists the nodes. */
-export const typescriptSource = (library: string): string =>
-  `import { createClient } from ${JSON.stringify(library)}
+export const typescriptSource = (library: string): string => `import { createClient } from ${JSON.stringify(library)}
 const client = await createClient({ nodes: process.argv[2].split(",") })
 await client.withLock("bench/once", async () => {})
 await client.close()

@@ -15,7 +15,9 @@ export const makeSearchOptions = (fields: Fields) =>
     contains: Schema.optionalKey(fields.contains),
     holder: Schema.optionalKey(fields.holder),
     order: Schema.optionalKey(fields.order)
-  }).check(Schema.makeFilter(({ cursor, order = "name" }) =>
-    cursor === undefined || order === "name" ? undefined : { path: ["cursor"], issue: "requires ordering by name" }
-  ))
+  }).check(
+    Schema.makeFilter(({ cursor, order = "name" }) =>
+      cursor === undefined || order === "name" ? undefined : { path: ["cursor"], issue: "requires ordering by name" }
+    )
+  )
 export type SearchOptions = ReturnType<typeof makeSearchOptions>["Type"]

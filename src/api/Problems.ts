@@ -349,15 +349,19 @@ const retryAfter = (error: { readonly retryAfterMs: number }) => ({
   "retry-after": Math.ceil(error.retryAfterMs / 1000)
 })
 
-export const OverloadedResponse = Overloaded.pipe(HttpApiSchema.encodeToWithHeaders({ body: Overloaded, headers }, {
-  decode: ({ body }) => body,
-  encode: (body) => ({ body, headers: retryAfter(body) })
-}))
+export const OverloadedResponse = Overloaded.pipe(
+  HttpApiSchema.encodeToWithHeaders(
+    { body: Overloaded, headers },
+    { decode: ({ body }) => body, encode: (body) => ({ body, headers: retryAfter(body) }) }
+  )
+)
 
-export const NoLeaderResponse = NoLeader.pipe(HttpApiSchema.encodeToWithHeaders({ body: NoLeader, headers }, {
-  decode: ({ body }) => body,
-  encode: (body) => ({ body, headers: retryAfter(body) })
-}))
+export const NoLeaderResponse = NoLeader.pipe(
+  HttpApiSchema.encodeToWithHeaders(
+    { body: NoLeader, headers },
+    { decode: ({ body }) => body, encode: (body) => ({ body, headers: retryAfter(body) }) }
+  )
+)
 
 /** The errors of a read that needs a leader. */
 export const unreadable = [OverloadedResponse, NoLeaderResponse] as const

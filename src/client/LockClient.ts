@@ -189,8 +189,10 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
     tryAcquire: (name, options = {}) => acquired(name, options, false),
     withLock: (name, options = {}) => (effect) =>
       Effect.scoped(
-        Effect.flatMap(enter(name, options), (block) =>
-          run([block], Effect.provideService(effect, CurrentLock, lockOf(client, block.held, block))))
+        Effect.flatMap(
+          enter(name, options),
+          (block) => run([block], Effect.provideService(effect, CurrentLock, lockOf(client, block.held, block)))
+        )
       ),
     withLocks: (names, options = {}) => (effect) =>
       Effect.scoped(Effect.flatMap(enterAll(names, options), (blocks) => {

@@ -3,10 +3,10 @@
  */
 import { formatAddress } from "./PeerList.ts"
 
-export const compatPortSettings = [{ setting: "redisPort", name: "Redis" }, {
-  setting: "etcdPort",
-  name: "etcd"
-}] as const
+export const compatPortSettings = [
+  { setting: "redisPort", name: "Redis" },
+  { setting: "etcdPort", name: "etcd" }
+] as const
 
 export type CompatPortConfig = { readonly [Setting in (typeof compatPortSettings)[number]["setting"]]: number | null }
 

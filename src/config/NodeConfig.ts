@@ -144,10 +144,13 @@ export class NodeConfig extends Context.Service<NodeConfig, {
     { joins = false, listenHost = identity, resolve }: LayerOptions = {}
   ): Layer.Layer<NodeConfig | ProcessConfig, SettingsError> =>
     Layer.effectContext(
-      Effect.map(NodeConfig.load(sources, joins, resolve), ({ config, ...forProcess }) =>
-        Context.make(NodeConfig, { ...config, host: listenHost(config.host) }).pipe(
-          Context.add(ProcessConfig, forProcess)
-        ))
+      Effect.map(
+        NodeConfig.load(sources, joins, resolve),
+        ({ config, ...forProcess }) =>
+          Context.make(NodeConfig, { ...config, host: listenHost(config.host) }).pipe(
+            Context.add(ProcessConfig, forProcess)
+          )
+      )
     )
 }
 

@@ -94,10 +94,10 @@ const Chart = ({ samples, spec }: { readonly spec: ChartSpec; readonly samples: 
   return html`<section class="card chart">
     <div class="title"><h2>${title}</h2>${hovered && html`<span class="quiet">${timeOfDay(hovered.at * 1000)}</span>`}
       <div class="legend">${
-    legend.map(({ color, label, text }) =>
-      html`<span><i style=${{ background: `var(${color})` }}></i>${label} <b>${text}</b></span>`
-    )
-  }</div></div>
+        legend.map(({ color, label, text }) =>
+          html`<span><i style=${{ background: `var(${color})` }}></i>${label} <b>${text}</b></span>`
+        )
+      }</div></div>
     <div ref=${container} role="img"
       aria-label=${`${title}: ${legend.map(({ label, text }) => `${label} ${text}`).join(", ")}`}></div>
   </section>`

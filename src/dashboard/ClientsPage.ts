@@ -114,11 +114,11 @@ const list = ({ clients: items, cursor, total }: ClientPage, query: Query) => {
   ]
   return html`<section class="card"><h2>By label <small>${count(items.length)} of ${count(total)}</small></h2>
     ${
-    (query.cursor || cursor) &&
-    html`<p>${query.cursor && link(query, {}, "First page")}${query.cursor && cursor && " · "}${
-      cursor && link(query, { cursor }, "Next page")
-    }</p>`
-  }
+      (query.cursor || cursor) &&
+      html`<p>${query.cursor && link(query, {}, "First page")}${query.cursor && cursor && " · "}${
+        cursor && link(query, { cursor }, "Next page")
+      }</p>`
+    }
     ${h(Table<Client>, { id: "clients", columns, items })}
   </section>`
 }

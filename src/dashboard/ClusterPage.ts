@@ -47,8 +47,8 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
     <section class=${isKnown ? "card" : "card old"}>
       <h2>Raft state ${!isKnown && html`<small>as last reported</small>`}</h2>
       ${
-    h(Table<Member>, { id: "nodes", columns: raftColumns(nodes), items: nodes, keyOf: ({ nodeId }) => nodeId })
-  }</section>
+        h(Table<Member>, { id: "nodes", columns: raftColumns(nodes), items: nodes, keyOf: ({ nodeId }) => nodeId })
+      }</section>
     ${h(ClusterEventFeed, {})}`
 }
 
@@ -111,15 +111,14 @@ const waitSummary = (waitingCount: number, locks: ReadonlyArray<LockView>) => {
   }</strong>`
 }
 
-const totals = (view?: View, rates?: Rates, waits?: TopLocks) =>
-  html`<dl class="totals">
+const totals = (view?: View, rates?: Rates, waits?: TopLocks) => html`<dl class="totals">
     ${total("Locks held", view?.heldCount, { href: "#/locks?order=held" })}
     ${
-    total("Waiting", view?.waitingCount, {
-      href: "#/locks?order=waiting",
-      tone: blockedCount(view, waits) ? "warn" : ""
-    })
-  }
+      total("Waiting", view?.waitingCount, {
+        href: "#/locks?order=waiting",
+        tone: blockedCount(view, waits) ? "warn" : ""
+      })
+    }
     ${total("Grants per second", rates?.grants)}
     ${total("Commit latency", rates?.commitMs, { unit: " ms" })}
     ${total("Sessions", view?.sessionCount, { href: "#/sessions" })}

@@ -57,12 +57,12 @@ export const ProcessControls = (
       ${children}
     </div>
     <p class="bad" role="alert">${
-    isUnreachable
-      ? html`These controls need a running node. ${h(FallbackLinks, { prompt: "Use the dashboard of" })}`
-      : state === "elsewhere"
-      ? "This node was started manually. Stop it in its terminal."
-      : error
-  }</p>`
+      isUnreachable
+        ? html`These controls need a running node. ${h(FallbackLinks, { prompt: "Use the dashboard of" })}`
+        : state === "elsewhere"
+        ? "This node was started manually. Stop it in its terminal."
+        : error
+    }</p>`
 }
 
 const hasCut = ({ view }: Member, { nodeId }: Member) =>

@@ -61,11 +61,11 @@ export const EventFeed = ({ events, perSecond }: EventThrottle) => {
   return html`<section class="card"><h2>Events</h2>
     ${perSecond && rateList(perSecond)}
     ${
-    events.length === 0
-      ? perSecond === null && note("No events since this page was opened.")
-      : html`<ul class="feed" id="feed" onPointerEnter=${pause} onPointerLeave=${resume} onFocusIn=${pause}
+      events.length === 0
+        ? perSecond === null && note("No events since this page was opened.")
+        : html`<ul class="feed" id="feed" onPointerEnter=${pause} onPointerLeave=${resume} onFocusIn=${pause}
           onFocusOut=${resume}>${(paused ?? events).slice(0, rowsMax).map(eventRow)}</ul>`
-  }</section>`
+    }</section>`
 }
 
 const rateList = (perSecond: Readonly<Record<string, number>>) =>

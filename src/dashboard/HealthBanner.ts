@@ -70,9 +70,9 @@ export const HealthBanner = ({ overview }: Props) => {
       <p>${detail} ${overview.error !== undefined && h(FallbackLinks, { prompt: "Try" })}</p>
     </div>
     ${
-    hasFaults &&
-    html`<button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>What to do</button>`
-  }
+      hasFaults &&
+      html`<button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>What to do</button>`
+    }
     ${hasFaults && isOpen && remedyList(faults, overview.data ?? [])}
   </section>`
 }
@@ -82,21 +82,20 @@ export const StatusLine = ({ overview }: Props) => {
   return html`<a class="line" href="#/"><span role="status" class=${tone}>${title}</span></a>`
 }
 
-const remedyList = (faults: ReadonlyArray<Fault>, nodes: Members) =>
-  html`<ul class="help">
+const remedyList = (faults: ReadonlyArray<Fault>, nodes: Members) => html`<ul class="help">
     ${leaderOf(nodes) === undefined && h(NoLeaderReason, {})}
     ${
-    faults.map(({ kind, nodeId, summary }) => {
-      const node = nodes.find((member) => member.nodeId === nodeId)
-      // The summary of an overload changes every second, and a new key would take the focus from its link.
-      return node && html`<li key=${kind === "overload" ? nodeId : summary}>
+      faults.map(({ kind, nodeId, summary }) => {
+        const node = nodes.find((member) => member.nodeId === nodeId)
+        // The summary of an overload changes every second, and a new key would take the focus from its link.
+        return node && html`<li key=${kind === "overload" ? nodeId : summary}>
         <p>${faults.length > 1 && html`<strong>${summary}.</strong> `}${remedies[kind]?.(node)}</p>
         ${
-        kind === "down" &&
-        html`<div class="row">${isDev && h(StartButton, { nodeId })}${h(RemoveButton, { node, nodes })}</div>`
-      }</li>`
-    })
-  }</ul>`
+          kind === "down" &&
+          html`<div class="row">${isDev && h(StartButton, { nodeId })}${h(RemoveButton, { node, nodes })}</div>`
+        }</li>`
+      })
+    }</ul>`
 
 const NoLeaderReason = () => {
   const reason = usePolling(queries.status, 2000).data?.waitsFor

@@ -35,16 +35,16 @@ export const Timeline = ({ nodes, samples }: { readonly nodes: Members; readonly
   const height = nodes.length * rowHeight + 20
   const rows = nodes.map(({ nodeId }, row) =>
     html`<text x="0" y=${row * rowHeight + 17}>${nodeId}</text>${
-      spansOf(samples, nodeId).map(({ from, role, to }) =>
-        html`<rect class=${role} x=${x(from)} y=${row * rowHeight + 3} width=${Math.max(1, x(to) - x(from))}
-          height=${rowHeight - 6}><title>${`${nodeId}: ${describeRole(role)}`}</title></rect>`
-      )
+      spansOf(samples, nodeId).map((
+        { from, role, to }
+      ) => html`<rect class=${role} x=${x(from)} y=${row * rowHeight + 3} width=${Math.max(1, x(to) - x(from))}
+          height=${rowHeight - 6}><title>${`${nodeId}: ${describeRole(role)}`}</title></rect>`)
     }`
   )
-  const terms = termChanges(samples).map(({ at, term }) =>
-    html`<line class="election" x1=${x(at)} x2=${x(at)} y1="0" y2=${height - 18}>
-      <title>${`Term ${term}, first seen at ${timeOfDay(at * 1000)}`}</title></line>`
-  )
+  const terms = termChanges(samples).map((
+    { at, term }
+  ) => html`<line class="election" x1=${x(at)} x2=${x(at)} y1="0" y2=${height - 18}>
+      <title>${`Term ${term}, first seen at ${timeOfDay(at * 1000)}`}</title></line>`)
   // A label at the right edge would be clipped.
   const ticks = ticksOf(now - seconds, now, (width - nameWidth) / tickSpacingMin).filter((at) => x(at) < width - 20)
     .map((at) =>

@@ -54,24 +54,27 @@ export const LockListPage = ({ params }: Pick<Route, "params">) => {
   const shown = useRef(polled)
   if (polled.data !== undefined || polled.error !== undefined) shown.current = polled
   useScrollRestoration(polled.data !== undefined)
-  const searchField = (label: string, field: "contains" | "holder", placeholder: string) =>
-    html`<label>${label} <input type="search" value=${filter[field]} autocomplete="off" placeholder=${placeholder}
+  const searchField = (
+    label: string,
+    field: "contains" | "holder",
+    placeholder: string
+  ) => html`<label>${label} <input type="search" value=${filter[field]} autocomplete="off" placeholder=${placeholder}
       onInput=${onValue((value) => replaceRoute("/locks", { ...filter, [field]: value }))} /></label>`
   return html`<section class="card">
     ${
-    filter.prefix && html`<p class="back"><a href=${routeHref("/locks", { ...filter, prefix: "" })}>All locks</a></p>`
-  }
+      filter.prefix && html`<p class="back"><a href=${routeHref("/locks", { ...filter, prefix: "" })}>All locks</a></p>`
+    }
     <h1>Locks${filter.prefix && html` in <code>${filter.prefix}*</code>`}</h1>
     <form role="search" onSubmit=${preventDefault}>
       ${searchField("Name", "contains", "any part of the name")}
       ${searchField("Held by", "holder", "any part of the label")}
     </form>
     ${
-    !prefixes.includes("") &&
-    html`<p class="quiet">You can view locks whose names start with ${
-      prefixes.map((prefix, index) => html`${index > 0 && " or "}<code>${prefix}</code>`)
-    }.</p>`
-  }
+      !prefixes.includes("") &&
+      html`<p class="quiet">You can view locks whose names start with ${
+        prefixes.map((prefix, index) => html`${index > 0 && " or "}<code>${prefix}</code>`)
+      }.</p>`
+    }
     ${h(Results, { listing: shown.current, filter, onMore: limit < limitMax ? showMore : null })}
   </section>`
 }

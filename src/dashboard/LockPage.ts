@@ -128,8 +128,8 @@ const Queue = (lock: Explanation) => {
   return html`<section class="card"><h2>Queue <small>${plural(queueLength, "client")} waiting</small></h2>
     ${h(Table<Waiter>, { id: "queue", columns, items })}
     ${
-    items.length < queue.length
-      ? html`<p>${button(`Show all ${count(queue.length)}`, () => setExpanded(true))}</p>`
-      : queueLength > queue.length && note(`Showing the first ${count(queue.length)} of ${count(queueLength)}.`)
-  }</section>`
+      items.length < queue.length
+        ? html`<p>${button(`Show all ${count(queue.length)}`, () => setExpanded(true))}</p>`
+        : queueLength > queue.length && note(`Showing the first ${count(queue.length)} of ${count(queueLength)}.`)
+    }</section>`
 }

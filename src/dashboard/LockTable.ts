@@ -33,15 +33,16 @@ interface Props {
   readonly sort?: { readonly order: LockOrder; readonly onChange: (order: LockOrder) => void }
 }
 
-export const LockTable = ({ forceRelease, id, rows, sort }: Props) =>
-  html`<div class="scroll"><table id=${id} class="locks" role="table">
+export const LockTable = (
+  { forceRelease, id, rows, sort }: Props
+) => html`<div class="scroll"><table id=${id} class="locks" role="table">
     <thead role="rowgroup"><tr role="row">${
-    columns.map(({ isNumeric, name, order }) =>
-      html`<th key=${name} role="columnheader" class=${isNumeric ? "right" : ""} aria-sort=${
-        order === sort?.order ? (isNumeric ? "descending" : "ascending") : undefined
-      }>${sort ? html`<button type="button" onClick=${() => sort.onChange(order)}>${name}</button>` : name}</th>`
-    )
-  }<th role="columnheader"><span class="sr">Action</span></th></tr></thead>
+      columns.map(({ isNumeric, name, order }) =>
+        html`<th key=${name} role="columnheader" class=${isNumeric ? "right" : ""} aria-sort=${
+          order === sort?.order ? (isNumeric ? "descending" : "ascending") : undefined
+        }>${sort ? html`<button type="button" onClick=${() => sort.onChange(order)}>${name}</button>` : name}</th>`
+      )
+    }<th role="columnheader"><span class="sr">Action</span></th></tr></thead>
     <tbody role="rowgroup">${rows.map((row) => "prefix" in row ? groupRow(row) : lockRow(row, forceRelease))}</tbody>
   </table></div>`
 
@@ -53,8 +54,8 @@ const queueCells = (locks: ReadonlyArray<LockView>) => {
     locks.length === 0 ? "–" : count(waiting)
   }<span class="unit"> waiting</span></td>
     <td role="cell" class=${`right longest ${tone}`}>${
-    waits.length === 0 ? "–" : shortDuration(Math.max(...waits))
-  }</td>`
+      waits.length === 0 ? "–" : shortDuration(Math.max(...waits))
+    }</td>`
 }
 
 const lockRow = (lock: LockView, forceRelease: ForceReleaseButton) => {
@@ -69,12 +70,13 @@ const lockRow = (lock: LockView, forceRelease: ForceReleaseButton) => {
 }
 
 /** Renders the row of a lock group. Totals are shown only if all locks in the group were loaded. */
-const groupRow = ({ isComplete, locks, prefix }: LockGroup) =>
-  html`<tr role="row" class="group" key=${`group ${prefix}`}>
+const groupRow = (
+  { isComplete, locks, prefix }: LockGroup
+) => html`<tr role="row" class="group" key=${`group ${prefix}`}>
     <td role="cell" class="name"><a href=${routeHref("/locks", { prefix })}><code>${prefix}*</code></a></td>
     <td role="cell" class="holder quiet">${
-    isComplete ? count(locks.length) : `${count(Math.min(locks.length, groupCountMax))} or more`
-  } locks</td>
+      isComplete ? count(locks.length) : `${count(Math.min(locks.length, groupCountMax))} or more`
+    } locks</td>
     <td role="cell" class="right held"></td>
     ${queueCells(isComplete ? locks : [])}
     <td role="cell" class="right action"></td>
@@ -107,8 +109,9 @@ const holderCell = ({ holders, lockDelayLeftMs, mode, permits, waitingOn }: Lock
   ].filter(Boolean).join(", ")
   return html`${h(ClientNetwork, first)}${holders.length > 1 && ` and ${count(holders.length - 1)} more`}
     <small class=${waitingOn === undefined ? "usual" : ""}>${
-    // With a single step, the blocker is usually visible in the next row.
-    waitingOn === undefined ? details : waitChain(waitingOn, waitingOn.length > 1)}</small>`
+      // With a single step, the blocker is usually visible in the next row.
+      waitingOn === undefined ? details : waitChain(waitingOn, waitingOn.length > 1)
+    }</small>`
 }
 
 /** Renders the name of a holder or waiter. The link finds its sessions by label, because session IDs are secret. */

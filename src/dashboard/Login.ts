@@ -85,8 +85,8 @@ export const LoginPage = ({ refresh, user }: Identity) => {
     <h1>Log in</h1>
     ${user === null && html`<p>This cluster requires authentication.</p>`}
     ${
-    isSecureContext
-      ? html`<form onSubmit=${submit}>
+      isSecureContext
+        ? html`<form onSubmit=${submit}>
           <label for="key">Access key</label>
           <input id="key" name="key" type="password" autocomplete="current-password" required ref=${input}
             aria-describedby="about-key" aria-invalid=${failure === "" ? undefined : "true"} />
@@ -95,8 +95,8 @@ export const LoginPage = ({ refresh, user }: Identity) => {
         <p class="bad" role="alert">${failure}</p>
         <p class="quiet" id="about-key">An administrator creates a key with${" "}
           <code>holdfast key new NAME --allow see --allow 'look:*'</code>. The login lasts twelve hours.</p>`
-      : html`<p class="bad" role="alert">This connection is not encrypted, so do not enter a key. Open the page
+        : html`<p class="bad" role="alert">This connection is not encrypted, so do not enter a key. Open the page
           with <code>https://</code>, or on the node's own machine.</p>`
-  }
+    }
   </section>`
 }

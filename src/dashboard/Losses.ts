@@ -53,14 +53,18 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
       <button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>Details</button></div>
     ${gaps.length > 0 && note(`The list may be incomplete: ${gaps.join("; ")}.`)}
     ${
-    h(
-      Staleness,
-      { source, isQuiet: true },
-      h(Table<LossGroup>, { id: "causes", columns: causeColumns, items: causes }),
-      isOpen &&
-        h(Table<ListedLoss>, { id: "losses", columns: [lockColumn, ...lossColumns], items: latestLosses(list, limit) })
-    )
-  }</section>`
+      h(
+        Staleness,
+        { source, isQuiet: true },
+        h(Table<LossGroup>, { id: "causes", columns: causeColumns, items: causes }),
+        isOpen &&
+          h(Table<ListedLoss>, {
+            id: "losses",
+            columns: [lockColumn, ...lossColumns],
+            items: latestLosses(list, limit)
+          })
+      )
+    }</section>`
 }
 
 export const LossesOfLock = ({ hasHistory, name }: { readonly hasHistory: boolean; readonly name: string }) => {

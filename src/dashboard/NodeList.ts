@@ -24,13 +24,11 @@ export const NodeList = ({ isKnown, nodes }: { readonly isKnown: boolean; readon
   const selected = nodes.find(({ nodeId }) => nodeId === selectedId)
   return html`<section class="card nodes"><h2>Nodes</h2>
     <ul>${
-    nodes.map((node) =>
-      html`<li key=${node.nodeId}><button type="button" data-node=${node.nodeId}
+      nodes.map((node) => html`<li key=${node.nodeId}><button type="button" data-node=${node.nodeId}
         class=${`node ${isKnown ? classOf(nodes, node) : "unknown"}`}
         aria-expanded=${node === selected} onClick=${() => select(node === selected ? null : node.nodeId)}>
-        <strong>${node.nodeId}</strong> <span>${isKnown ? describeNode(nodes, node) : "unknown"}</span></button></li>`
-    )
-  }</ul>
+        <strong>${node.nodeId}</strong> <span>${isKnown ? describeNode(nodes, node) : "unknown"}</span></button></li>`)
+    }</ul>
     ${selected && h(NodeDetails, { key: selectedId, isKnown, node: selected, nodes })}
   </section>`
 }
@@ -51,11 +49,11 @@ const NodeDetails = ({ isKnown, node, nodes }: NodeProps & { readonly isKnown: b
   const { nodeId, view } = node
   return html`<section class="node-details" aria-label=${`Actions on ${nodeId}`}>
     ${
-    view &&
-    html`<p><strong>${nodeLink(node)}</strong> <span class="quiet">${
-      isKnown && `up ${duration(view.uptimeMs)}, last log index ${count(view.lastLogIndex)}`
-    }</span></p>`
-  }
+      view &&
+      html`<p><strong>${nodeLink(node)}</strong> <span class="quiet">${
+        isKnown && `up ${duration(view.uptimeMs)}, last log index ${count(view.lastLogIndex)}`
+      }</span></p>`
+    }
     ${usePermissions().has("operate") && actions({ confirm, nodes, run }, node)}
     ${errorAlert(failure)}${dialog}
   </section>`
@@ -76,8 +74,8 @@ const actions = (context: ActionContext, node: Member) => {
   if (!isDev) return html`<div class="row">${transfer}</div>${removal}${devHint(nodes)}`
   return html`${h(ProcessControls, { ...context, nodeId }, transfer)}
     <div class="row">${
-    pairsOf(nodes).filter((pair) => pair.includes(node)).map(([a, b]) => linkButton(context, a, b))
-  }</div>${removal}`
+      pairsOf(nodes).filter((pair) => pair.includes(node)).map(([a, b]) => linkButton(context, a, b))
+    }</div>${removal}`
 }
 
 /** On a manually started node in a `holdfast dev` cluster, links to the dashboards that can stop nodes. */

@@ -57,16 +57,16 @@ export const SessionsPage = ({ params }: Pick<Route, "params">) => {
     </form>
     ${pollError(source)}
     ${
-    items === undefined
-      ? note("Loading…")
-      : h(
-        Staleness,
-        { source },
-        items.length === 0
-          ? note(label === "" ? "There are no sessions." : "No matching sessions.")
-          : h(Table<Session>, { id: "sessions", columns, items })
-      )
-  }
+      items === undefined
+        ? note("Loading…")
+        : h(
+          Staleness,
+          { source },
+          items.length === 0
+            ? note(label === "" ? "There are no sessions." : "No matching sessions.")
+            : h(Table<Session>, { id: "sessions", columns, items })
+        )
+    }
     ${source.data && source.data.cursor !== null && note(`Only the oldest ${count(pageSize)} sessions were searched.`)}
   </section>`
 }

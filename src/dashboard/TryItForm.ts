@@ -60,15 +60,15 @@ export const TryItForm = ({ operation }: { readonly operation: Operation }) => {
   }
   return html`<h3>Try it</h3><form class="try" onSubmit=${submit}>
     ${
-    parameters.map(({ name, required }) =>
-      html`<label><code>${name}</code> <input value=${values[name]} required=${required} autocomplete="off"
-        onInput=${onValue((value) => setValues({ ...values, [name]: value }))} /></label>`
-    )
-  }
+      parameters.map((
+        { name, required }
+      ) => html`<label><code>${name}</code> <input value=${values[name]} required=${required} autocomplete="off"
+        onInput=${onValue((value) => setValues({ ...values, [name]: value }))} /></label>`)
+    }
     ${
-    operation.requestBody && html`<label>Body <textarea rows=${body.split("\n").length + 1} spellcheck="false"
+      operation.requestBody && html`<label>Body <textarea rows=${body.split("\n").length + 1} spellcheck="false"
       onInput=${onValue(setBody)}>${body}</textarea></label>`
-  }
+    }
     <button type="submit">Send</button>
     <output>${output && html`<pre tabindex="0">${output}</pre>`}</output>
   </form>`

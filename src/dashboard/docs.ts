@@ -77,15 +77,15 @@ const OperationPanel = ({ operation, schemas }: { readonly operation: Operation;
     <summary><span class=${`method ${method}`}>${method}</span> <code>${path}</code>${" "}
       <span class="quiet">${inlineCode(summary)}</span></summary>
     ${
-    isOpen && html`<div class="pair">
+      isOpen && html`<div class="pair">
       <div>${requestSection(operation, schemas)}</div>
       <div>${h(TryItForm, { operation })}<h3>Responses</h3><dl class="fields">${
-      Object.entries(operation.responses).map(([status, response]) =>
-        html`<dt>${status}</dt><dd>${(Number(status) >= 400 ? problemLinks : responseFields)(response, schemas)}</dd>`
-      )
-    }</dl></div>
+        Object.entries(operation.responses).map(([status, response]) =>
+          html`<dt>${status}</dt><dd>${(Number(status) >= 400 ? problemLinks : responseFields)(response, schemas)}</dd>`
+        )
+      }</dl></div>
     </div>`
-  }
+    }
   </details>`
 }
 
@@ -95,13 +95,14 @@ const inlineCode = (text = "") =>
 
 const fieldList = (fields: ReadonlyArray<Field>, schemas: Schemas): ComponentChildren =>
   html`<dl class="fields">${
-    fields.map(({ name, required, schema }) =>
-      html`<dt><code>${name}</code> <span class="quiet">${typeName(schema, schemas)}${
-        !required && ", optional"
-      }</span></dt>
+    fields.map((
+      { name, required, schema }
+    ) => html`<dt><code>${name}</code> <span class="quiet">${typeName(schema, schemas)}${
+      !required && ", optional"
+    }</span></dt>
         <dd>${inlineCode(schema.description ?? resolve(schema, schemas).description)}${
-        variantsOf(schema, schemas).map((nested) => fieldList(nested, schemas))
-      }</dd>`
+          variantsOf(schema, schemas).map((nested) => fieldList(nested, schemas))
+        }</dd>`
     )
   }</dl>`
 
@@ -116,11 +117,11 @@ const requestSection = (operation: Operation, schemas: Schemas) => {
   return html`<p>${inlineCode(operation.description)}</p>
     ${parameters.length > 0 && html`<h3>Parameters</h3>${fieldList(parameters, schemas)}`}
     ${
-    body && html`<h3>Body</h3>${
-      variantsOf(body, schemas).toSorted((a, b) => missing(a) - missing(b))
-        .map((fields, index) => [index > 0 && note("or"), fieldList(fields, schemas)])
+      body && html`<h3>Body</h3>${
+        variantsOf(body, schemas).toSorted((a, b) => missing(a) - missing(b))
+          .map((fields, index) => [index > 0 && note("or"), fieldList(fields, schemas)])
+      }`
     }`
-  }`
 }
 
 /** Renders links to an operation's error types. Each problem `type` is the path of its documentation page. */

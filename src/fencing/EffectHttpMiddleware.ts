@@ -70,8 +70,7 @@ const runToCompletion = <A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effec
   Effect.flatMap(Effect.forkChild(Effect.interruptible(handler), { startImmediately: true }), Fiber.join)
 
 const responseOf = ({ status, ...problem }: Rejection) =>
-  HttpServerResponse.jsonUnsafe({ status, ...problem }, {
-    status,
-    contentType: "application/problem+json",
-    headers: status === 503 ? { "retry-after": "1" } : {}
-  })
+  HttpServerResponse.jsonUnsafe(
+    { status, ...problem },
+    { status, contentType: "application/problem+json", headers: status === 503 ? { "retry-after": "1" } : {} }
+  )

@@ -21,18 +21,19 @@ export class FramingError extends Data.TaggedError("FramingError")<{ readonly re
 export type BytePull<E> = Pull.Pull<Arr.NonEmptyReadonlyArray<Uint8Array>, E>
 
 /** A frame format whose header contains the body length as a big-endian 32-bit integer at `lengthOffset`. */
-export const lengthPrefixed = ({ bodyBytesMax, headerBytes, lengthOffset = 0 }: {
-  readonly headerBytes: number
-  readonly bodyBytesMax: number
-  readonly lengthOffset?: number
-}): FrameFormat<FramingError> =>
-(buffered) => {
-  if (buffered.length < headerBytes) return Result.succeed(headerBytes)
-  const bodyBytes = uint32At(buffered, lengthOffset)
-  return bodyBytes > bodyBytesMax
-    ? Result.fail(new FramingError({ reason: "too-long" }))
-    : Result.succeed(headerBytes + bodyBytes)
-}
+export const lengthPrefixed =
+  ({ bodyBytesMax, headerBytes, lengthOffset = 0 }: {
+    readonly headerBytes: number
+    readonly bodyBytesMax: number
+    readonly lengthOffset?: number
+  }): FrameFormat<FramingError> =>
+  (buffered) => {
+    if (buffered.length < headerBytes) return Result.succeed(headerBytes)
+    const bodyBytes = uint32At(buffered, lengthOffset)
+    return bodyBytes > bodyBytesMax
+      ? Result.fail(new FramingError({ reason: "too-long" }))
+      : Result.succeed(headerBytes + bodyBytes)
+  }
 
 export const uint32At = (bytes: Uint8Array, at: number): number =>
   (bytes[at]! << 24 | bytes[at + 1]! << 16 | bytes[at + 2]! << 8 | bytes[at + 3]!) >>> 0

@@ -49,5 +49,5 @@ export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =
 const requiresKey = (bytes: Uint8Array): boolean =>
   Codec.hasAccess(bytes) &&
   Codec.batch.decode(bytes).access?.some((command) =>
-      command._tag === "Close" || (command._tag === "RequireKey" && command.isRequired)
-    ) === true
+    command._tag === "Close" || (command._tag === "RequireKey" && command.isRequired)
+  ) === true

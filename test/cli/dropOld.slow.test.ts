@@ -41,9 +41,9 @@ describe("holdfast cluster-key drop-old", () => {
       const rejected = yield* holdfast("cluster-key", "drop-old", file, `--nodes=127.0.0.1:${port}`)
       assert.deepStrictEqual([rejected.code, yield* keysIn(file)], [69, 2], rejected.stderr)
       assert.include(rejected.stderr, "--yes")
-      assert.deepStrictEqual([(yield* holdfast("cluster-key", "drop-old", file, "--yes")).code, yield* keysIn(file)], [
-        0,
-        1
-      ])
+      assert.deepStrictEqual(
+        [(yield* holdfast("cluster-key", "drop-old", file, "--yes")).code, yield* keysIn(file)],
+        [0, 1]
+      )
     }))
 })

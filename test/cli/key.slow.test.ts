@@ -62,10 +62,10 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
       const why = "worker has reached its limit of sessions: 1. " +
         "To raise it: holdfast key set-permissions worker PERMISSION… --sessions N"
       for (
-        const [command, expected] of [[["acquire", "jobs/b", "--ttl=1m"], why], [
-          ["run", "jobs/b", "--wait=0", "--", "true"],
-          `"jobs/b" was not granted: ${why}`
-        ]] as const
+        const [command, expected] of [
+          [["acquire", "jobs/b", "--ttl=1m"], why],
+          [["run", "jobs/b", "--wait=0", "--", "true"], `"jobs/b" was not granted: ${why}`]
+        ] as const
       ) {
         const { code, stderr } = yield* asWorker(...command)
         assert.deepStrictEqual([code, stderr], [75, expected])
@@ -103,19 +103,22 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
         assert.deepStrictEqual([code, stderr.startsWith("worker may not acquire \"deploy\": ")], [77, true], stderr)
       }
       const rejected = yield* asWorker("key", "list")
-      assert.deepStrictEqual([rejected.code, rejected.stderr.slice(0, 40)], [
-        77,
-        "worker may not administer the cluster: i"
-      ])
+      assert.deepStrictEqual(
+        [rejected.code, rejected.stderr.slice(0, 40)],
+        [77, "worker may not administer the cluster: i"]
+      )
       assert.strictEqual((yield* call("HOLDFAST_KEY", "", "key", "list")).code, 77)
 
       const restricted = yield* asOperator("key", "set-permissions", "worker", "look:*")
-      assert.deepStrictEqual([restricted.stdout, restricted.stderr], [
-        "Permissions of worker: look:*",
-        "holdfast: worker can no longer acquire these locks, but holds them until it releases them: jobs/a. " +
-        "To force-release one: holdfast free NAME. " +
-        "To revoke the account with all its keys and locks: holdfast key revoke worker --now"
-      ])
+      assert.deepStrictEqual(
+        [restricted.stdout, restricted.stderr],
+        [
+          "Permissions of worker: look:*",
+          "holdfast: worker can no longer acquire these locks, but holds them until it releases them: jobs/a. " +
+          "To force-release one: holdfast free NAME. " +
+          "To revoke the account with all its keys and locks: holdfast key revoke worker --now"
+        ]
+      )
       assert.match((yield* asOperator("key", "list")).stdout, /worker +look:\* +[0-9a-f]{8} +\d{4}-\d\d-\d\d +never/)
       const [{ keys: [{ lastUsedAt }] }] = JSON.parse((yield* asOperator("key", "list", "--json")).stdout).accounts
       assert.include((yield* asOperator("key", "list")).stdout, `  ${localTime(Date.parse(lastUsedAt))}`)
@@ -127,10 +130,10 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
         "--sessions=1",
         "--rate=100"
       )
-      assert.deepStrictEqual([limited.stdout, limited.stderr], [
-        "Permissions of worker: acquire:jobs/*, sessions 1, rate 100",
-        ""
-      ])
+      assert.deepStrictEqual(
+        [limited.stdout, limited.stderr],
+        ["Permissions of worker: acquire:jobs/*, sessions 1, rate 100", ""]
+      )
       assert.match((yield* asWorker("key", "whoami")).stdout, /jobs\/\*, sessions 1, rate 100$/)
       yield* assertSessionLimit(asWorker)
       assert.match((yield* asOperator("locks")).stdout, /jobs\/a .* worker/)

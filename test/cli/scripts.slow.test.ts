@@ -149,11 +149,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.strictEqual(yield* codeOf("release", "taken", `--session=${session}`, `--token=${token + 1}`), 74)
       assert.strictEqual(yield* codeOf("renew", "--session=unknown"), 74)
       for (
-        const invalid of [["acquire", ""], ["acquire", "a", "--ttl=1ms"], ["acquire", "a", "--ttl=15"], [
-          "check",
-          "a",
-          "x"
-        ]]
+        const invalid of [
+          ["acquire", ""],
+          ["acquire", "a", "--ttl=1ms"],
+          ["acquire", "a", "--ttl=15"],
+          ["check", "a", "x"]
+        ]
       ) {
         assert.strictEqual(yield* codeOf(...invalid), 64, invalid.join(" "))
       }

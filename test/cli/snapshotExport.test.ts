@@ -71,11 +71,11 @@ describe("holdfast snapshot save --data-dir", () => {
     }))
 
   it.live.each(
-    [["a minimum hold does not delay", { leaves: true }, 900_000], [
-      "a client's validation of a minimum hold does not delay",
-      { seq: 1, seqDone: 1 },
-      900_000
-    ], ["an extended TTL delays", { seq: 2, seqDone: 1 }, 1_800_000]] as const
+    [
+      ["a minimum hold does not delay", { leaves: true }, 900_000],
+      ["a client's validation of a minimum hold does not delay", { seq: 1, seqDone: 1 }, 900_000],
+      ["an extended TTL delays", { seq: 2, seqDone: 1 }, 1_800_000]
+    ] as const
   )(
     "%s the grants after a restore",
     ([, fields, longestTtlMs]) =>

@@ -126,9 +126,14 @@ describe("holdfast snapshot restore", () => {
   it.effect("a restore gives each restored cluster a unique ID", () =>
     Effect.gen(function*() {
       const at = yield* makePaths
-      const ids = yield* Effect.forEach(["x", "y"], (name) =>
-        Effect.map(restore({ ...at, dataDir: join(at.path, name) }, "--json"), ({ stdout }) =>
-          JSON.parse(stdout).clusterId))
+      const ids = yield* Effect.forEach(
+        ["x", "y"],
+        (name) =>
+          Effect.map(
+            restore({ ...at, dataDir: join(at.path, name) }, "--json"),
+            ({ stdout }) => JSON.parse(stdout).clusterId
+          )
+      )
       assert.notStrictEqual(ids[0], ids[1])
     }))
 

@@ -28,10 +28,10 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
       const bytes = backupBytes()
       recorder.snapshot = { pieces: [bytes.subarray(0, 100), bytes.subarray(100)] }
       const { code, stderr, stdout } = yield* save(file)
-      assert.deepStrictEqual([code, stdout], [
-        0,
-        `Saved a snapshot of node1 at entry 42 to ${file} (${bytes.length} B).`
-      ])
+      assert.deepStrictEqual(
+        [code, stdout],
+        [0, `Saved a snapshot of node1 at entry 42 to ${file} (${bytes.length} B).`]
+      )
       // The fake node has no leader, so its snapshot may be stale.
       assert.match(stderr, /node1 has no leader; its snapshot may lack/)
       assert.deepEqual(readFileSync(file), bytes)

@@ -61,10 +61,10 @@ it.effect.each(["6", "7", undefined])(
     Effect.gen(function*() {
       const renewal = yield* sendTo(api, { _tag: "RenewSession", id: 1 }, renewed)
       const end = yield* sendTo(api, { _tag: "EndSession", id: 1 }, null)
-      assert.deepStrictEqual([...renewal.requests, ...end.requests], [
-        ["/v1/sessions/renew", { session: "a-session" }],
-        ["/v1/sessions/end", { session: "a-session" }]
-      ])
+      assert.deepStrictEqual(
+        [...renewal.requests, ...end.requests],
+        [["/v1/sessions/renew", { session: "a-session" }], ["/v1/sessions/end", { session: "a-session" }]]
+      )
       assert.deepStrictEqual([renewal.outcome?._tag, end.outcome?._tag], ["SessionRenewed", "SessionEnded"])
     })
 )

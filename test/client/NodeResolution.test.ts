@@ -8,8 +8,8 @@ import { TestClock } from "effect/testing"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { expandNodes } from "../../src/client/transport/DnsDiscovery.ts"
 import { CurrentHostNames, HostNames, type Resolve } from "../../src/net/HostNames.ts"
-import { RealNode } from "../cli/support/RealNode.ts"
 import * as Node from "../cli/support/RealNode.ts"
+import { RealNode } from "../cli/support/RealNode.ts"
 import { tempDir } from "../support/TempDir.ts"
 
 const named = Layer.effect(

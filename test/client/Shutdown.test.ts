@@ -271,9 +271,12 @@ describe.each(Object.entries(effectCalls))("The end of the client layer during %
 describe("The end of the client layer during work with a minimum hold", () => {
   const step = Effect.sleep("2 seconds")
   for (
-    const [description, work, kept] of [["interrupted", step, []], ["uninterruptible", Effect.uninterruptible(step), [
-      "old"
-    ]]] as const
+    const [description, work, kept] of [
+      ["interrupted", step, []],
+      ["uninterruptible", Effect.uninterruptible(step), [
+        "old"
+      ]]
+    ] as const
   ) {
     inCluster(`${description} work leaves the holders ${JSON.stringify(kept)}`, function*() {
       const { close, holders, locks } = yield* makeClient

@@ -26,10 +26,10 @@ describe("A config file", () => {
         const { config } = yield* NodeConfig.load([
           yield* readFile(JSON.stringify({ nodeId: "b", peers, httpPort: 80, heartbeatMillis: 10 }))
         ])
-        assert.deepStrictEqual([...config.peers], [
-          [NodeId.make("a"), { host: "h", port: 1 }],
-          [NodeId.make("b"), { host: "::1", port: 2 }]
-        ])
+        assert.deepStrictEqual(
+          [...config.peers],
+          [[NodeId.make("a"), { host: "h", port: 1 }], [NodeId.make("b"), { host: "::1", port: 2 }]]
+        )
         assert.deepStrictEqual([config.httpPort, config.raftPort, config.timings.heartbeatMillis], [80, 2, 10])
       }
     }).pipe(Effect.provide(NodeFileSystem.layer)))

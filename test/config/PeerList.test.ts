@@ -14,11 +14,10 @@ const errorsFor = (...peers: ReadonlyArray<string>) => Result.getOrThrow(Result.
 describe("The peers setting", () => {
   it("`peers` accepts host names and IPv4 or IPv6 addresses, each with a port", () => {
     const peers = Result.getOrThrow(parsePeers(["a@db-1.example.com:1", " b@10.0.0.1:65535", "c@[fe80::1%eth0]:9"]))
-    assert.deepStrictEqual([...peers.values()], [
-      { host: "db-1.example.com", port: 1 },
-      { host: "10.0.0.1", port: 65_535 },
-      { host: "fe80::1%eth0", port: 9 }
-    ])
+    assert.deepStrictEqual(
+      [...peers.values()],
+      [{ host: "db-1.example.com", port: 1 }, { host: "10.0.0.1", port: 65_535 }, { host: "fe80::1%eth0", port: 9 }]
+    )
     assert.deepStrictEqual([...peers.keys()], ["a", "b", "c"].map((id) => NodeId.make(id)))
     assert.deepStrictEqual([...peers.values()].map(formatAddress), [
       "db-1.example.com:1",

@@ -87,10 +87,14 @@ describe("The cluster history", () => {
   })
 
   it("the history marks a leader as stale if a later term has another leader", () => {
-    const history = append([], [
-      { nodeId: "node1", view: sample(0, "LEADER", 1) },
-      { nodeId: "node2", view: { ...sample(0, "LEADER", 1, "node2"), term: 3 } }
-    ], 1000)
+    const history = append(
+      [],
+      [
+        { nodeId: "node1", view: sample(0, "LEADER", 1) },
+        { nodeId: "node2", view: { ...sample(0, "LEADER", 1, "node2"), term: 3 } }
+      ],
+      1000
+    )
     assert.deepStrictEqual(history[0]?.roles, { node1: "STALE_LEADER", node2: "LEADER" })
   })
 

@@ -105,15 +105,10 @@ it.effect(
       const histories = yield* Arbitrary.sampleEffect(History, { count: 200, size: 60, seed: 5 })
       const seen = new Set<string>()
       histories.forEach((history, seed) => play(history, seed, seen))
-      assert.includeMembers([...seen], [
-        "Transacted",
-        "BatchTransacted",
-        "Conflict",
-        "Done",
-        "Rejected",
-        "mixed queue",
-        "lock-delay"
-      ])
+      assert.includeMembers(
+        [...seen],
+        ["Transacted", "BatchTransacted", "Conflict", "Done", "Rejected", "mixed queue", "lock-delay"]
+      )
     }),
   120_000
 )

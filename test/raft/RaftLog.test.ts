@@ -114,13 +114,10 @@ describe("RaftLog", () => {
   it("lastIndexWithTermAtMost does not search the compacted prefix", () => {
     const log = RaftLog.compact(logOf(1, 2, 2, 4), at(2))
     const search = (index: number, term: number) => RaftLog.lastIndexWithTermAtMost(log, at(index), Term.make(term))
-    assert.deepStrictEqual([search(4, 3), search(4, 2), search(4, 1), search(2, 2), search(1, 2)], [
-      at(3),
-      at(3),
-      undefined,
-      at(2),
-      undefined
-    ])
+    assert.deepStrictEqual(
+      [search(4, 3), search(4, 2), search(4, 1), search(2, 2), search(1, 2)],
+      [at(3), at(3), undefined, at(2), undefined]
+    )
   })
 
   it("firstIndexWithin finds how many entries fit in a byte limit", () => {

@@ -28,28 +28,27 @@ describe("A simulated cluster of complete nodes", () => {
   it.live(
     "is safe while all nodes have faults, and recovers",
     () =>
-      assertReaches([...[6, 37, 47].map(drawNodeScenario), onLeader("pause")], [
-        ...["rpcMessages", "streamMessages", "httpRequests", "closedClients", "lateRequests"] as const,
-        ...["sessionless", "redisLocks", "etcdLocks", "grantsByKey", "changes"] as const,
-        ...["commits", "grants", "elections", "matchingHashes", "reads", "visits", "cancellations"] as const,
-        ...["pauses", "clientPartitions", "linksEnded", "accessChanges"] as const,
-        ...["fault crash", "fault restart", "fault pause", "fault clock-back"] as const,
-        ...["kills", "brokenDisks", "snapshotFetches"] as const
-      ]),
+      assertReaches(
+        [...[6, 37, 47].map(drawNodeScenario), onLeader("pause")],
+        [
+          ...["rpcMessages", "streamMessages", "httpRequests", "closedClients", "lateRequests"] as const,
+          ...["sessionless", "redisLocks", "etcdLocks", "grantsByKey", "changes"] as const,
+          ...["commits", "grants", "elections", "matchingHashes", "reads", "visits", "cancellations"] as const,
+          ...["pauses", "clientPartitions", "linksEnded", "accessChanges"] as const,
+          ...["fault crash", "fault restart", "fault pause", "fault clock-back"] as const,
+          ...["kills", "brokenDisks", "snapshotFetches"] as const
+        ]
+      ),
     timeoutMillis
   )
 
   it.live(
     "serves the clients of all ports and rejects revoked keys while the leader's disk stays full",
     () =>
-      assertReaches([drawNodeScenario(70)], [
-        "fault full-disk",
-        "stale: behind",
-        "revokedKeyUses",
-        "foreignUses",
-        "redisLocksByKey",
-        "etcdLocksByKey"
-      ]),
+      assertReaches(
+        [drawNodeScenario(70)],
+        ["fault full-disk", "stale: behind", "revokedKeyUses", "foreignUses", "redisLocksByKey", "etcdLocksByKey"]
+      ),
     timeoutMillis
   )
 

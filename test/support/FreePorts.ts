@@ -61,7 +61,9 @@ const isFree = (port: number): Effect.Effect<boolean> =>
 /** Listens on a port until the scope closes. */
 export const occupy = (port: number) =>
   Effect.acquireRelease(
-    Effect.flatMap(listen(port), (server) =>
-      server === null ? Effect.die(new Error(`port ${port} is taken`)) : Effect.succeed(server)),
+    Effect.flatMap(
+      listen(port),
+      (server) => server === null ? Effect.die(new Error(`port ${port} is taken`)) : Effect.succeed(server)
+    ),
     close
   )

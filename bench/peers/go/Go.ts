@@ -12,9 +12,9 @@ export const Go: Package = {
     compile(new URL("load.go", import.meta.url)),
     (
       program
-    ) => [{ name: "Holdfast, Go", command: [program], hasOpenLoop: true }, {
-      name: "Holdfast, Go over plain HTTP",
-      command: ["env", "HOLDFAST_STREAMING=false", program]
-    }]
+    ) => [
+      { name: "Holdfast, Go", command: [program], hasOpenLoop: true },
+      { name: "Holdfast, Go over plain HTTP", command: ["env", "HOLDFAST_STREAMING=false", program] }
+    ]
   )
 }

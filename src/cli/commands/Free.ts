@@ -69,10 +69,11 @@ export const free = Command.make(
     }
     const post = (more: { readonly dryRun?: true }) =>
       Effect.mapError(
-        withHttpClient(nodes, name, (send) =>
-          send(({ locks }) =>
-            locks.freeNamed({ payload: { name, ...payload, ...more } })
-          )),
+        withHttpClient(
+          nodes,
+          name,
+          (send) => send(({ locks }) => locks.freeNamed({ payload: { name, ...payload, ...more } }))
+        ),
         (error) => error instanceof ExitWith && error.code === lost ? notHeld(name, token) : error
       )
     // For compatibility, a script that passes --now does not need --yes. The result lists the other locks that ended.

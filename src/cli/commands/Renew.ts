@@ -13,9 +13,10 @@ const flags = { nodes: nodesFlag, json: jsonFlag, session: sessionFlag }
 export const renew = Command.make("renew", flags, ({ json, nodes, session }) =>
   Effect.gen(function*() {
     const payload = { session: yield* requireSession(session) }
-    const renewed = yield* withHttpClient(nodes, null, (send) =>
-      send((client) =>
-        client.sessions.renewGiven({ payload })
-      ))
+    const renewed = yield* withHttpClient(
+      nodes,
+      null,
+      (send) => send((client) => client.sessions.renewGiven({ payload }))
+    )
     yield* show(json, renewed, `Renewed the session. It expires in ${duration(renewed.expiresInMs)}.`)
   })).pipe(Command.withDescription("Restart a session's TTL, so that it keeps its locks"))

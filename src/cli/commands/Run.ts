@@ -102,8 +102,10 @@ export const run = Command.make("run", flags, (given) =>
   Effect.gen(function*() {
     const descriptors = inherited()
     const signals = yield* makeSignals
-    const terminated = Effect.flatMap(signals.termination, (signal) =>
-      new ExitWith({ code: codeOf(signal), message: "" }))
+    const terminated = Effect.flatMap(
+      signals.termination,
+      (signal) => new ExitWith({ code: codeOf(signal), message: "" })
+    )
     const [names, [command, ...args]] = splitLocksAndCommand(given)
     if (command === undefined) {
       return yield* new UsageError({ message: noCommand })
@@ -131,8 +133,10 @@ export const run = Command.make("run", flags, (given) =>
           Effect.tap((code) =>
             signals.causedFailure(code) ?
               Effect.void :
-              Effect.flatMap(finish, (kept) =>
-                code === 0 || kept.length === 0 ? Effect.void : printRetryHint(kept, atLeast))
+              Effect.flatMap(
+                finish,
+                (kept) => code === 0 || kept.length === 0 ? Effect.void : printRetryHint(kept, atLeast)
+              )
           )
         )
       }

@@ -185,8 +185,9 @@ const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArr
 const listenError = (host: string, port: number): Effect.Effect<string | null> =>
   Effect.callback((resume) => {
     const server = createServer()
-    server.once("error", (error: NodeJS.ErrnoException) =>
-      resume(Effect.succeed(error.code === "EADDRINUSE" ? "in use" : error.message)))
-    server.listen({ host, port, exclusive: true }, () =>
-      server.close(() => resume(Effect.succeed(null))))
+    server.once(
+      "error",
+      (error: NodeJS.ErrnoException) => resume(Effect.succeed(error.code === "EADDRINUSE" ? "in use" : error.message))
+    )
+    server.listen({ host, port, exclusive: true }, () => server.close(() => resume(Effect.succeed(null))))
   })

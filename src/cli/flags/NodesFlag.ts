@@ -39,16 +39,17 @@ export const resolveNodes = (
 }
 
 /** Adds a hint on starting or selecting a cluster if no node is reachable at the default addresses. */
-export const withClusterHint = (
-  args: ReadonlyArray<string>,
-  { HOLDFAST_NODES: variable = "" }: Readonly<Record<string, string | undefined>>
-) =>
-<E>(error: E): E | NoNodeAnswers => {
-  const isNamed = variable !== "" || args.some((arg) => /^--nodes(=|$)/.test(arg))
-  if (isNamed || !(error instanceof NoNodeAnswers)) return error
-  const hint = "Run `holdfast dev` to start a local cluster, or select a cluster with --nodes or HOLDFAST_NODES"
-  return new NoNodeAnswers({ message: `${error.message}. ${hint}` })
-}
+export const withClusterHint =
+  (
+    args: ReadonlyArray<string>,
+    { HOLDFAST_NODES: variable = "" }: Readonly<Record<string, string | undefined>>
+  ) =>
+  <E>(error: E): E | NoNodeAnswers => {
+    const isNamed = variable !== "" || args.some((arg) => /^--nodes(=|$)/.test(arg))
+    if (isNamed || !(error instanceof NoNodeAnswers)) return error
+    const hint = "Run `holdfast dev` to start a local cluster, or select a cluster with --nodes or HOLDFAST_NODES"
+    return new NoNodeAnswers({ message: `${error.message}. ${hint}` })
+  }
 
 const parsed = (address: string, source: string) =>
   Effect.mapError(

@@ -23,13 +23,14 @@ const snapshotTimeoutMillis = 60_000
 /** Skips the nodes that provide no snapshot, with a warning. */
 export const snapshots = (kubectl: Kubectl, name: string, replicas: number) =>
   Effect.all(
-    Array.from({ length: replicas }, (_, ordinal) =>
-      download(kubectl.within(snapshotTimeoutMillis), `${name}-${ordinal}`).pipe(
-        Effect.map((backup): ReadonlyArray<NodeData> => [{ ...backup, ordinal }]),
-        Effect.catch(({ message }) =>
-          Effect.as(warn(`cannot inspect ${name}-${ordinal}: ${message}`), [])
+    Array.from(
+      { length: replicas },
+      (_, ordinal) =>
+        download(kubectl.within(snapshotTimeoutMillis), `${name}-${ordinal}`).pipe(
+          Effect.map((backup): ReadonlyArray<NodeData> => [{ ...backup, ordinal }]),
+          Effect.catch(({ message }) => Effect.as(warn(`cannot inspect ${name}-${ordinal}: ${message}`), []))
         )
-      )),
+    ),
     { concurrency: "unbounded" }
   ).pipe(Effect.map((nodes) => nodes.flat()))
 

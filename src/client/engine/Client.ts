@@ -244,8 +244,11 @@ const acquire = (
       const acquisition = new Acquisition(calls, sessions, request, { granted, rejected })
       pending ??= acquisition
     })
-    return Effect.onInterrupt(restore(decided), () =>
-      Effect.callback<void>((resume) => pending ? cancel(pending, () => resume(Effect.void)) : resume(Effect.void)))
+    return Effect.onInterrupt(
+      restore(decided),
+      () =>
+        Effect.callback<void>((resume) => pending ? cancel(pending, () => resume(Effect.void)) : resume(Effect.void))
+    )
   })
 
 type OutcomeOf<Tag> = Extract<Outcome, { readonly _tag: Tag }>

@@ -95,9 +95,11 @@ const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: Head
     const prepared = setHeaders(yield* withUniqueBody(request), yield* headers)
     const traceparent = yield* Traceparent
     return traceparent === null ? prepared : setHeader(prepared, "traceparent", traceparent)
-  }).pipe(Effect.mapError((cause) =>
-    new HttpClientError.HttpClientError({ reason: new HttpClientError.TransportError({ request, cause }) })
-  ))
+  }).pipe(
+    Effect.mapError((cause) =>
+      new HttpClientError.HttpClientError({ reason: new HttpClientError.TransportError({ request, cause }) })
+    )
+  )
 
 /** Fails for any response from a node of an unsupported release. Closing the body frees the connection. */
 const refusingOldNodes = (url: string) => (client: HttpClient.HttpClient) =>

@@ -63,8 +63,10 @@ const textOf = (path: string): Effect.Effect<string, CredentialsError> =>
   readTextFile(path).pipe(
     Effect.mapError((why) => new CredentialsError(`${variable} ${why}`)),
     // With an empty list, TLS would fall back to Node's trust store.
-    Effect.filterOrFail(hasCertificate, () =>
-      new CredentialsError(`${variable} names a file that contains no PEM certificate`))
+    Effect.filterOrFail(
+      hasCertificate,
+      () => new CredentialsError(`${variable} names a file that contains no PEM certificate`)
+    )
   )
 
 const hasCertificate = (text: unknown): boolean =>

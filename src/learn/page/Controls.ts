@@ -57,12 +57,12 @@ export const Hotspots = ({ act, layout, select, selected, world }: HotspotsProps
     const isOpen = id === selected
     return html`<button key=${id} type="button" class=${`spot ${kind}`} style=${position} aria-expanded=${isOpen}
       aria-label=${`${id}, ${status}`} onClick=${() => select(isOpen ? null : id)}></button>${
-      isOpen
-        ? html`<${Panel} key=${`tools ${id}`} name=${id} status=${status} close=${() =>
-          select(null)} act=${act} position=${position}
+        isOpen
+          ? html`<${Panel} key=${`tools ${id}`} name=${id} status=${status} close=${() =>
+            select(null)} act=${act} position=${position}
           side=${`${x < layout.width / 2 ? "right" : "left"} ${y < layout.height / 2 ? "down" : "up"}`}>${panel}<//>`
-        : null
-    }`
+          : null
+      }`
   })
 }
 
@@ -100,13 +100,13 @@ const nodeControls = (node: Node, world: World) => (act: Act) => {
   const isInactive = !isUp || isFrozen
   return html`<div class="buttons">
     ${
-    isUp
-      ? html`<${Button} act=${act} action=${["kill", id]} name="Kill" />`
-      : html`<${Button} act=${act} action=${["start", id]} isDisabled=${isRemoved(state)} name="Start" />`
-  }
+      isUp
+        ? html`<${Button} act=${act} action=${["kill", id]} name="Kill" />`
+        : html`<${Button} act=${act} action=${["start", id]} isDisabled=${isRemoved(state)} name="Start" />`
+    }
     <${Button} act=${act} action=${[isFrozen ? "thaw" : "freeze", id]} isDisabled=${!isUp} name=${
-    isFrozen ? "Resume" : "Freeze"
-  } />
+      isFrozen ? "Resume" : "Freeze"
+    } />
     <${Button} act=${act} action=${["isolate", id]} name="Partition" />
     <${Button} act=${act} action=${["timeout", id]} isDisabled=${isInactive} name="Expire its timer" />
     <${Button} act=${act} action=${["snapshot", id]} isDisabled=${isInactive} name="Take a snapshot" />
@@ -129,29 +129,29 @@ const linkControl = (world: World, id: string, other: string) => (act: Act) => {
   return html`<button type="button" class=${state} onClick=${() => act(...actions)}>${other}: ${state}</button>`
 }
 
-const clientControls = ({ isFrozen, name, token, wantsLock }: Client) => (act: Act) =>
-  html`<div class="buttons">
+const clientControls = ({ isFrozen, name, token, wantsLock }: Client) => (act: Act) => html`<div class="buttons">
     <${Button} act=${act} action=${[wantsLock ? "release" : "acquire", name]} isDisabled=${isFrozen}
       name=${token > 0 ? "Release the lock" : wantsLock ? "Stop waiting" : "Request the lock"}
       accessibleName=${`Let ${name} ${
-    token > 0 ? "release the lock" : wantsLock ? "stop waiting" : "request the lock"
-  }`} />
+        token > 0 ? "release the lock" : wantsLock ? "stop waiting" : "request the lock"
+      }`} />
     <${Button} act=${act} action=${[isFrozen ? "resume" : "pause", name]} name=${isFrozen ? "Resume" : "Pause"}
       accessibleName=${`${isFrozen ? "Resume" : "Pause"} ${name}`} />
     <${Button} act=${act} action=${["write", name]} isDisabled=${token === 0 || isFrozen} name="Write to the storage"
       accessibleName=${`Let ${name} write to the storage`} />
   </div>`
 
-export const ClusterControls = ({ act, world }: { readonly act: Act; readonly world: World }) =>
-  html`<section class="buttons cluster" aria-label="The cluster and its network">
+export const ClusterControls = (
+  { act, world }: { readonly act: Act; readonly world: World }
+) => html`<section class="buttons cluster" aria-label="The cluster and its network">
     <${Button} act=${act} action=${["tie"]} name="Expire two timers" />
     <${Button} act=${act} action=${["mend"]} isDisabled=${
-    world.cuts.length + world.slow.length + world.lossPercent === 0
-  } name="Heal the network" />
+      world.cuts.length + world.slow.length + world.lossPercent === 0
+    } name="Heal the network" />
     <${Button} act=${act} action=${["add"]} isDisabled=${world.nodes.length >= nodesMax} name="Add a node" />
     <label>Message loss <select value=${String(world.lossPercent)} onChange=${(
-    { currentTarget }: { readonly currentTarget: HTMLSelectElement }
-  ) => act(["loss", currentTarget.value])}>${
-    [0, 10, 30, 60].map((percent) => html`<option value=${String(percent)}>${percent}%</option>`)
-  }</select></label>
+      { currentTarget }: { readonly currentTarget: HTMLSelectElement }
+    ) => act(["loss", currentTarget.value])}>${
+      [0, 10, 30, 60].map((percent) => html`<option value=${String(percent)}>${percent}%</option>`)
+    }</select></label>
   </section>`

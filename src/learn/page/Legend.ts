@@ -33,8 +33,8 @@ const legendItems = [
   [cell("compacted"), "compacted into a snapshot"]
 ] as const
 
-export const Legend = () =>
-  html`<section class="legend"><h2>Legend</h2><ul>${
+export const Legend =
+  () => html`<section class="legend"><h2>Legend</h2><ul>${
     legendItems.map(([sign, text]) => html`<li>${sign}<span>${text}</span></li>`)
   }</ul>
     <p>Click a message to drop it. A <b>clock tick</b> entry lets sessions expire while there are no requests.</p>

@@ -37,13 +37,13 @@ export const Lesson = ({ chapter, open, player }: Props) => {
     <h1 tabindex="-1">${title}</h1>
     <p class="intro">${intro}</p>
     <ol class="steps" aria-live="polite">${
-    steps.slice(0, doneCount + 1).map(({ prompt, explanation }, at) =>
-      at === doneCount
-        ? html`<li key=${at} class="now"><p class="ask">${prompt}</p></li>`
-        : html`<li key=${at} class="done"><details open=${isOpen(at)}><summary>${prompt}</summary>
+      steps.slice(0, doneCount + 1).map(({ prompt, explanation }, at) =>
+        at === doneCount
+          ? html`<li key=${at} class="now"><p class="ask">${prompt}</p></li>`
+          : html`<li key=${at} class="done"><details open=${isOpen(at)}><summary>${prompt}</summary>
           <p class="seen">${explanation}</p></details></li>`
-    )
-  }</ol>
+      )
+    }</ol>
     <${StepButton} step=${step} chapter=${chapter} player=${player} open=${open} restart=${restart} />
   </article>`
 }
@@ -90,8 +90,7 @@ const StepButton = ({ restart, chapter, open, player, step }: StepButtonProps) =
 /** The simulated time within which a step should complete. */
 const stepTimeoutMs = 1200
 
-const End = () =>
-  html`<section class="end"><h2>That was the last chapter</h2>
+const End = () => html`<section class="end"><h2>That was the last chapter</h2>
     <p>You have seen all of Raft, run by the same code as a real Holdfast node. Next, you could try:</p>
     <ul>
       <li><a href="./">the dashboard</a>, which shows the real cluster</li>

@@ -19,16 +19,14 @@ export const Logs = ({ columns, world: { nodes } }: Props) => {
   return html`<table class="logs">
     <caption class="sr">The log of each node</caption>
     <thead><tr><th scope="col">Log</th>${
-    indexes.map((index) => html`<th scope="col" key=${index}>${index}</th>`)
-  }</tr></thead>
+      indexes.map((index) => html`<th scope="col" key=${index}>${index}</th>`)
+    }</tr></thead>
     <tbody>${
-    nodes.map((node) =>
-      html`<tr key=${node.id} class=${node.isUp ? "" : "down"}>
+      nodes.map((node) => html`<tr key=${node.id} class=${node.isUp ? "" : "down"}>
         <th scope="row">${node.id}<span class="sr">, ${roleOf(node)}</span></th>
         ${indexes.map((index) => html`<${Cell} key=${index} node=${node} index=${index} />`)}
-      </tr>`
-    )
-  }</tbody>
+      </tr>`)
+    }</tbody>
   </table>`
 }
 

@@ -71,10 +71,10 @@ const App = () => {
     <${Contents} current=${scenario === null ? chapter.id : ""} />
     <main>
       ${
-    scenario === null
-      ? html`<${Lesson} key=${chapter.id} chapter=${chapter} player=${player} open=${open} />`
-      : html`<${SharedScenario} player=${player} />`
-  }
+        scenario === null
+          ? html`<${Lesson} key=${chapter.id} chapter=${chapter} player=${player} open=${open} />`
+          : html`<${SharedScenario} player=${player} />`
+      }
       <${Cluster} player=${player} scene=${scenario === null ? chapter.scene : "storage"} />
       ${scenario === null ? html`<${Rules} rules=${chapter.rules} />` : null}
     </main>
@@ -106,7 +106,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
   return html`<div class="world">
     <div class="card" ref=${diagram}>
       <div class=${`picture ${isNarrow ? "narrow" : ""}`} onClick=${({ target }: MouseEvent) =>
-    (target as Element).closest("svg") && select(null)}>
+        (target as Element).closest("svg") && select(null)}>
         <${Diagram} world=${world} layout=${layout} act=${player.do} />${hotspots}
       </div>
       <p class="status">${statusOf(player, selected)}</p>
@@ -129,10 +129,10 @@ const Contents = ({ current }: { readonly current: string }) => {
   }, [current])
   return html`<header><span class="title"><a class="home" href="./">Holdfast</a> Learn Raft</span>
     <nav aria-label="Chapters"><ol>${
-    chapters.map(({ id, title }) =>
-      html`<li><a href=${`#${id}`} aria-current=${id === current ? "page" : undefined}>${title}</a></li>`
-    )
-  }</ol></nav></header>`
+      chapters.map(({ id, title }) =>
+        html`<li><a href=${`#${id}`} aria-current=${id === current ? "page" : undefined}>${title}</a></li>`
+      )
+    }</ol></nav></header>`
 }
 
 render(html`<${App} />`, document.getElementById("app")!)

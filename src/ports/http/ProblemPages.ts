@@ -181,8 +181,7 @@ const unknownSlug = Effect.flatMap(
 
 const withCodeTags = (text: string): string => text.replace(/`(.*?)`/g, "<code>$1</code>")
 
-const html = (title: string, body: string) =>
-  `<!doctype html>
+const html = (title: string, body: string) => `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
@@ -215,7 +214,7 @@ const unknownPage = html(
   `<h1>Unknown problem type</h1>
 <p>It may belong to another release. This node has the following:
 <ul>${
-    Object.keys(pages).map((slug) => `<li><a href="${slug}">${problems[slug as Slug].title}</a> <code>${slug}</code>`)
-      .join("\n")
-  }</ul>`
+  Object.keys(pages).map((slug) => `<li><a href="${slug}">${problems[slug as Slug].title}</a> <code>${slug}</code>`)
+    .join("\n")
+}</ul>`
 )

@@ -44,15 +44,16 @@ export type NewSession = (caller: Caller) => { readonly id: SessionId; readonly 
  * Returns a generator of session IDs. An ID must not start with a dash, which a command line would parse as a flag. The
  * last of the 22 base64url characters is always a letter, so it is moved to the front.
  */
-export const makeNewSession = (
-  node: Pick<RaftNode["Service"], "access">,
-  random: SecureRandom.SecureRandom["Service"]
-): NewSession =>
-(caller) => {
-  const text = Buffer.from(Effect.runSync(random.randomBytes(idBytes))).toString("base64url")
-  const id: SessionId = Redacted.make(text.slice(-1) + text.slice(0, -1))
-  return { id, hashes: { session: hashOf(id, accountOf(node.access(), caller)) } }
-}
+export const makeNewSession =
+  (
+    node: Pick<RaftNode["Service"], "access">,
+    random: SecureRandom.SecureRandom["Service"]
+  ): NewSession =>
+  (caller) => {
+    const text = Buffer.from(Effect.runSync(random.randomBytes(idBytes))).toString("base64url")
+    const id: SessionId = Redacted.make(text.slice(-1) + text.slice(0, -1))
+    return { id, hashes: { session: hashOf(id, accountOf(node.access(), caller)) } }
+  }
 
 export type SessionOf = (id: SessionId, caller: Caller) => SessionHashes
 

@@ -23,9 +23,12 @@ const cases: ReadonlyArray<readonly [title: string, restored: Accounts, current:
     ["operate", "acquire:a/*", "free:a/b"].map((permission) => `permission ${permission} of account ci`)
   ],
   ["ignores permissions that a newer one implies", [{ may: ["see", "free:a/*"] }], [{ may: ["admin"] }], []],
-  ["lists removed anonymous access", [{ name: "anonymous", may: ["see"] }], [], [
-    "permission see of account anonymous"
-  ]],
+  [
+    "lists removed anonymous access",
+    [{ name: "anonymous", may: ["see"] }],
+    [],
+    ["permission see of account anonymous"]
+  ],
   ["ignores an identity that a newer prefix covers", [{ identities: [worker] }], [{ identities: [prefix] }], []],
   [
     "lists a narrowed identity prefix",

@@ -45,13 +45,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
-        const result = yield* ended(["a b"], [
-          "sh",
-          "-c",
-          `echo "$HOLDFAST_LOCK|$HOLDFAST_TOKEN|$1|$0"; exit 74`,
-          "it's",
-          "a 'b'"
-        ])
+        const result = yield* ended(
+          ["a b"],
+          ["sh", "-c", `echo "$HOLDFAST_LOCK|$HOLDFAST_TOKEN|$1|$0"; exit 74`, "it's", "a 'b'"]
+        )
         assert.match(result.stdout, /^a b\|[1-9]\d*\|a 'b'\|it's\n$/)
         assert.deepStrictEqual([result.code, result.stderr], [74, ""])
         assert.deepInclude(yield* viewOf(node, "a%20b"), { holders: [], queueLength: 0 })

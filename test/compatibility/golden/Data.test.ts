@@ -114,12 +114,10 @@ describe("The data directory of 3bde2ce", () => {
     Effect.gen(function*() {
       const { replayed, recovered, replies, snapshot } = yield* start
       const { boots, entries, hardState, peers, start: begin } = recovered
-      assert.deepEqual<unknown>({ boots, hardState, begin, storeId: recovered.storeId }, {
-        boots: 2,
-        hardState: { term: 1, votedFor: "a" },
-        begin: { index: 43, term: 1, time: 25_613 },
-        storeId
-      })
+      assert.deepEqual<unknown>(
+        { boots, hardState, begin, storeId: recovered.storeId },
+        { boots: 2, hardState: { term: 1, votedFor: "a" }, begin: { index: 43, term: 1, time: 25_613 }, storeId }
+      )
       assert.deepEqual<unknown>([...peers], [[storeId, { boots: 0, matchIndex: 52 }]])
       assert.strictEqual(entries[0]?.index, 44)
       assert.deepEqual<unknown>([snapshot.index, snapshot.membership.members], [46, members])

@@ -29,10 +29,10 @@ describe("A revoked account", () => {
     const implicit = { implicitSession: { ttlMs: 500, label: "m", account } }
     const waiting = [queue("first", "m", implicit), queue("second", "m", { owner: "another" })]
     const table = tableWith(open("bob", 1_000), acquire("held", "bob"), ...waiting)
-    assert.sameMembers([...summarize(table.apply(1, [], undefined, revoked))], [
-      "first: SessionExpired",
-      "second: SessionExpired"
-    ])
+    assert.sameMembers(
+      [...summarize(table.apply(1, [], undefined, revoked))],
+      ["first: SessionExpired", "second: SessionExpired"]
+    )
     assert.deepStrictEqual(summarize(table.apply(2, [acquireImplicit("next", "n")])), ["next: LockHeld"])
     assert.strictEqual(table.totals().waiting, 0)
   })

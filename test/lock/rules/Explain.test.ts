@@ -68,11 +68,10 @@ describe("explain", () => {
     story.at(3, queue("b l", "bob", { permits: 3, take: 2, ...kept("m", 3) }))
     assert.notProperty(explain(story), "circle")
     story.at(4, acquire("c", "cy", { permits: 2, resize: true }))
-    const circle = [{ name: name("l"), label: "ann", token: token(1) }, {
-      name: name("m"),
-      label: "bob",
-      token: token(3)
-    }]
+    const circle = [
+      { name: name("l"), label: "ann", token: token(1) },
+      { name: name("m"), label: "bob", token: token(3) }
+    ]
     assert.deepStrictEqual(explain(story).circle, circle)
     story.at(5, queue("e", "dee", { permits: 2, owner: "late" }))
     assert.deepStrictEqual(explain(story).circle, circle.toReversed())

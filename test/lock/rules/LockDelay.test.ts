@@ -24,11 +24,7 @@ describe("The lock-delay of an expired grant", () => {
     const story = delayed()
     assert.deepStrictEqual(story.at(110, acquire("b", "bob")), ["b: free, delay 50"])
     const { holders, lockDelayLeftMs, mode } = story.table.lock(name("l"), 130)
-    assert.deepStrictEqual({ holders, lockDelayLeftMs, mode }, {
-      holders: [],
-      lockDelayLeftMs: 30,
-      mode: "exclusive"
-    })
+    assert.deepStrictEqual({ holders, lockDelayLeftMs, mode }, { holders: [], lockDelayLeftMs: 30, mode: "exclusive" })
     assert.deepStrictEqual(story.table.lock(name("l"), 999).lockDelayLeftMs, 0)
   })
 

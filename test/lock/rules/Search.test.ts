@@ -79,10 +79,10 @@ describe("A lock search", () => {
   it("a search returns only locks that match `within`, in every sort order", () => {
     const within = ["reports/weekly", "deploy/*"]
     for (const order of ["name", "held", "holder"] as const) {
-      assert.sameMembers([...namesOf(ask(withWaitChains(), { order, within }))], [
-        "deploy/production",
-        "reports/weekly"
-      ])
+      assert.sameMembers(
+        [...namesOf(ask(withWaitChains(), { order, within }))],
+        ["deploy/production", "reports/weekly"]
+      )
     }
     assert.deepStrictEqual(namesOf(ask(withWaitChains(), { order: "waiting", within })), ["deploy/production"])
   })

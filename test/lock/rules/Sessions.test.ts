@@ -61,12 +61,10 @@ describe("A session", () => {
     story.at(0, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(0, free("f", "l", { withinMs: 50 })), ["f: Freed"])
     assert.deepStrictEqual(story.at(50, renew("ann", "longer", 5_000)), ["longer: SessionRenewed for 100"])
-    assert.deepStrictEqual([story.at(150), story.look(), story.at(151), story.look()], [
-      [],
-      "held by ann#1",
-      [],
-      "free"
-    ])
+    assert.deepStrictEqual(
+      [story.at(150), story.look(), story.at(151), story.look()],
+      [[], "held by ann#1", [], "free"]
+    )
   })
 
   it("a session is unchanged by a duplicate OpenSession", () => {

@@ -114,11 +114,11 @@ describe("The log entry codec", () => {
     const access = [{ _tag: "Revoke", request: "a", by: "operator", from: "", account: "ann", key: null }] as const
     const shorter: LockCommand = { ...renewal, ttlMs: 1_500 }
     const last: LockCommand = { ...renewal, leaves: true }
-    const batches: ReadonlyArray<Codec.Batch> = [{ commands: [free, shorter], note }, { commands: [last], note }, {
-      commands: [shorter],
-      access,
-      note
-    }]
+    const batches: ReadonlyArray<Codec.Batch> = [
+      { commands: [free, shorter], note },
+      { commands: [last], note },
+      { commands: [shorter], access, note }
+    ]
     const bytes = batches.map((batch) => Codec.batch.encode({ ...batch, note }))
     assert.deepStrictEqual(bytes.map(Codec.hasAccess), [false, false, true])
     assert.deepStrictEqual(bytes.map(Codec.batch.decode), batches)

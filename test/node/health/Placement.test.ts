@@ -18,10 +18,11 @@ describe("impairmentsIn", () => {
     ["a stopped follower", { nodes: { n3: null }, links: { n3: "down" } }, { n3: "down" }],
     ["a follower that only the other follower can reach", { nodes: { n3: null }, links: { "n1 n3": "down" } }, {}],
     ["a follower without reports", { nodes: { n3: null }, links: { n3: "unmeasured" } }, {}],
-    ["a slow and a diverged follower", { nodes: { n2: slowDisk, n3: { isDiverged: true } } }, {
-      n2: "sick",
-      n3: "diverged"
-    }]
+    [
+      "a slow and a diverged follower",
+      { nodes: { n2: slowDisk, n3: { isDiverged: true } } },
+      { n2: "sick", n3: "diverged" }
+    ]
   ])("with %s", (_, given, expected) => {
     assert.deepStrictEqual(Object.fromEntries(impairmentsIn(surveyOf(given))), expected)
   })

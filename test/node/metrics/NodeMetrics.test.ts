@@ -39,11 +39,12 @@ describe("A node's metrics", () => {
   it("NodeMetrics counts grants with their wait times, and ended holds and waits by reason", () => {
     const metrics = new NodeMetrics(0)
     const events = [event("granted", null, 2000), event("queued", null, 0), event("left", "timeout", 10)]
-    metrics.applied(1, () => 0, [renewed], [
-      ...events,
-      event("expired", "max-hold", 500),
-      event("released", "released", 20)
-    ])
+    metrics.applied(
+      1,
+      () => 0,
+      [renewed],
+      [...events, event("expired", "max-hold", 500), event("released", "released", 20)]
+    )
     assert.deepStrictEqual([metrics.grants, metrics.sessionsRenewed, metrics.entriesApplied], [1, 1, 1])
     assert.deepStrictEqual([metrics.waitSeconds.sum, metrics.holdSeconds.sum], [2, 0.52])
     assert.deepStrictEqual([...metrics.endedHolds], [["max-hold", 1], ["released", 1]])

@@ -36,10 +36,11 @@ const transfer = Effect.fnUntraced(function*(bytes: number, { bytesPerSecond, lo
       assert.strictEqual(offset, written)
       written += data.length
     })
-  const downloading = yield* download({ snapshot: snapshotOf(1, 1), bytes, checksum }, {
-    append,
-    offset: () => written
-  }, { chunks, now, send: (wanted) => Effect.forEach(wanted, respond, { discard: true }) }).pipe(
+  const downloading = yield* download(
+    { snapshot: snapshotOf(1, 1), bytes, checksum },
+    { append, offset: () => written },
+    { chunks, now, send: (wanted) => Effect.forEach(wanted, respond, { discard: true }) }
+  ).pipe(
     Effect.map(now),
     Effect.forkChild
   )

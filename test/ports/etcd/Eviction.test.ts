@@ -28,8 +28,11 @@ it.live("Connections of unauthenticated clients are evicted near the connection 
       Layer.provide(MemoryNode.layer),
       Layer.provide([SecureRandom.layerWebCrypto, serverDefaults])
     ))
-    const ask = Effect.flatMap(open(`127.0.0.1:${port}`), ({ call }) =>
-      call("/etcdserverpb.Lease/LeaseGrant", Messages.LeaseGrantRequest, { ttl: 5 }, Messages.LeaseGrantResponse))
+    const ask = Effect.flatMap(
+      open(`127.0.0.1:${port}`),
+      ({ call }) =>
+        call("/etcdserverpb.Lease/LeaseGrant", Messages.LeaseGrantRequest, { ttl: 5 }, Messages.LeaseGrantResponse)
+    )
     for (let count = 0; count < 25; count++) {
       assert.strictEqual((yield* ask).status, statuses.unauthenticated)
     }

@@ -31,12 +31,14 @@ it.effect("A watch delivers a backlog of several pages without a further change"
     const revisions = yield* Effect.forEach(Array.from({ length: 150 }, (_, at) => `jobs/${at}`), (key) => put(key))
     const delivered: Array<number> = []
     const watcher = new Watcher(revisions[0]!)
-    yield* Effect.forkChild(context.hub.follow(client, jobs, watcher, (events) =>
-      Effect.sync(() =>
-        void delivered.push(...events.map(({ revision }) =>
-          revision
-        ))
-      )))
+    yield* Effect.forkChild(
+      context.hub.follow(
+        client,
+        jobs,
+        watcher,
+        (events) => Effect.sync(() => void delivered.push(...events.map(({ revision }) => revision)))
+      )
+    )
     yield* untilIdle(watcher)
     assert.deepStrictEqual(delivered, revisions)
   }).pipe(Effect.provide(memoryCluster)))

@@ -106,10 +106,10 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.deepStrictEqual(yield* detailOf(`Bearer ${key.slice(0, 20)}x${key.slice(21)}`), [401, slip])
       for (const odd of [`Bearer "${key}"`, key]) {
         const [status, detail] = yield* detailOf(odd)
-        assert.deepStrictEqual([status, String(detail).slice(0, 54)], [
-          401,
-          "the access key of this request is in the wrong format:"
-        ])
+        assert.deepStrictEqual(
+          [status, String(detail).slice(0, 54)],
+          [401, "the access key of this request is in the wrong format:"]
+        )
       }
     }))
 

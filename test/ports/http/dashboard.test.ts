@@ -59,10 +59,13 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
     Effect.gen(function*() {
       assert.include((yield* get("/")).body, `<meta name="holdfast-dev" content="false">`)
       const port = yield* HttpTestServer.port
-      const requests = [["/dev/nodes", { nodeId: "node1", action: "kill" }], ["/dev/cut", {
-        peer: "node2",
-        cut: true
-      }]] as const
+      const requests = [
+        ["/dev/nodes", { nodeId: "node1", action: "kill" }],
+        ["/dev/cut", {
+          peer: "node2",
+          cut: true
+        }]
+      ] as const
       for (const [target, body] of requests) {
         const response = yield* send(port, post(target, body))
         assert.strictEqual(json(response)["type"], "/problems/not-found")

@@ -98,9 +98,13 @@ describe("GET /v1/events", () => {
     add(11)
     add(12, granted("c", 3))
     return Effect.gen(function*() {
-      const variants = [["", { "last-event-id": "10.1" }], ["?lastEventId=10.1", {}], ["?lastEventId=10.0", {
-        "last-event-id": "10.1"
-      }]] as const
+      const variants = [
+        ["", { "last-event-id": "10.1" }],
+        ["?lastEventId=10.1", {}],
+        ["?lastEventId=10.0", {
+          "last-event-id": "10.1"
+        }]
+      ] as const
       for (const [query, headers] of variants) {
         const watched = yield* watch(`/v1/events${query}`, headers)
         yield* watched.until(3)

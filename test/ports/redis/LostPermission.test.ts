@@ -75,9 +75,10 @@ describe("A batch behind a guard", () => {
   it.effect("an acquire without permission fails with NOPERM, and the other commands succeed", () =>
     Effect.gen(function*() {
       const forbidden = new Forbidden({ detail: "" })
-      const { ask, pipeline } = yield* connectGuarded({}, {
-        authorize: (_, operation, name) => operation === "Acquire" && name === "secret" ? forbidden : null
-      })
+      const { ask, pipeline } = yield* connectGuarded(
+        {},
+        { authorize: (_, operation, name) => operation === "Acquire" && name === "secret" ? forbidden : null }
+      )
       const replies = yield* pipeline("SETNX secret v", "SETNX a v", "SETNX b v", "SETNX secret v", "SETNX c v")
       assert.deepStrictEqual(codesOf(replies), ["-NOPERM", "1", "1", "-NOPERM", "1"])
       assert.strictEqual(yield* ask("EXISTS secret"), 0)
@@ -101,10 +102,13 @@ describe("A batch behind a guard", () => {
       const { perform } = yield* Locks
       const limiter = new RateLimiter(() => 0)
       const account = { name: "a", madeAt: 0, may: [], keys: [], limits: { rate: 4 } }
-      const { pipeline } = yield* connectGuarded({
-        perform: (operation, inSession, settle) =>
-          operation._tag === "TransactBatch" ? (settle(result), () => {}) : perform(operation, inSession, settle)
-      }, { checkRate: () => limiter.take(account), refundRate: (_, count) => limiter.refund(account, count) })
+      const { pipeline } = yield* connectGuarded(
+        {
+          perform: (operation, inSession, settle) =>
+            operation._tag === "TransactBatch" ? (settle(result), () => {}) : perform(operation, inSession, settle)
+        },
+        { checkRate: () => limiter.take(account), refundRate: (_, count) => limiter.refund(account, count) }
+      )
       const replies = yield* pipeline(..."abcde".split("").map((key) => `SETNX ${key} v`))
       assert.deepStrictEqual(codesOf(replies), ["1", "1", "1", "1", "-REJECTED"])
     }).pipe(Effect.provide(cluster)))

@@ -73,11 +73,12 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
   it.effect("the Redis port rejects unsupported commands and exceeded limits, and counts the rejections", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
-      const rejected = [["INCR", "n"], ["incr", "n"], ["HSET", "h", "f", "1"], [
-        "EVAL",
-        "return redis.call('INCR', 'n')",
-        0
-      ]]
+      const rejected = [
+        ["INCR", "n"],
+        ["incr", "n"],
+        ["HSET", "h", "f", "1"],
+        ["EVAL", "return redis.call('INCR', 'n')", 0]
+      ]
       for (const command of rejected) {
         assert.match(
           String(yield* ask(...command)),

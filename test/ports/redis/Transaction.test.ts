@@ -128,10 +128,10 @@ describe("A command", () => {
       yield* client.ask("SET a mine NX PX 1000")
       yield* TestClock.adjust(1_001)
       yield* other.ask("SET a theirs NX PX 1000")
-      assert.deepStrictEqual([yield* client.ask(["EVAL", release, 1, "a", "mine"]), yield* other.ask("GET a")], [
-        0,
-        "theirs"
-      ])
+      assert.deepStrictEqual(
+        [yield* client.ask(["EVAL", release, 1, "a", "mine"]), yield* other.ask("GET a")],
+        [0, "theirs"]
+      )
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a command never replies from the node's stale copy of a lock", () =>

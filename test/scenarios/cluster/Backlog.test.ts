@@ -35,10 +35,15 @@ const burst = Effect.fnUntraced(function*(size: WindowSize) {
   )
   yield* pass(100)
   const inTime = <A, E>(call: Effect.Effect<A, E>) => Effect.isSuccess(Effect.timeout(call, "1 second"))
-  const bystanders = yield* during(Effect.all({
-    renewal: inTime(clients[0]!(SessionApi.renew(locks, session))),
-    acquire: inTime(newClient()(locks.acquire("free", wanted)))
-  }, { concurrency: 2 }))
+  const bystanders = yield* during(
+    Effect.all(
+      {
+        renewal: inTime(clients[0]!(SessionApi.renew(locks, session))),
+        acquire: inTime(newClient()(locks.acquire("free", wanted)))
+      },
+      { concurrency: 2 }
+    )
+  )
   return { bystanders, calls, elections: Effect.map(node.status, (status) => status.term - term) }
 })
 

@@ -74,8 +74,10 @@ export const make = Effect.fnUntraced(function*(release: Release) {
   const waitFor = (name: string, what: string, predicate: (state: LockState) => boolean) =>
     Effect.orDie(until(
       `${name}: ${what}`,
-      Effect.flatMap(inspect(name), (state) =>
-        predicate(state) ? Effect.succeed(state) : Effect.as(Effect.sleep(250), null))
+      Effect.flatMap(
+        inspect(name),
+        (state) => predicate(state) ? Effect.succeed(state) : Effect.as(Effect.sleep(250), null)
+      )
     ))
   return {
     directory,

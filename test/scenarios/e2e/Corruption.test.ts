@@ -51,12 +51,13 @@ const logs = (node: TestNode, text: string, count = 1) =>
 const becomesVoter = (node: TestNode) =>
   until(
     `${node.nodeId} is a voter`,
-    Effect.map(node.status, ({ commitIndex, lastApplied, leaderId, members }) =>
-      leaderId !== null && lastApplied === commitIndex && members.every(({ voter }) =>
-          voter
-        )
-        ? true
-        : null)
+    Effect.map(
+      node.status,
+      ({ commitIndex, lastApplied, leaderId, members }) =>
+        leaderId !== null && lastApplied === commitIndex && members.every(({ voter }) => voter)
+          ? true
+          : null
+    )
   )
 
 /** Starts three nodes, each of which has stored the lock `kept` and a snapshot. */

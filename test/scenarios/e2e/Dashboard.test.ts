@@ -5,8 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import type { Page } from "playwright-core"
 import { axeViolations } from "../../support/Axe.ts"
-import { waitForText } from "../../support/Browser.ts"
 import * as Browser from "../../support/Browser.ts"
+import { waitForText } from "../../support/Browser.ts"
 import { makePlace, startDev } from "../../support/DevCluster.ts"
 import { request } from "../../support/Http.ts"
 import { has } from "../../support/Prerequisite.ts"
@@ -22,8 +22,10 @@ const follow = (page: Page, name: string) => Effect.promise(() => page.getByRole
 const leaderOf = (http: string) =>
   until(
     "there is a leader",
-    Effect.map(request("GET", `http://${http}/cluster/status`), ({ body: { leaderId } }) =>
-      typeof leaderId === "string" ? leaderId : null)
+    Effect.map(
+      request("GET", `http://${http}/cluster/status`),
+      ({ body: { leaderId } }) => typeof leaderId === "string" ? leaderId : null
+    )
   )
 
 const acquire = (http: string, name: string, body: object) =>

@@ -12,8 +12,8 @@ import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { acquire, end, open, queue, release } from "../../lock/support/commands.ts"
 import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
 import { axeViolations } from "../../support/Axe.ts"
-import { waitForText } from "../../support/Browser.ts"
 import * as Browser from "../../support/Browser.ts"
+import { waitForText } from "../../support/Browser.ts"
 import { has } from "../../support/Prerequisite.ts"
 
 type Node = RaftNode["Service"]

@@ -13,8 +13,8 @@ import { leaderless, overviewOf, type Scenario } from "../../dashboard/Overviews
 import { acquire, end, free, open, queue } from "../../lock/support/commands.ts"
 import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
 import { axeViolations } from "../../support/Axe.ts"
-import { waitForText } from "../../support/Browser.ts"
 import * as Browser from "../../support/Browser.ts"
+import { waitForText } from "../../support/Browser.ts"
 import * as Cluster from "../../support/Cluster.ts"
 import { has } from "../../support/Prerequisite.ts"
 

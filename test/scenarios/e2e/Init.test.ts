@@ -32,10 +32,10 @@ describe("holdfast init", () => {
       const { clusterId } = yield* first.status
       assert.deepStrictEqual(JSON.parse(stdout), { created: true, clusterId })
       const again = yield* init(first)
-      assert.deepStrictEqual([again.code, again.stdout], [
-        0,
-        `Cluster ${clusterId} already exists. Nothing was changed.\n`
-      ])
+      assert.deepStrictEqual(
+        [again.code, again.stdout],
+        [0, `Cluster ${clusterId} already exists. Nothing was changed.\n`]
+      )
     }))
 
   it.live("needs the cluster key if the node has one, and creates a cluster that requires authentication", () =>

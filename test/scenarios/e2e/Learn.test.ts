@@ -35,8 +35,7 @@ const overflow = "document.documentElement.scrollWidth - document.documentElemen
 const navOverflow = "document.querySelector('nav').scrollWidth - document.querySelector('nav').clientWidth"
 
 /** Resolves after `count` animation frames. */
-const frames = (count: number) =>
-  `new Promise((done) => {
+const frames = (count: number) => `new Promise((done) => {
     const draw = (left) => requestAnimationFrame(() => left === 0 ? done() : draw(left - 1))
     draw(${count})
   })`

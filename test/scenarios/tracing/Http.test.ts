@@ -45,11 +45,10 @@ describe("A trace over HTTP", () => {
         ["POST /v1/locks/acquire", traceId]
       ])
       assert.strictEqual(parentOf(spans[0]!), parent)
-      assert.deepStrictEqual([...spans[0]!.attributes], [
-        ["http.request.method", "POST"],
-        ["http.route", "/v1/locks/acquire"],
-        ["http.response.status_code", 200]
-      ])
+      assert.deepStrictEqual(
+        [...spans[0]!.attributes],
+        [["http.request.method", "POST"], ["http.route", "/v1/locks/acquire"], ["http.response.status_code", 200]]
+      )
     }))
 
   it.live("the node starts a trace for an API request whose traceparent is absent or malformed", () =>

@@ -177,11 +177,14 @@ describe("Denials", () => {
         yield* Effect.yieldNow
       })
       yield* ask
-      assert.deepStrictEqual([...traffic.refusals.values()], [
-        { right: "acquire", reason: "no-key", count: 2 },
-        { right: "acquire", reason: "no-right", count: 2 },
-        { right: "acquire", reason: "bad-key", count: 4 }
-      ])
+      assert.deepStrictEqual(
+        [...traffic.refusals.values()],
+        [
+          { right: "acquire", reason: "no-key", count: 2 },
+          { right: "acquire", reason: "no-right", count: 2 },
+          { right: "acquire", reason: "bad-key", count: 4 }
+        ]
+      )
       const once = ["anonymous acquire", "worker acquire", "unknown acquire"]
       assert.deepStrictEqual(lines, once)
       yield* TestClock.adjust("1 minute")

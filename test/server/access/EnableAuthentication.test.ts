@@ -65,10 +65,10 @@ describe("Enabling authentication", () => {
       let looks = 0
       const members = () => [member("b", looks++ === 0 ? {} : { isLinked: false })]
       const { done, why } = yield* closing(members)
-      assert.deepStrictEqual([done, why], [
-        ["require", "require", "take back"],
-        "b is down: start it, or remove it from the cluster."
-      ])
+      assert.deepStrictEqual(
+        [done, why],
+        [["require", "require", "take back"], "b is down: start it, or remove it from the cluster."]
+      )
       const late = yield* closing(() => [member("b", { matchIndex: LogIndex.make(6) })])
       assert.deepStrictEqual(late, {
         done: ["require", "require", "take back"],

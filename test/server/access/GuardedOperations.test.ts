@@ -184,9 +184,10 @@ describe("An acquire", () => {
         start({ _tag: "Release", lock: "a" })
         yield* TestClock.adjust(0)
         reply({ _tag })
-        expect([started(), canceled, settled]).toEqual([[{ ...acquire, waitMs: 0 }], cancellations, [[denial], [
-          denial
-        ]]])
+        expect([started(), canceled, settled]).toEqual([[{ ...acquire, waitMs: 0 }], cancellations, [
+          [denial],
+          [denial]
+        ]])
       })
   )
 

@@ -14,12 +14,11 @@ const pageOf = (connections: ReadonlyArray<Partial<ClientConnection>>, query: Pa
 }
 
 it("the connections of one client merge in any order, and the one that was used last is active", () => {
-  const connections = [{}, { nodeId: "n2", idleMs: 1 }, {
-    transport: "http",
-    nodeId: "n3",
-    idleMs: 8,
-    ageMs: 9
-  }] as const
+  const connections = [
+    {},
+    { nodeId: "n2", idleMs: 1 },
+    { transport: "http", nodeId: "n3", idleMs: 8, ageMs: 9 }
+  ] as const
   for (const order of [connections, connections.toReversed()]) {
     expect(pageOf(order).clients).toEqual([{ ...usual, nodeId: "n2", idleMs: 1, ageMs: 9, spareNodeIds: ["n1"] }])
   }
@@ -49,9 +48,12 @@ it("the backlog also ranks held-back acquires and the rate of plain HTTP request
   expect(backlog.map(({ label }) => label)).toEqual(["http", "held back", "queued"])
 })
 
-const clients = [{ label: "" }, { label: "c", nodeId: "n2" }, { label: "b", transport: "rpc" }, {
-  version: "2"
-}] as const
+const clients = [
+  { label: "" },
+  { label: "c", nodeId: "n2" },
+  { label: "b", transport: "rpc" },
+  { version: "2" }
+] as const
 
 it("a cursor continues in a newer list, and the summary covers all pages", () => {
   const first = pageOf(clients, { limit: 2 })

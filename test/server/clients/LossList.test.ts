@@ -75,16 +75,19 @@ it("the summary counts the losses beyond the limit, and starts with the most fre
   ]
   const { causes, losses } = listOf([reports], [], period)
   expect(tokensOf(losses)).toEqual([1, 2])
-  expect(causes).toMatchObject([{
-    cause: "paused",
-    count: 100,
-    agoMs: 2,
-    detail: "detail 2",
-    names: ["jobs/2", "jobs/3", "jobs/4"],
-    nameCount: 100,
-    labels: ["web-1", "web-2", "web-3"],
-    labelCount: 4
-  }, { cause: "slow", count: 1 }])
+  expect(causes).toMatchObject([
+    {
+      cause: "paused",
+      count: 100,
+      agoMs: 2,
+      detail: "detail 2",
+      names: ["jobs/2", "jobs/3", "jobs/4"],
+      nameCount: 100,
+      labels: ["web-1", "web-2", "web-3"],
+      labelCount: 4
+    },
+    { cause: "slow", count: 1 }
+  ])
 })
 
 it("the list is truncated only if a node's full log lies within the period", () => {

@@ -147,8 +147,10 @@ describe("A busy watcher", () => {
       const events = yield* makeEvents(log)
       const stream = yield* events.watch({ prefix: "a", after: "0.0" })
       const ids: Array<string> = []
-      const consume = Stream.runForEach(eventsIn(stream), ({ event, id }) =>
-        Effect.sync(() => void (event === "queued" && ids.push(id))))
+      const consume = Stream.runForEach(
+        eventsIn(stream),
+        ({ event, id }) => Effect.sync(() => void (event === "queued" && ids.push(id)))
+      )
       yield* Effect.forkChild(consume, { startImmediately: true })
       // The clock does not advance here.
       for (let turn = 0; turn < 50; turn++) {

@@ -10,9 +10,14 @@ it.effect("`checkLimits` accepts values at the node's limits, and names the firs
   Effect.gen(function*() {
     const { checkLimits } = yield* guarded
     const valid = { lock: "éé", value: "é", ttlMs: 2_000 }
-    const changes = [{}, { lock: "ééa", value: "abc" }, { lock: ".." }, { value: "éa" }, { ttlMs: 999 }, {
-      ttlMs: 2_001
-    }]
+    const changes = [
+      {},
+      { lock: "ééa", value: "abc" },
+      { lock: ".." },
+      { value: "éa" },
+      { ttlMs: 999 },
+      { ttlMs: 2_001 }
+    ]
     assert.deepStrictEqual(
       changes.map((change) => checkLimits({ ...valid, ...change })?.field),
       [undefined, "name", "name", "value", "ttlMs", "ttlMs"]

@@ -32,13 +32,10 @@ describe("The period after a restore", () => {
         )
         assert.include(text, "restored from a backup and grants no locks for another")
       }
-      const commands = [["run", "--quiet", "--nodes", rpc, "--wait=0", "a", "--", "true"], [
-        "acquire",
-        "--nodes",
-        rpc,
-        "--wait=0",
-        "a"
-      ]]
+      const commands = [
+        ["run", "--quiet", "--nodes", rpc, "--wait=0", "a", "--", "true"],
+        ["acquire", "--nodes", rpc, "--wait=0", "a"]
+      ]
       for (const command of commands) {
         const { code, stderr } = yield* holdfast(...command)
         assert.include(stderr, "restored from a backup and grants no locks for another")

@@ -90,11 +90,10 @@ describe("An open log", () => {
       assert.includeMembers(readdirSync(dataDir), ["log.sqlite", "log.sqlite.bak", "snapshots"])
     }))
 
-  it.live.each([{ outcome: "switched the file", change: replace, isLost: false }, {
-    outcome: "met a deletion",
-    change: rmSync,
-    isLost: true
-  }])(
+  it.live.each([
+    { outcome: "switched the file", change: replace, isLost: false },
+    { outcome: "met a deletion", change: rmSync, isLost: true }
+  ])(
     "is lost after a failed rewrite that has $outcome: $isLost",
     ({ change, isLost }) =>
       Effect.gen(function*() {

@@ -114,9 +114,11 @@ describe("A process with a log", () => {
         const output = yield* child.rest
         const last = output.findIndex((line) => "failed" in line) - 1
         assert.isAtLeast(last, 1)
-        assert.deepStrictEqual(output.slice(last + 1), [{ failed: "full" }, { acknowledged: last + 1 }, {
-          opened: last + 1
-        }])
+        assert.deepStrictEqual(output.slice(last + 1), [
+          { failed: "full" },
+          { acknowledged: last + 1 },
+          { opened: last + 1 }
+        ])
       })
   )
 })

@@ -24,8 +24,7 @@ const configuration = (
   port: number,
   monitorPort: number,
   { connectionsMax = 1000, mode = "http", more = "", upstreams }: Options
-) =>
-  `global
+) => `global
   maxconn ${connectionsMax}
 defaults
   timeout connect 5s

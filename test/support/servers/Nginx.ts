@@ -29,8 +29,7 @@ const configuration = (
   directory: string,
   port: number,
   { location = "/", more = "", tls, upgrades, upstreams }: Options
-) =>
-  `daemon off;
+) => `daemon off;
 pid ${directory}/pid;
 error_log stderr;
 events { worker_connections 768; }

@@ -95,9 +95,10 @@ export const settled = (name: string, count: number) =>
     `${count} nodes have a leader, as ${name} sees them`,
     Effect.flatMap(statuses(name), (all) => {
       const [leader] = all.map(({ leaderId }) => leaderId)
-      const isWhole = all.length === count && all.every(({ leaderId, members }) =>
-        leaderId === leader && members.length === count && members.every(({ voter }) => voter)
-      )
+      const isWhole = all.length === count &&
+        all.every(({ leaderId, members }) =>
+          leaderId === leader && members.length === count && members.every(({ voter }) => voter)
+        )
       return isWhole && leader ? Effect.succeed(leader) : Effect.fail(JSON.stringify(all.map(seen)))
     }),
     120_000

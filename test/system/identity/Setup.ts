@@ -15,8 +15,7 @@ import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
 import { startCluster } from "./Cluster.ts"
 
-const accountsOf = (mockIssuer: string) =>
-  `accounts:
+const accountsOf = (mockIssuer: string) => `accounts:
   billing:
     permissions: ["acquire:billing/*"]
     identities:

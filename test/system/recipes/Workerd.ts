@@ -14,8 +14,7 @@ import { secureNode } from "../Clusters.ts"
 import { Applications } from "./Applications.ts"
 import { Node } from "./Node.ts"
 
-const configuration = (settings: string) =>
-  `using Workerd = import "/workerd/workerd.capnp";
+const configuration = (settings: string) => `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (
   services = [
     (name = "main", worker = (compatibilityDate = "2026-12-01", ${settings})),

@@ -171,10 +171,11 @@ const stories = {
       return release
     })
     await sleep(300)
-    const lines = [["the next one waits", !isNext], ["released", await release()], [
-      "the next one",
-      await (await next)()
-    ]]
+    const lines = [
+      ["the next one waits", !isNext],
+      ["released", await release()],
+      ["the next one", await (await next)()]
+    ]
     client.destroy()
     return lines
   },

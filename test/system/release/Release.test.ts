@@ -20,8 +20,7 @@ import { evict, makeProject, Rehearsal } from "./Rehearsal.ts"
 
 const granted = /fencing token \d+/
 
-const controller = (goModule: string) =>
-  `package main
+const controller = (goModule: string) => `package main
 
 import (
 	"context"

@@ -104,11 +104,10 @@ describe("Nodes with certificates from one CA", () => {
       (["peer", "operator"] as const).map((who) =>
         authenticates(key, new X509Certificate(shown.certificate), isAuthorized, who)
       )
-    assert.deepStrictEqual([rolesOf(b, true), rolesOf(web, true), rolesOf(b, false)], [
-      [true, true],
-      [false, true],
-      [false, false]
-    ])
+    assert.deepStrictEqual(
+      [rolesOf(b, true), rolesOf(web, true), rolesOf(b, false)],
+      [[true, true], [false, true], [false, false]]
+    )
   })
 
   it("parsing rejects a truncated CA file, and a key that does not match the certificate", () => {

@@ -2,11 +2,11 @@
  * A recursive-descent parser for Lua 5.1. It compiles directly to closures, without a syntax tree.
  */
 import { overLimit, unsupported } from "../Errors.ts"
-import * as Expressions from "./Expressions.ts"
 import type { Assignable, Expression, Field } from "./Expressions.ts"
+import * as Expressions from "./Expressions.ts"
 import { Lexer } from "./Lexer.ts"
-import * as Statements from "./Statements.ts"
 import type { Block, Statement } from "./Statements.ts"
+import * as Statements from "./Statements.ts"
 import { toNumber, type Value } from "./Values.ts"
 
 /** The variable names in scope, innermost first. This list mirrors the run-time list of variables. */

@@ -47,10 +47,12 @@ const credentials = async (load: Load): Promise<ReadonlyArray<Derivation>> => {
   const sessionHash = (id: string, account: string) => hashOf(Redacted.make(id), account || null)
   return [
     ...derive("session hash", sessionHash, [id, ""], [id, "billing"], [`billing\0${id}`, ""]),
-    ...derive("access key", (secret, pin) => AccessKey.format({ secret, pin: pin || null }), [secret, pin], [
-      secret,
-      ""
-    ]),
+    ...derive(
+      "access key",
+      (secret, pin) => AccessKey.format({ secret, pin: pin || null }),
+      [secret, pin],
+      [secret, ""]
+    ),
     ...derive("access key hash", (text) => AccessKey.hashOf(Result.getOrThrow(AccessKey.parse(text))), [key]),
     ...derive("client key preamble", (text) => hex(encodeKey(text)), [key]),
     ...derive("rpc headers", () => JSON.stringify(latestWords), []),

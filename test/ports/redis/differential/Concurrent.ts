@@ -16,8 +16,7 @@ const tokenSources = {
   redis: "redis.call('incr', 'concurrent-token')"
 }
 
-const ifOwner = (action: string): string =>
-  `local value = redis.call('get', KEYS[1])
+const ifOwner = (action: string): string => `local value = redis.call('get', KEYS[1])
    if value == ARGV[1] or value == ARGV[1] .. '+' then return ${action} end return 0`
 
 const acquireScripts = [

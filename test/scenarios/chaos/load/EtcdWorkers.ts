@@ -131,11 +131,13 @@ const use = Effect.fnUntraced(
       if (kept !== null && kept.ttl > 0) lease.renewedAt = start
       const renewed = { client, op: "renew", ...held, start, end } as const
       if (kept === null) recorder.note({ ...renewed, result: "unknown" })
-      else {recorder.note(
+      else {
+        recorder.note(
           kept.ttl > 0
             ? { ...renewed, result: "ok", leaseMs: leftOf(lease, end) }
             : { ...renewed, result: "not_holder" }
-        )}
+        )
+      }
     }
     const start = recorder.now()
     const key = keyOf(held.name, lease.id)

@@ -10,14 +10,18 @@ const sources: Readonly<Record<string, string>> = JSON.parse(readFileSync(proces
 const { resolve, test } = inProcess("mutation", ["test/tidy.test.ts"], [])
 const runner = join(import.meta.dirname, "Runner.ts")
 
-await startVitest([], { config: false, run: true }, {
-  resolve,
-  test: { ...test, runner, pool: "threads", maxConcurrency: 1, disableConsoleIntercept: true },
-  plugins: [{
-    name: "stryker",
-    enforce: "pre",
-    load: (path) => sources[path],
-    // Vitest caches a module by its content on the disk, which is the same for all areas.
-    configureVitest: ({ defineCacheKeyGenerator }) => defineCacheKeyGenerator(({ id }) => sources[id])
-  }]
-})
+await startVitest(
+  [],
+  { config: false, run: true },
+  {
+    resolve,
+    test: { ...test, runner, pool: "threads", maxConcurrency: 1, disableConsoleIntercept: true },
+    plugins: [{
+      name: "stryker",
+      enforce: "pre",
+      load: (path) => sources[path],
+      // Vitest caches a module by its content on the disk, which is the same for all areas.
+      configureVitest: ({ defineCacheKeyGenerator }) => defineCacheKeyGenerator(({ id }) => sources[id])
+    }]
+  }
+)
