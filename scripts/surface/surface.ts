@@ -18,7 +18,7 @@ export const currentSurface = async (recorded: Surface): Promise<Surface> => {
   const api = new API({ cwd: root })
   try {
     const config = join(root, "tsconfig.json")
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)!
+    const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)!
     const scanned = scanSource(project, root)
     return {
       chart: chartEntries(root),

@@ -147,18 +147,16 @@ export const Grant = Schema.Struct({
 export type Grant = typeof Grant.Type
 
 /** The long-poll response when the lock is not granted yet. The waiter keeps its position in the queue. */
-export class Waiting
-  extends Schema.Error<Waiting>("Waiting")(
-    {
-      waiting: Schema.tag(true),
-      session: SessionId,
-      owner: Schema.String,
-      position: Schema.Natural,
-      expiresInMs: Schema.Natural
-    },
-    { httpApiStatus: 202 }
-  )
-{
+export class Waiting extends Schema.Error<Waiting>("Waiting")(
+  {
+    waiting: Schema.tag(true),
+    session: SessionId,
+    owner: Schema.String,
+    position: Schema.Natural,
+    expiresInMs: Schema.Natural
+  },
+  { httpApiStatus: 202 }
+) {
   // The tag is not part of the response body, because status 202 already identifies this response.
   get _tag() {
     return "Waiting" as const

@@ -1,7 +1,7 @@
 /**
  * Errors that the client raises itself, as opposed to the error responses that nodes return.
  */
-import { Schema } from "effect"
+import { Predicate, Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
 import { matchInstanceofByName } from "../api/ErrorInstanceOf.ts"
 import { Forbidden, InvalidRequest, type NotAllowed, Unauthenticated } from "../api/Problems.ts"
@@ -142,21 +142,23 @@ export const isConnectionError = (error: unknown): error is RpcClientError.RpcCl
 export const describeRpcError = (error: unknown): string => {
   if (!isConnectionError(error)) return "failed"
   const { reason } = error
+  if (reason.cause instanceof ProtocolMismatch) return reason.cause.message
   switch (reason._tag) {
     case "SocketOpenError":
       return reason.kind === "Timeout" ? connectTimeoutMessage : describeConnectError(reason.cause)
     case "SocketReadError":
+      // The errors of the decoder have a tag, those of the socket a code, and a missing pong has neither.
+      if (Predicate.hasProperty(reason.cause, "_tag")) return unknownProtocolMessage
       return codeOf(reason.cause) === "" ? "stopped responding" : "ended the connection"
     case "RpcClientDefect":
-      return reason.cause instanceof ProtocolMismatch
-        ? reason.cause.message
-        : "does not support this release's RPC protocol"
+      return unknownProtocolMessage
     default:
       return "ended the connection"
   }
 }
 
 const connectTimeoutMessage = "connection timed out"
+const unknownProtocolMessage = "does not support this release's RPC protocol"
 
 /**
  * Credentials could not be loaded, or the client or the node failed to authenticate. The message is a short phrase,

@@ -3,7 +3,7 @@
  * connects to another node instead.
  */
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
-import { Effect, Layer, Schedule } from "effect"
+import { Effect, Layer, References, Schedule } from "effect"
 import { RpcClient, type RpcClientError } from "effect/rpc"
 import { Socket } from "effect/socket"
 import { formatAddress, type HostAndPort } from "../api/Address.ts"
@@ -64,7 +64,9 @@ export const protocolTo = (address: HostAndPort) =>
   RpcClient.layerProtocolSocket({ retryPolicy: Schedule.recurs(0) }).pipe(
     Layer.provide([
       Layer.effect(Socket.Socket, NodeSocket.fromDuplex(open(address), { openTimeout: timeoutMillis })),
-      layerSerialization(frameBytesMax)
+      layerSerialization(frameBytesMax),
+      // Effect would log a decoding error, which the failed request already reports.
+      Layer.succeed(References.MinimumLogLevel, "None")
     ])
   )
 

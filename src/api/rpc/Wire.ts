@@ -56,30 +56,31 @@ export const preambleFormat: Framing.FrameFormat<ProtocolMismatch> = (bytes) => 
 export const layerSerialization = (frameBytesMax: number): Layer.Layer<RpcSerialization.RpcSerialization> =>
   Layer.effect(
     RpcSerialization.RpcSerialization,
-    Effect.map(
-      RpcSerialization.RpcSerialization,
-      (binary) =>
-        RpcSerialization.RpcSerialization.of({ ...binary, makeUnsafe: () => afterPreamble(binary.makeUnsafe()) })
-    )
-  ).pipe(Layer.provide(RpcSerialization.layerSchemaBinary({ maxFrameSize: frameBytesMax })))
+    // Effect applies its limit in both directions, but a response, such as a snapshot, can be larger than a request.
+    Effect.zipWith(binary(frameBytesMax), binary("unbounded"), (input, output) =>
+      RpcSerialization.RpcSerialization.of({
+        ...input,
+        makeUnsafe: () => ({ decode: afterPreamble(input.makeUnsafe()), encode: output.makeUnsafe().encode })
+      }))
+  )
+
+const binary = (maxFrameSize: number | "unbounded") =>
+  Effect.provide(RpcSerialization.RpcSerialization, RpcSerialization.layerSchemaBinary({ maxFrameSize }))
 
 /** Wraps one connection's parser, so that the remote preamble is verified and skipped before frames are decoded. */
-const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser => {
+const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser["decode"] => {
   let received: Uint8Array | null = new Uint8Array(0)
-  return {
-    encode: parser.encode,
-    decode: (data) => {
-      if (received === null) return parser.decode(data)
-      received = Buffer.concat([received, typeof data === "string" ? Buffer.from(data) : data])
-      Result.getOrThrow(preambleFormat(received))
-      const rest = received.subarray(preamble.length)
-      const rejectionBytes = Result.getOrThrow(rejectionFormat(rest))
-      if (rest.length < rejectionBytes) return []
-      const message = decodeRejection(rest.subarray(0, rejectionBytes))
-      if (message !== null) throw new ProtocolMismatch({ message })
-      received = null
-      return parser.decode(rest)
-    }
+  return (data) => {
+    if (received === null) return parser.decode(data)
+    received = Buffer.concat([received, typeof data === "string" ? Buffer.from(data) : data])
+    Result.getOrThrow(preambleFormat(received))
+    const rest = received.subarray(preamble.length)
+    const rejectionBytes = Result.getOrThrow(rejectionFormat(rest))
+    if (rest.length < rejectionBytes) return []
+    const message = decodeRejection(rest.subarray(0, rejectionBytes))
+    if (message !== null) throw new ProtocolMismatch({ message })
+    received = null
+    return parser.decode(rest)
   }
 }
 

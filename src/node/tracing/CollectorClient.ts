@@ -1,13 +1,10 @@
 /**
  * The HTTP client with which Effect's exporter sends batches of spans. It performs the retries itself, because the
- * exporter's own retries include responses that OTLP forbids retrying, and keep any number of batches in memory.
+ * exporter's own retries include responses that OTLP forbids retrying.
  */
 import { Clock, Duration, Effect, Layer, Random, Result } from "effect"
 import { Headers, HttpClient, HttpClientError, type HttpClientResponse } from "effect/http"
 import type { TraceSettings } from "../../config/TraceSettings.ts"
-
-/** The maximum number of batches that are in flight or waiting for a retry. Further batches are dropped. */
-export const batchesMax = 8
 
 const retriesMax = 3
 /** A batch is dropped if the collector requests a longer delay. */
@@ -25,31 +22,26 @@ interface Failure {
   readonly retryAfter?: string | undefined
 }
 
-const tooSlow: Failure = { reason: "is too slow", isRetryable: false }
+/** Logs when exports start to fail or recover. The argument is null after a success. */
+type StatusLog = (failure: string | null) => void
 
-export const layer = ({ timeoutMillis, url }: TraceSettings) =>
+export const layer = ({ timeoutMillis }: TraceSettings, report: StatusLog) =>
   Layer.effect(
     HttpClient.HttpClient,
-    Effect.map(HttpClient.HttpClient, (client) => {
-      let batches = 0
-      const report = makeStatusLog(url)
-      const sendBounded = (send: Send): Effect.Effect<Response, Failure> =>
-        Effect.suspend(() => {
-          if (batches >= batchesMax) return Effect.andThen(report(tooSlow.reason), Effect.fail(tooSlow))
-          batches += 1
-          const attempt = Effect.tapError(sendOnce(send, timeoutMillis), ({ reason }) => report(reason))
-          return withRetries(attempt).pipe(
-            Effect.tap(() => report(null)),
-            Effect.ensuring(Effect.sync(() => batches -= 1))
+    Effect.map(
+      HttpClient.HttpClient,
+      HttpClient.transform((send: Send, request) =>
+        sendOnce(send, timeoutMillis).pipe(
+          Effect.tapError(({ reason }) => Effect.sync(() => report(reason))),
+          withRetries,
+          Effect.tap(() => Effect.sync(() => report(null))),
+          // The exporter does not retry an `EncodeError`.
+          Effect.mapError(() =>
+            new HttpClientError.HttpClientError({ reason: new HttpClientError.EncodeError({ request }) })
           )
-        })
-      // The exporter does not retry an `EncodeError`.
-      return HttpClient.transform(client, (send, request) =>
-        Effect.mapError(
-          sendBounded(send),
-          () => new HttpClientError.HttpClientError({ reason: new HttpClientError.EncodeError({ request }) })
-        ))
-    })
+        )
+      )
+    )
   )
 
 /** Also reads the response body, so that the timeout covers it. */
@@ -83,15 +75,15 @@ const retryDelayMillis = Effect.fnUntraced(function*({ retryAfter = "" }: Failur
   return Duration.toMillis(Headers.retryAfterDelay(requested.success, yield* Clock.currentTimeMillis))
 })
 
-/** Returns a function that logs when exports start to fail or recover. Its argument is null after a success. */
-const makeStatusLog = (endpoint: string) => {
-  let isFailing = false
-  return (failure: string | null) =>
-    Effect.suspend(() => {
-      if (isFailing === (failure !== null)) return Effect.void
+export const makeStatusLog = (endpoint: string): Effect.Effect<StatusLog> =>
+  Effect.map(Effect.context<never>(), (services) => {
+    let isFailing = false
+    return (failure) => {
+      if (isFailing === (failure !== null)) return
       isFailing = failure !== null
-      return isFailing
+      const log = isFailing
         ? Effect.logWarning(`dropping traces: the collector ${failure}`)
         : Effect.logInfo("trace export has resumed")
-    }).pipe(Effect.annotateLogs({ endpoint }))
-}
+      Effect.runForkWith(services)(Effect.annotateLogs(log, { endpoint }))
+    }
+  })

@@ -2,7 +2,7 @@
  * Exports spans to an OpenTelemetry collector over OTLP/HTTP, in batches and in the background. If the collector is
  * slow or down, spans are dropped with a warning. No request is delayed, and the buffered data is bounded.
  */
-import { Clock, ConfigProvider, Effect, Layer, type Scope, type Tracer } from "effect"
+import { Clock, ConfigProvider, Effect, Layer, References, type Scope, type Tracer } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { OtlpExporter, OtlpSerialization, OtlpTracer } from "effect/observability"
 import { version } from "../../config/ReleaseVersion.ts"
@@ -15,6 +15,9 @@ const flushMillisMax = 1_000
 
 /** The maximum number of spans per request. */
 const batchMax = 512
+
+/** The maximum number of batches that are in flight or waiting for a retry. Four more can be queued. */
+export const batchesMax = 8
 
 /**
  * Enables tracing for the lifetime of the layer, unless `settings` is null. `instance` identifies this process within
@@ -50,17 +53,21 @@ const thresholdOf = (ratio: number): string => {
 /** A threshold that samples no trace, because it sorts after every hexadecimal digit. */
 const neverSampled = "g"
 
-export const makeTracer = (
+export const makeTracer = Effect.fnUntraced(function*(
   settings: TraceSettings,
   instance: string
-): Effect.Effect<Tracer.Tracer, never, Scope.Scope> =>
-  OtlpTracer.make({
+): Effect.fn.Return<Tracer.Tracer, never, Scope.Scope> {
+  const report = yield* CollectorClient.makeStatusLog(settings.url)
+  return yield* OtlpTracer.make({
     url: settings.url,
     headers: settings.headers,
     compression: settings.compression,
     exportInterval: settings.delayMillis,
     // Encoding a batch blocks the node. OpenTelemetry's default size keeps that to some milliseconds.
     maxBatchSize: batchMax,
+    concurrency: batchesMax,
+    maxQueueSize: 4 * batchMax,
+    onDrop: () => report("is too slow"),
     shutdownTimeout: flushMillisMax,
     resource: {
       serviceName: settings.serviceName,
@@ -73,12 +80,15 @@ export const makeTracer = (
         withoutOkStatus,
         settings.protocol === "http/json" ? OtlpSerialization.layerJson : OtlpSerialization.layerProtobuf
       ),
-      Layer.provide(CollectorClient.layer(settings), FetchHttpClient.layer),
+      Layer.provide(CollectorClient.layer(settings, report), FetchHttpClient.layer),
       OtlpExporter.layerFlusher
     ]),
     // Otherwise the tracer would read some environment variables again, with different rules.
-    Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromUnknown({}))
+    Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromUnknown({})),
+    // The exporter's own warnings would repeat those of `report` every minute.
+    Effect.provideService(References.MinimumLogLevel, "Error")
   )
+})
 
 const statusCodes = { unset: 0, ok: 1 } as const
 

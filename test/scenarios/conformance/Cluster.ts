@@ -53,6 +53,8 @@ const startNodes = Effect.fnUntraced(function*(release: Release) {
   return { directory, issuer, nodes, wipedNode, clusterKey, certificateFile, proxy: { key: proxyKey, caFile } }
 })
 
+const notYet = Effect.as(Effect.sleep(250), null)
+
 export const make = Effect.fnUntraced(function*(release: Release) {
   const { certificateFile, clusterKey, directory, issuer, nodes, proxy, wipedNode } = yield* startNodes(release)
   let roles = yield* settled(nodes)
@@ -74,10 +76,7 @@ export const make = Effect.fnUntraced(function*(release: Release) {
   const waitFor = (name: string, what: string, predicate: (state: LockState) => boolean) =>
     Effect.orDie(until(
       `${name}: ${what}`,
-      Effect.flatMap(
-        inspect(name),
-        (state) => predicate(state) ? Effect.succeed(state) : Effect.as(Effect.sleep(250), null)
-      )
+      Effect.flatMap(inspect(name), (state) => predicate(state) ? Effect.succeed(state) : notYet)
     ))
   return {
     directory,

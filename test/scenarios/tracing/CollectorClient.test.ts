@@ -4,8 +4,7 @@ import { Context, Effect, Layer, Logger } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import * as TraceSettings from "../../../src/config/TraceSettings.ts"
-import { batchesMax } from "../../../src/node/tracing/CollectorClient.ts"
-import * as Otlp from "../../../src/node/tracing/Otlp.ts"
+import { batchesMax, layer } from "../../../src/node/tracing/Otlp.ts"
 import { Tracing } from "../../../src/node/tracing/Tracing.ts"
 
 const { settings } = TraceSettings.read({ OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:4318" })
@@ -16,9 +15,10 @@ const pass = (seconds: number) =>
 
 const exportTo = Effect.fnUntraced(function*(respond: (attempt: number) => Response) {
   let requests = 0
-  const context = yield* Layer.build(Otlp.layer(settings, "node1")).pipe(
+  const logged: Array<unknown> = []
+  const context = yield* Layer.build(layer(settings, "node1")).pipe(
     Effect.provideService(FetchHttpClient.Fetch, async () => respond(requests++)),
-    Effect.provide(Logger.layer([]))
+    Effect.provide(Logger.layer([Logger.make(({ message }) => void logged.push(message))]))
   )
   // The exporter waits on the test clock for its last batches.
   yield* Effect.addFinalizer(() => pass(200))
@@ -27,7 +27,7 @@ const exportTo = Effect.fnUntraced(function*(respond: (attempt: number) => Respo
     for (let span = 0; span < 512; span++) tracing.end(tracing.begin("span", { parent: null })!)
     return pass(1)
   })
-  return { sendBatch, requests: () => requests }
+  return { logged, sendBatch, requests: () => requests }
 })
 
 const throttled = (status: number, seconds: number) =>
@@ -60,6 +60,13 @@ describe("The span exporter", () => {
       const { requests, sendBatch } = yield* exportTo(() => throttled(429, 50))
       yield* Effect.replicateEffect(sendBatch, 2 * batchesMax)
       assert.strictEqual(requests(), batchesMax)
+    }))
+
+  it.effect("warns once when its queue overflows", () =>
+    Effect.gen(function*() {
+      const { logged, sendBatch } = yield* exportTo(() => new Response(new ReadableStream()))
+      yield* Effect.replicateEffect(sendBatch, 2 * batchesMax, { concurrency: "unbounded" })
+      assert.deepStrictEqual(logged, [["dropping traces: the collector is too slow"]])
     }))
 
   it.effect("keeps a limited number of batches for a collector that never finishes its response", () =>
