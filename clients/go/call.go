@@ -1,10 +1,11 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
-	"math/rand"
+	"math/rand/v2"
 	"net/http"
-	"sort"
+	"slices"
 	"time"
 
 	"holdfast/internal/manager"
@@ -120,7 +121,7 @@ func (c *call) send(isRetry bool) {
 	if c.current != nil {
 		c.current.freeSlot()
 	}
-	c.queued = &attempt{request: request{method: c.method, body: c.body}, call: c, conn: d.active, isRetry: isRetry}
+	c.queued = &attempt{method: c.method, body: c.body, call: c, conn: d.active, isRetry: isRetry}
 	if d.active.stream == nil || c.needsHTTP {
 		d.active.http.enqueue(c.queued)
 	} else {
@@ -136,7 +137,7 @@ func resend(set map[*call]struct{}, matches func(*call) bool) {
 			calls = append(calls, c)
 		}
 	}
-	sort.Slice(calls, func(i, j int) bool { return calls[i].id < calls[j].id })
+	slices.SortFunc(calls, func(a, b *call) int { return cmp.Compare(a.id, b.id) })
 	for _, c := range calls {
 		c.send(c.firstSentAt != forever)
 	}
@@ -163,7 +164,7 @@ func (c *call) prepare(a *attempt) bool {
 		a.resumes, c.resumeAt = true, a.writtenAt+watchResendMillis*time.Millisecond
 	}
 	c.attempts, c.current, c.queued = append(c.attempts, a), a, nil
-	c.firstSentAt = earliest(c.firstSentAt, a.writtenAt)
+	c.firstSentAt = min(c.firstSentAt, a.writtenAt)
 	if c.timer != nil {
 		c.setTimer()
 	}
@@ -172,7 +173,7 @@ func (c *call) prepare(a *attempt) bool {
 
 // responseTime is the time within which a working node responds.
 func (c *call) responseTime() time.Duration {
-	return latest(earliest(c.ttl/6, retryMillisMax*time.Millisecond), 2*retryMillis*time.Millisecond)
+	return max(min(c.ttl/6, retryMillisMax*time.Millisecond), 2*retryMillis*time.Millisecond)
 }
 
 // testsConnection reports whether the call's failures are faults of the active connection. A gateway that blocks only
@@ -186,7 +187,7 @@ func (c *call) isBackingOff() bool { return c.retryAt != forever }
 func (c *call) setTimer() {
 	if d := c.driver; !isClosed(c.done) {
 		stopTimer(c.timer)
-		c.timer = d.after(earliest(c.deadline-d.now(), earliest(c.retryAt, c.resumeAt)-d.uptime()), c.onTimer)
+		c.timer = d.after(min(c.deadline-d.now(), min(c.retryAt, c.resumeAt)-d.uptime()), c.onTimer)
 	}
 }
 
@@ -291,16 +292,13 @@ func (c *call) retry(a *attempt, resp *response) {
 func backoff(failures int, limit time.Duration) time.Duration {
 	delay := retryMillis * time.Millisecond
 	for ; failures > 1 && delay < limit; failures-- {
-		delay = earliest(2*delay, limit)
+		delay = min(2*delay, limit)
 	}
 	return delay - jitter(delay/2)
 }
 
-// jitter returns a random duration up to limit. Before Go 1.20, every process has the same sequence of random numbers,
-// so the clock is mixed in.
-func jitter(limit time.Duration) time.Duration {
-	return time.Duration((rand.Uint64() + uint64(time.Now().UnixNano())) % uint64(limit+1))
-}
+// jitter returns a random duration up to limit.
+func jitter(limit time.Duration) time.Duration { return rand.N(limit + 1) }
 
 func (c *call) finish(resp *response, err error) {
 	if isClosed(c.done) {

@@ -44,24 +44,10 @@ func (c *jumpClock) now() time.Duration {
 			continue // A pause between the readings would look like a jump.
 		}
 		if jump := wall - now - c.skew; jump.Abs() >= minClockJump {
-			c.skew, c.suspended = c.skew+jump, c.suspended+latest(jump, 0)
+			c.skew, c.suspended = c.skew+jump, c.suspended+max(jump, 0)
 		}
 		return now + c.suspended
 	}
-}
-
-func earliest(a, b time.Duration) time.Duration {
-	if a < b {
-		return a
-	}
-	return b
-}
-
-func latest(a, b time.Duration) time.Duration {
-	if a > b {
-		return a
-	}
-	return b
 }
 
 // millis rounds up, so that a short duration does not become 0, which the API treats as absent.

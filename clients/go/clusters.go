@@ -3,7 +3,7 @@ package holdfast
 import (
 	"context"
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -100,7 +100,7 @@ func (c *clusterCheck) report(clusters map[string]*node) error {
 	for id, n := range clusters {
 		listed = append(listed, fmt.Sprintf("%v is in cluster %s", n, id))
 	}
-	sort.Strings(listed)
+	slices.Sort(listed)
 	err := fmt.Errorf("holdfast: the addresses reach different clusters, which grant the same lock independently: %s",
 		strings.Join(listed, ", and "))
 	if !c.hasWarned {

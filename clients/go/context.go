@@ -48,13 +48,6 @@ func isClosed(done <-chan struct{}) bool {
 	}
 }
 
-// detached has the values of its parent, but not its deadline or cancellation.
-type detached struct{ context.Context }
-
-func (detached) Deadline() (time.Time, bool) { return time.Time{}, false }
-func (detached) Done() <-chan struct{}       { return nil }
-func (detached) Err() error                  { return nil }
-
 // A leaseContext checks the leases on every use, so that it needs no timer after the process was paused.
 type leaseContext struct {
 	context.Context

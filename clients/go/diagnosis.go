@@ -3,7 +3,7 @@ package holdfast
 import (
 	"encoding/json"
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 	"time"
 )
@@ -106,7 +106,7 @@ func listFailures(failures map[string]string) string {
 	for name := range failures {
 		names = append(names, name)
 	}
-	sort.Strings(names)
+	slices.Sort(names)
 	namesByText := map[string][]string{}
 	for _, name := range firstOf(names, maxListedFailures) {
 		text := failures[name]

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // The safety rules of the driver, and the load that it causes during an outage.
 
 package holdfast

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 )
 
@@ -140,7 +140,7 @@ func unavailable(failures map[string]string, cause error) error {
 	if len(nodes) == 0 {
 		nodes = []string{"no response"}
 	}
-	sort.Strings(nodes)
+	slices.Sort(nodes)
 	return &unavailableError{failures: strings.Join(nodes, ", "), cause: cause}
 }
 

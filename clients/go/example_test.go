@@ -33,7 +33,7 @@ func ExampleClient_Acquire() {
 func ExampleWithPermits() {
 	client := newClient()
 
-	for i := 0; i < 3; i++ {
+	for range 3 {
 		lock, err := client.TryAcquire(context.Background(), "gpus", holdfast.WithPermits(2))
 		if errors.Is(err, holdfast.ErrLockHeld) {
 			fmt.Println("no permit is left")
@@ -58,7 +58,7 @@ func ExampleWithAtLeast() {
 		return nil
 	}
 
-	for host := 0; host < 2; host++ {
+	for range 2 {
 		err := client.Do(context.Background(), "nightly", report, holdfast.WithAtLeast(time.Hour))
 		var rejected *holdfast.RejectedError
 		if errors.Is(err, holdfast.ErrLockHeld) && errors.As(err, &rejected) {

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // The part of the simulation that the public tests use. As in export_test.go, keep every name.
 
 package holdfast

@@ -98,7 +98,7 @@ func (c *call) explain(cause error) error {
 		return alsoMatching(c.overloaded.rejection(), cause)
 	}
 	d := c.driver
-	failures := d.failuresSince(earliest(c.startedAt, d.respondedAt))
+	failures := d.failuresSince(min(c.startedAt, d.respondedAt))
 	addSilent := func(n *node) {
 		if failures[n.String()] == "" {
 			failures[n.String()] = errNoResponse.Error()

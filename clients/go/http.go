@@ -111,7 +111,7 @@ func (h *httpSender) sendQueued() {
 
 func (h *httpSender) takeResentWaits() []*attempt {
 	now := h.driver.uptime()
-	h.nextTurn = latest(h.nextTurn, now-(httpWaitBurst-1)*resendInterval)
+	h.nextTurn = max(h.nextTurn, now-(httpWaitBurst-1)*resendInterval)
 	waits := h.resentWaits.take(nil, int((now-h.nextTurn+resendInterval)/resendInterval))
 	h.nextTurn += time.Duration(len(waits)) * resendInterval
 	if stopTimer(h.pacer); len(h.resentWaits.retries) > 0 {
@@ -122,7 +122,7 @@ func (h *httpSender) takeResentWaits() []*attempt {
 
 // start sends one HTTP request, which stays open until all of its attempts have ended.
 func (h *httpSender) start(batch ...*attempt) {
-	ctx, cancel := context.WithCancel(detached{batch[0].call.ctx})
+	ctx, cancel := context.WithCancel(context.WithoutCancel(batch[0].call.ctx))
 	open := len(batch)
 	release := func() {
 		if open--; open == 0 {
@@ -167,9 +167,9 @@ func (h *httpSender) roundTrip(ctx context.Context, req request) (*response, err
 func (h *httpSender) renewBatch(ctx context.Context, batch []*attempt) {
 	d, calls, items, expiresAt := h.driver, make([]*call, len(batch)), make([]any, len(batch)), forever
 	for i, a := range batch {
-		calls[i], items[i], expiresAt = a.call, a.body, earliest(expiresAt, a.call.expiresAt)
+		calls[i], items[i], expiresAt = a.call, a.body, min(expiresAt, a.call.expiresAt)
 	}
-	overdue := d.after(earliest((expiresAt-d.now())/4, maxFallbackDelay), func() { h.testRoute(calls) })
+	overdue := d.after(min((expiresAt-d.now())/4, maxFallbackDelay), func() { h.testRoute(calls) })
 	resp, err := h.roundTrip(ctx, request{method: opRenewMany, body: fields{"sessions": items}})
 	overdue.Stop()
 	d.mu.Lock()

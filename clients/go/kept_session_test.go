@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // The connection and the idle session of a client that takes locks repeatedly.
 
 package holdfast

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // How a session starts, waits for its lock, ends, and is reused.
 
 package holdfast

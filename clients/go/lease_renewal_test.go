@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // When the client renews its sessions, and in which requests.
 
 package holdfast

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // What the client does when it exceeds an internal size or limit.
 
 package holdfast

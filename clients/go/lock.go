@@ -36,7 +36,7 @@ func (l *Lock) Name() string { return l.session.claim.name }
 func (l *Lock) Token() int64 { return l.token }
 
 // Context returns a context that is canceled when the lock is lost or released. It has the values of the context that
-// was passed to Acquire, but not its deadline or cancellation. From Go 1.20, its context.Cause is the [*LostError].
+// was passed to Acquire, but not its deadline or cancellation. Its context.Cause is the [*LostError].
 // For the lock of a [Work], calls under this context are nested in that work, as they are under the work's own context.
 func (l *Lock) Context() context.Context { return l.ctx }
 

@@ -59,9 +59,8 @@ func TestRequestAfterSilenceUsesANewConnection(t *testing.T) {
 	client := must(New(Config{Nodes: []string{server.URL}, DisableStreaming: true, Logf: func(string, ...any) {}}))
 	read := func() { must(client.Holders(background, "x")) }
 	var readers sync.WaitGroup
-	for i := 0; i < idle; i++ {
-		readers.Add(1)
-		go func() { defer readers.Done(); read() }()
+	for range idle {
+		readers.Go(func() { ; read() })
 	}
 	readers.Wait()
 	isDead.Store(true)

@@ -107,10 +107,10 @@ func (o *observer) facts(nodes []*node, start, now time.Duration) lossFacts {
 	f := lossFacts{sinceRenewal: now - start, failures: map[string]nodeFailure{}, hasStream: len(o.streams) > 0}
 	f.silence = now - o.receivedAt
 	for _, p := range o.pauses {
-		f.pause += latest(p.until-latest(p.from, start), 0)
+		f.pause += max(p.until-max(p.from, start), 0)
 	}
 	if now-o.tickDueAt >= minPause { // After a pause, the loss can be noticed before the tick runs.
-		f.pause += now - latest(o.tickDueAt, start)
+		f.pause += now - max(o.tickDueAt, start)
 	}
 	for _, n := range nodes {
 		if failure := n.observed.failure; failure.cause != "" && failure.at >= start {

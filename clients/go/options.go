@@ -36,7 +36,7 @@ func WithTTL(ttl time.Duration) Option { return func(c *claim) { c.ttl = ttl } }
 // WithWait limits the wait, which then fails with [ErrWaitTimeout]. A limit of 0 fails with [ErrLockHeld] at once.
 // By default, only the context limits the wait, as it does with a limit of math.MaxInt64. See also [WithAtLeast].
 func WithWait(limit time.Duration) Option {
-	return func(c *claim) { c.wait, c.hasWait = earliest(limit, forever), true }
+	return func(c *claim) { c.wait, c.hasWait = min(limit, forever), true }
 }
 
 // WithShared holds the lock together with other readers.
@@ -59,18 +59,18 @@ func WithLockDelay(delay time.Duration) Option { return func(c *claim) { c.lockD
 // logs a warning. A hold above the cluster's longest TTL fails with [ErrInvalidRequest], before the lock is requested.
 //
 // The default wait is then 0, because a host that waited would repeat the job. [Client.Lead] and semaphores still wait.
-func WithAtLeast(d time.Duration) Option { return func(c *claim) { c.atLeast = earliest(d, forever) } }
+func WithAtLeast(d time.Duration) Option { return func(c *claim) { c.atLeast = min(d, forever) } }
 
 // WithMaxHold limits how long the lock can be held, regardless of renewals. The lock is lost after 90% of the limit,
 // with [ReasonMaxHold].
 func WithMaxHold(limit time.Duration) Option {
-	return func(c *claim) { c.maxHold = earliest(limit, forever) }
+	return func(c *claim) { c.maxHold = min(limit, forever) }
 }
 
 // WithProgress renews the lock only while the work calls [Lock.Beat] at least this often. If the work hangs, the lock
 // is lost within this interval plus the TTL, with [ReasonNoProgress].
 func WithProgress(interval time.Duration) Option {
-	return func(c *claim) { c.progress = earliest(interval, forever) }
+	return func(c *claim) { c.progress = min(interval, forever) }
 }
 
 // WithHolding names the locks that the caller holds until this acquire returns, for deadlock detection. The default is
@@ -134,7 +134,7 @@ func (c *claim) holdMargin() time.Duration { return c.maxHold - usable(c.maxHold
 // pollInterval is the length of one long poll. If a grant's response is lost, the lock is idle until the next poll.
 // A crashed holder costs as much time.
 func (c *claim) pollInterval() time.Duration {
-	return earliest(latest(c.ttl, time.Second), longPollMillis*time.Millisecond)
+	return min(max(c.ttl, time.Second), longPollMillis*time.Millisecond)
 }
 
 // A lockRequest is the body of an acquire or a release.
@@ -175,10 +175,10 @@ func (c *claim) request(body *lockRequest, waited, left time.Duration, isStreame
 	switch {
 	case c.wait == 0:
 	case left <= poll:
-		req.blocks = latest(left, time.Millisecond)
+		req.blocks = max(left, time.Millisecond)
 		body.WaitMs = millis(req.blocks)
 	case isStreamed:
-		req.blocks, req.resumes, body.WaitMs = poll, true, millis(earliest(left, maxStreamWait))
+		req.blocks, req.resumes, body.WaitMs = poll, true, millis(min(left, maxStreamWait))
 	default:
 		req.blocks, body.WaitMs, body.PollMs = poll, millis(forever), millis(poll)
 	}

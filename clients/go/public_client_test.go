@@ -36,17 +36,15 @@ func TestGoroutinesThatShareAClientExcludeEachOther(t *testing.T) {
 	h := NewHarness(t)
 	var tokens []int64 // Only the lock protects this, which the race detector verifies.
 	var wg sync.WaitGroup
-	for i := 0; i < 40; i++ {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+	for range 40 {
+		wg.Go(func() {
 			if err := h.Do(background, "x", func(_ context.Context, lock *Lock) error {
 				tokens = append(tokens, lock.Token())
 				return nil
 			}); err != nil {
 				t.Error(err)
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	for i, token := range tokens {
@@ -149,7 +147,6 @@ func TestCloseInsideTheWorkDoesNotDeadlock(t *testing.T) {
 		"with the lock's context": func(h *Harness, ctx context.Context) { _ = h.Close(ctx) },
 		"with another context":    func(h *Harness, _ context.Context) { _ = h.Close(background) },
 	} {
-		closeFrom := closeFrom
 		t.Run(name, func(t *testing.T) {
 			h := NewHarness(t)
 			WantLoss(t, h.Do(background, "x", func(ctx context.Context, _ *Lock) error {
@@ -190,7 +187,7 @@ func TestBlockedLogFunctionDoesNotBlockTheClient(t *testing.T) {
 	}))
 	go func() {
 		defer close(returned)
-		for i := 0; i < 100; i++ {
+		for i := range 100 {
 			Must(client.Acquire(background, fmt.Sprint(i), WithAtLeast(3600))) // Warns about the missing unit.
 		}
 	}()

@@ -19,7 +19,6 @@ func TestFailedNodeIsSkippedAndNotTriedAgain(t *testing.T) {
 		"no leader":       Responding(503, `{"type": "/problems/no-leader"}`),
 		"outcome unknown": Responding(504, `{"type": "/problems/outcome-unknown"}`),
 	} {
-		inject := inject
 		t.Run(name, func(t *testing.T) {
 			h := NewHarness(t)
 			h.Inject("a", inject)

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Runs every lease rule over both transports, with one lock and with many, with and without a wait, and with late,
 // retried and partly failed responses. After each step, the cluster must still grant every lock that counts as held.
 

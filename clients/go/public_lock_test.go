@@ -39,7 +39,6 @@ func TestInconclusiveResponseNeitherRenewsNorEndsTheLease(t *testing.T) {
 		"proxy error":         Responding(404, "{}"),
 		"unrelated rejection": Responding(403, `{"type": "/problems/forbidden"}`),
 	} {
-		inject := inject
 		t.Run(name, func(t *testing.T) {
 			h := NewHarness(t)
 			lock := h.MustAcquire("x", WithTTL(time.Hour), WithWait(0))
@@ -145,7 +144,6 @@ func TestLocksAreRenewedSinglyIfAGatewayAnswersTheBatch(t *testing.T) {
 		faults[fmt.Sprint(status)] = Responding(status, `{"type": "unauthenticated"}`)
 	}
 	for name, inject := range faults {
-		inject := inject
 		t.Run(name, func(t *testing.T) {
 			h := NewHarness(t)
 			locks := h.Hold(3)

@@ -68,7 +68,6 @@ func TestReentrantBlockEntersWithoutARequestOnlyIfTheEnclosingModeSuffices(t *te
 		"exclusive in shared":    {shared, nil, false},
 		"exclusive in a permit":  {[]Option{WithPermits(2)}, nil, false},
 	} {
-		test := test
 		t.Run(name, func(t *testing.T) {
 			h := NewHarness(t)
 			outer := startBlock(t, h.Client, background, "x", test.outer...)
@@ -123,7 +122,6 @@ func TestReleaseOfAReenteredLockTakesEffectWhenEveryOtherBlockHasEnded(t *testin
 		"inner.release inner.end outer.end", "inner.end inner.release outer.release",
 		"outer.release inner.release inner.end", "outer.end outer.release inner.end",
 	} {
-		steps := steps
 		t.Run(steps, func(t *testing.T) {
 			h := NewHarness(t)
 			outer, inner := startNested(t, h)
@@ -131,7 +129,7 @@ func TestReleaseOfAReenteredLockTakesEffectWhenEveryOtherBlockHasEnded(t *testin
 				"outer.end": outer.end, "outer.release": func() error { return outer.Release(background) },
 				"inner.end": inner.end, "inner.release": func() error { return inner.Release(background) },
 			}
-			for _, step := range strings.Fields(steps) {
+			for step := range strings.FieldsSeq(steps) {
 				WantEqual(t, "held before "+step, h.IsHeld("x") && outer.Err() == nil && inner.Err() == nil, true)
 				WantError(t, actions[step](), nil)
 			}

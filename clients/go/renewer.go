@@ -160,7 +160,7 @@ func (r *renewer) run() {
 			r.scanLocked(now)
 			now = r.now()
 		}
-		timer := time.NewTimer(earliest(r.scanAt-now, clockCheckInterval))
+		timer := time.NewTimer(min(r.scanAt-now, clockCheckInterval))
 		r.mu.Unlock()
 		select {
 		case <-timer.C:
@@ -183,12 +183,12 @@ func (r *renewer) scanLocked(now time.Duration) {
 			delete(r.sessions, s)
 			continue
 		}
-		r.shortestTTL = earliest(r.shortestTTL, s.claim.ttl)
+		r.shortestTTL = min(r.shortestTTL, s.claim.ttl)
 		if endsAt > now {
-			r.scanAt = earliest(r.scanAt, endsAt)
+			r.scanAt = min(r.scanAt, endsAt)
 		}
 		if dueAt > now {
-			r.scanAt = earliest(r.scanAt, dueAt)
+			r.scanAt = min(r.scanAt, dueAt)
 		}
 		isAnyDue = isAnyDue || dueAt <= now
 		if dueAt-s.claim.ttl/12 <= now {

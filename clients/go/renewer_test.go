@@ -33,7 +33,6 @@ func TestBatchIsSplitIfAProxyRejectsItsRouteOrSize(t *testing.T) {
 		"blocked":   responding(404, "<html>"),
 		"too large": responding(413, "<html>"),
 	} {
-		inject := inject
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t)
 			locks := h.hold(2 * httpSockets)
@@ -53,12 +52,10 @@ func TestBurstOfAcquiresIsLimitedAndDelaysNoRenewal(t *testing.T) {
 		return serve()
 	}))
 	var waiters sync.WaitGroup
-	for i := 0; i < 1000; i++ {
-		waiters.Add(1)
-		go func() {
-			defer waiters.Done()
+	for range 1000 {
+		waiters.Go(func() {
 			_, _ = h.Acquire(locks[0].Context(), "lock-0", WithTTL(time.Hour))
-		}()
+		})
 	}
 	h.eventually("the limit is reached", func() bool { return h.count("/v1/sessions") > httpSockets })
 	h.setClock(20 * time.Minute)

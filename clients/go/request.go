@@ -88,14 +88,15 @@ const loadLimit = "load"
 func (r *response) isLoadRejection() bool { return r.Limit == loadLimit }
 
 func (r *response) rejection() *RejectedError {
-	detail := r.Detail
+	var detail strings.Builder
+	detail.WriteString(r.Detail)
 	for _, link := range r.Circle {
 		if link.Name != nil && link.Label != nil {
-			detail += fmt.Sprintf(" Lock %q is taken by %q.", *link.Name, *link.Label)
+			detail.WriteString(fmt.Sprintf(" Lock %q is taken by %q.", *link.Name, *link.Label))
 		}
 	}
 	kind := strings.TrimPrefix(r.Type, "/problems/")
-	return &RejectedError{Type: kind, Detail: detail, Holders: r.Holders, Limit: r.Limit}
+	return &RejectedError{Type: kind, Detail: detail.String(), Holders: r.Holders, Limit: r.Limit}
 }
 
 // isRejection reports whether a node has rejected the request. A page from a proxy does not count.

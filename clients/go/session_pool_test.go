@@ -31,7 +31,6 @@ func TestSessionIsEndedUnlessItsReleaseWasOrdinary(t *testing.T) {
 			return s.start("a").acquire("x")
 		},
 	} {
-		acquire := acquire
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t)
 			lock := acquire(s)

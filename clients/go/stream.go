@@ -66,9 +66,8 @@ func (s *stream) setState(event manager.EventType, state *nodeState) {
 		s.driver.observer.setState(s.connection, state)
 		s.driver.clusters.record(s.node, state.cluster())
 	}
-	s.report(manager.Event{Type: event, NodeState: manager.NodeState{
-		Node: state.NodeID, Leader: state.LeaderID, IsReady: state.Ready, IdleMillis: state.Limits.IdleMs,
-	}})
+	s.report(manager.Event{Type: event,
+		Node: state.NodeID, Leader: state.LeaderID, IsReady: state.Ready, IdleMillis: state.Limits.IdleMs})
 	hasNewLeader := previous != nil && state.LeaderID != "" && state.LeaderID != previous.LeaderID
 	if d := s.driver; hasNewLeader && d.active == s.connection {
 		resend(d.requests, (*call).isBackingOff)
@@ -93,7 +92,7 @@ func (s *stream) enqueue(a *attempt) {
 
 // post sends a request that belongs to this stream. If the stream closes before it is written, onEnd is not called.
 func (s *stream) post(m method, body any, onEnd func(*response)) {
-	s.enqueue(&attempt{request: request{method: m, body: body}, conn: s.connection, onEnd: onEnd})
+	s.enqueue(&attempt{method: m, body: body, conn: s.connection, onEnd: onEnd})
 }
 
 func (s *stream) flush() {

@@ -28,7 +28,7 @@ func TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers(t *
 		return true
 	})
 	const count = unreadWaitsMax + 50
-	for i := 0; i < count; i++ {
+	for range count {
 		s.wait(background, "x")
 	}
 	waiters := func(requests []*received) map[string]int64 {
@@ -128,7 +128,6 @@ func TestClientUsesHTTPAndLogsOnceIfItCannotStream(t *testing.T) {
 		"dropped upgrade":  proxy(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }),
 		"hanging upgrade":  proxy(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }),
 	} {
-		prepare := prepare
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t)
 			prepare(s)
@@ -235,7 +234,6 @@ func TestWaiterLeavesANodeThatFreezesOrIsNotReady(t *testing.T) {
 		"frozen":    func(s *script, _ *peer) { s.on(at("a")) },
 		"not ready": func(s *script, p *peer) { p.push(s.nodeEvent("a", false)) },
 	} {
-		fail := fail
 		t.Run(name, func(t *testing.T) {
 			s := newScript(t).start("a", "b")
 			s.on(func(r *received) bool { return r.Op == "acquire" && r.node == "a" })

@@ -178,7 +178,7 @@ func (t *transport) exchange(ctx context.Context, node *node, req request, c cre
 
 // openEvents returns a response whose events outlive ctx.
 func (t *transport) openEvents(ctx context.Context, node *node, req request, c credentials) (resp *response, err error) {
-	streamCtx, cancel := context.WithCancel(detached{ctx})
+	streamCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	opened := make(chan struct{})
 	go interrupt(ctx, opened, cancel)
 	defer func() {
@@ -252,7 +252,7 @@ func decode(raw *http.Response) (*response, error) {
 		resp = &response{}
 	}
 	seconds, _ := strconv.ParseUint(raw.Header.Get("Retry-After"), 10, 16)
-	resp.retryAfter = earliest(time.Duration(seconds)*time.Second, maxRetryAfter)
+	resp.retryAfter = min(time.Duration(seconds)*time.Second, maxRetryAfter)
 	resp.status = raw.StatusCode
 	return resp, nil
 }

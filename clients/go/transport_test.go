@@ -112,7 +112,7 @@ func TestRejectionIsRetryableWhileTheKeyCannotBeReloaded(t *testing.T) {
 	missing := errors.New("the file is missing")
 	s.source = func() (string, error) { return "", missing }
 	s.status = func(string) int { return http.StatusUnauthorized }
-	for i := 0; i < 2; i++ {
+	for range 2 {
 		_, err := s.sendAt(0)
 		wantError(t, err, missing)
 	}

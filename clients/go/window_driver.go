@@ -49,7 +49,7 @@ func (w *windowDriver) enter(ctx context.Context, t *ticket, limit time.Duration
 	d, shortened := w.driver, limit
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
-		shortened = earliest(limit, left-earliest(left/2, sendTime))
+		shortened = min(limit, left-min(left/2, sendTime))
 	}
 	limitAt := d.uptime() + limit
 	d.locked(func() {
@@ -161,7 +161,7 @@ func (w *windowDriver) isAvailable() bool {
 	if s == nil || s.state.Load().LeaderID == "" {
 		return false
 	}
-	return w.pending == nil || w.driver.uptime()-latest(s.receivedAt, w.pending.writtenAt) < warnAfter
+	return w.pending == nil || w.driver.uptime()-max(s.receivedAt, w.pending.writtenAt) < warnAfter
 }
 
 // perform must receive the result of every event, because each can change when the next tick is due.
@@ -196,7 +196,7 @@ func (w *windowDriver) ping(report *window.Report) {
 		return
 	}
 	// Until the ping is written, writtenAt is when it was queued.
-	ping := &attempt{request: request{method: opPing}, conn: s.connection, writtenAt: d.uptime()}
+	ping := &attempt{method: opPing, conn: s.connection, writtenAt: d.uptime()}
 	if report != nil && s.state.Load().BacklogReports {
 		ping.body = fields{"heldBack": report.HeldBack, "failed": report.Failed}
 	}

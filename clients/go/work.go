@@ -3,7 +3,7 @@ package holdfast
 import (
 	"context"
 	"errors"
-	"sort"
+	"slices"
 	"sync"
 	"time"
 	"unicode/utf16"
@@ -81,7 +81,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, options []Optio
 		return nil, invalidRequest("at least one lock name is required")
 	}
 	startedAt := c.cluster.now()
-	waiting, cancel := withCancelCause(ctx)
+	waiting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var reported lockSet // The held locks that an acquire names for deadlock detection.
 	for _, name := range inLockOrder(names) {
@@ -93,7 +93,7 @@ func (c *Client) acquireAll(ctx context.Context, names []string, options []Optio
 			return nil, misplacedReentrant()
 		}
 		if claim.wait > 0 {
-			claim.wait = latest(claim.wait-(c.cluster.now()-startedAt), time.Millisecond)
+			claim.wait = max(claim.wait-(c.cluster.now()-startedAt), time.Millisecond)
 		}
 		if !claim.hasHolding {
 			claim.holding = enclosing(ctx)
@@ -128,17 +128,9 @@ func (c *Client) acquireAll(ctx context.Context, names []string, options []Optio
 
 // inLockOrder sorts by UTF-16 code units, as the TypeScript client does.
 func inLockOrder(names []string) []string {
-	sorted := append([]string(nil), names...)
-	sort.Slice(sorted, func(i, j int) bool {
-		a, b := utf16.Encode([]rune(sorted[i])), utf16.Encode([]rune(sorted[j]))
-		for k := 0; k < len(a) && k < len(b); k++ {
-			if a[k] != b[k] {
-				return a[k] < b[k]
-			}
-		}
-		return len(a) < len(b)
+	return slices.SortedFunc(slices.Values(names), func(a, b string) int {
+		return slices.Compare(utf16.Encode([]rune(a)), utf16.Encode([]rune(b)))
 	})
-	return sorted
 }
 
 func (l *Lock) run(ctx context.Context, work Work) (lost *LostError, err error) {
@@ -193,7 +185,7 @@ func (set lockSet) context(ctx context.Context) (context.Context, func(error)) {
 			all = append(all, lock)
 		}
 	}
-	ctx, cancel := withCancelCause(context.WithValue(ctx, enclosingLocks{}, all))
+	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, enclosingLocks{}, all))
 	for _, lock := range set {
 		nested := context.WithValue(lock.session.holderCtx, enclosingLocks{}, all)
 		lock.ctx = &leaseContext{Context: nested, cancel: lock.session.signal, locks: lockSet{lock}}

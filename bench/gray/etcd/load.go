@@ -117,7 +117,7 @@ func work(client int, from time.Time) {
 
 func each(count int, run func(at int)) {
 	var group sync.WaitGroup
-	for at := 0; at < count; at++ {
+	for at := range count {
 		group.Add(1)
 		go func(at int) {
 			defer group.Done()

@@ -1,5 +1,7 @@
 package manager
 
+import "slices"
+
 // An address has the evidence on which the manager selects plain HTTP there.
 type address struct {
 	name          string
@@ -48,5 +50,5 @@ func (a *address) useHTTP(now int64) {
 }
 
 func (a *address) isUsedBy(connections []*connection) bool {
-	return some(connections, func(c *connection) bool { return c.address == a })
+	return slices.ContainsFunc(connections, func(c *connection) bool { return c.address == a })
 }

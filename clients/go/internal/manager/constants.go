@@ -52,10 +52,6 @@ const (
 	httpMillisMax           = 120_000
 )
 
-// min and max are built in only from Go 1.21.
-func min(a, b int64) int64 { return choose(a < b, a, b) }
-func max(a, b int64) int64 { return choose(a > b, a, b) }
-
 func clamp(value, low, high int64) int64 { return max(low, min(value, high)) }
 
 func choose(condition bool, then, otherwise int64) int64 {
@@ -73,5 +69,3 @@ func filter[T any](items []T, keep func(T) bool) (kept []T) {
 	}
 	return kept
 }
-
-func some[T any](items []T, matches func(T) bool) bool { return filter(items, matches) != nil }

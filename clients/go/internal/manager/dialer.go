@@ -1,5 +1,7 @@
 package manager
 
+import "slices"
+
 // A dialer selects the address and the kind of each dial, and spaces the dials while handshakes are unfinished. Every
 // dial of a client starts here.
 type dialer struct {
@@ -76,7 +78,7 @@ func (d *dialer) mayDialEarly(now int64) bool {
 
 // selectAddress returns the least recently used candidate, and prefers those without one of the avoided connections.
 func (d *dialer) selectAddress(now int64, candidates []*address, avoided []*connection) (best *address) {
-	isOrdered := d.IsOrdered || !d.CanStream || some(d.addresses, func(a *address) bool { return now < a.httpUntil })
+	isOrdered := d.IsOrdered || !d.CanStream || slices.ContainsFunc(d.addresses, func(a *address) bool { return now < a.httpUntil })
 	if unused := filter(candidates, func(a *address) bool { return !a.isUsedBy(avoided) }); unused != nil {
 		candidates = unused
 	}

@@ -2,6 +2,8 @@
 // src/client/manager, and docs/internals/connection-manager.md is the specification.
 package manager
 
+import "slices"
+
 // The faults of a connection. Their sum orders connections from best to worst.
 const slow, notReady, silent = 1, 2, 4
 
@@ -144,7 +146,7 @@ func (m *Manager) tick(load Load) {
 		m.unconfirmedSince = min(m.unconfirmedSince, m.now)
 	}
 	if m.spare != nil {
-		m.spare.isDrained = !some(load.Undrained, func(id int) bool { return id == m.spare.id })
+		m.spare.isDrained = !slices.Contains(load.Undrained, m.spare.id)
 	}
 }
 
@@ -612,7 +614,7 @@ func (m *Manager) search() {
 	if m.active.kind == HTTP {
 		b, spread = &m.upgrading, fallbackMillis
 	}
-	isDialing := some(m.dialer.pending, func(dial *connection) bool { return m.now-dial.dialedAt < laterDialMillis })
+	isDialing := slices.ContainsFunc(m.dialer.pending, func(dial *connection) bool { return m.now-dial.dialedAt < laterDialMillis })
 	if isDialing || m.now-b.since < b.delay(0, searchMillis, backoffMillisMax)+spread*b.jitter/1_000 {
 		return
 	}

@@ -37,7 +37,7 @@ func replay(t *testing.T, file string) {
 	m := New(options)
 	for line := 2; decoder.More(); line++ {
 		var time, wantTick int64
-		event, got, want := Event{Load: Load{TTLMillis: Never, LeaseMillis: Never, DeadlineMillis: Never}}, []string{}, []string{}
+		event, got, want := Event{TTLMillis: Never, LeaseMillis: Never, DeadlineMillis: Never}, []string{}, []string{}
 		decode(&[]any{&time, &event, &want, &wantTick})
 		for _, action := range m.Step(time, event) {
 			got = append(got, describe(action))

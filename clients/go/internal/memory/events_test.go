@@ -7,7 +7,7 @@ import (
 
 func TestWatcherGetsAGapOnlyIfItIsBehindTheKeptEvents(t *testing.T) {
 	var server Server
-	for i := 0; i < eventsKept+1; i++ {
+	for range eventsKept + 1 {
 		server.record("granted", &claim{request: &request{}, session: &session{}}, "")
 	}
 	for after, want := range []string{"id: 1\nevent: gap", "id: 2\nevent: granted"} {

@@ -1,4 +1,4 @@
-//go:build replay && go1.25
+//go:build replay
 
 package memory
 

@@ -5,6 +5,8 @@
 // in clients/window-transcripts. docs/internals/connection-manager.md specifies it. All times are in milliseconds.
 package window
 
+import "slices"
+
 import "container/heap"
 
 // Never stands for an unlimited duration, and for a time that does not come.
@@ -283,8 +285,8 @@ func (w *Window[A]) fill() (actions []Action[A]) {
 
 // next prefers the caller that holds more locks, so that a burst finishes its calls before it starts others.
 func (w *Window[A]) next() (t *Ticket[A]) {
-	for i := len(w.levels) - 1; i >= 0; i-- {
-		if level := w.levels[i]; level.Len() > 0 {
+	for _, level := range slices.Backward(w.levels) {
+		if level.Len() > 0 {
 			t = level.first()
 			if level.overtakes++; level.overtakes <= overtakesMax {
 				break
@@ -310,14 +312,3 @@ func (w *Window[A]) remove(t *Ticket[A]) A {
 	t.moveTo(nil)
 	return t.Acquire
 }
-
-// Go 1.19 has no built-in min and max.
-
-func min[N int | int64](a, b N) N {
-	if a < b {
-		return a
-	}
-	return b
-}
-
-func max[N int | int64](a, b N) N { return -min(-a, -b) }

@@ -140,9 +140,8 @@ func (r *run) hold(ctx context.Context, client *holdfast.Client, c command) erro
 }
 
 func (c command) reportLoss(locks []*holdfast.Lock) {
-	var lost *holdfast.LostError
 	for _, lock := range locks {
-		if errors.As(lock.Err(), &lost) {
+		if lost, ok := errors.AsType[*holdfast.LostError](lock.Err()); ok {
 			var cause any
 			if lost.Diagnosis != nil {
 				cause = lost.Diagnosis.Cause

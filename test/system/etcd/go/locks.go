@@ -175,7 +175,7 @@ func recipes(client *clientv3.Client) {
 
 	leader := concurrency.NewElection(session(client), "ordered")
 	must(leader.Campaign(background, "first"))
-	for i := 0; i < 3; i++ {
+	for range 3 {
 		next, before := concurrency.NewElection(session(client), "ordered"), leader.Rev()
 		go func() { done <- next.Campaign(background, "next") }()
 		fmt.Println("a candidate is elected beside the leader:", soon(done))
