@@ -2,6 +2,8 @@
 
 For production, use the package in clients/python. It adds bounded waits, asyncio, semaphores, leader election and more.
 """
+
+import contextlib
 import http.client
 import json
 import os
@@ -62,10 +64,8 @@ class Lock:
         if os.getpid() != self.holder:
             return
         self.done.set()
-        try:
+        with contextlib.suppress(TimeoutError):
             self.ask("/v1/sessions/end", {"session": self.session}, until=now() + 5)
-        except TimeoutError:
-            pass
 
     def check(self):
         """Raises LockLost before the cluster can grant the lock to anyone else."""
@@ -116,7 +116,7 @@ if __name__ == "__main__":
     try:
         with Lock(cluster.split(","), name, ttl, **secure) as lock:
             print("has the lock, with token", lock.token, flush=True)
-            for step in range(steps):
+            for _step in range(steps):
                 lock.check()
                 time.sleep(0.1)  # your work
         print("is done")

@@ -11,7 +11,7 @@ import textwrap
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from holdfast import AsyncClient, Client
@@ -19,10 +19,8 @@ if TYPE_CHECKING:
 
 TIMEOUT = 60
 
-_C = TypeVar("_C", bound="Client | AsyncClient")
 
-
-def connect(cluster: "FakeCluster", subclass: type[_C]) -> _C:
+def connect[C: Client | AsyncClient](cluster: FakeCluster, subclass: type[C]) -> C:
     return cluster._connect(subclass, "test")
 
 

@@ -6,7 +6,7 @@ import threading
 import pytest
 
 from holdfast import Cancelled
-from holdfast._runtime import now
+from holdfast._runtime import call_soon, now
 from holdfast._transport import Node, Request, Response
 from holdfast.testing import FakeCluster
 
@@ -94,8 +94,11 @@ def test_cancelled_task_has_ended_its_session_when_it_finishes(
     cluster: FakeCluster, ends: list[Request], permits: int
 ) -> None:
     async def main() -> None:
-        waiter = asyncio.create_task(cluster.async_client().acquire("a", permits=permits))
+        client, is_suspended = cluster.async_client(), threading.Event()
+        call_soon(is_suspended.wait)  # Otherwise the I/O loop could grant the lock before the task has to wait.
+        waiter = asyncio.create_task(client.acquire("a", permits=permits))
         await asyncio.sleep(0)
+        is_suspended.set()
         eventually(lambda: cluster.waiters("a") + len(cluster.holders("a")) == 2)
         waiter.cancel()
         await asyncio.wait([waiter])

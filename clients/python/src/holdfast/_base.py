@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 from urllib.parse import urlsplit
 
 from ._acquisition import Caller
@@ -29,11 +29,9 @@ from ._stream_transport import StreamTransport
 from ._transport import Transport
 from ._types import Duration, seconds
 
-L = TypeVar("L", bound=BaseLock)
-
 
 @dataclass(slots=True)
-class AcquireCall(Generic[L]):
+class AcquireCall[L: BaseLock]:
     """An acquire. `admit` and `run` are the steps of its `Job`, and run on the I/O loop."""
 
     engine: Engine
@@ -129,7 +127,7 @@ class BaseClient:
             self._engines.setdefault(pid, Engine(driver, label))
         return self._engines[pid]
 
-    def _acquisition(
+    def _acquisition[L: BaseLock](
         self,
         names: Iterable[str],
         options: LockOptions,
@@ -150,7 +148,7 @@ class BaseClient:
         caller = Caller(worker, holding, is_gone, loop, locks_held)
         return AcquireCall(engine, claim, caller, cluster, wrap)
 
-    def _reenter(self, call: AcquireCall[L]) -> L | None:
+    def _reenter[L: BaseLock](self, call: AcquireCall[L]) -> L | None:
         """Returns a handle for the grant of an enclosing block, if one covers the claim."""
         covers = partial(call.engine.covers, call.claim)
         if (outer := enclosing_lock(covers)) is not None:
@@ -249,7 +247,7 @@ def _is_enabled(name: str, default: bool = True) -> bool:
 def _default_label() -> str:
     try:
         user = getpass.getuser()
-    except (KeyError, OSError):  # A container may run under a user ID that has no name.
+    except KeyError, OSError:  # A container may run under a user ID that has no name.
         user = "unknown"
     prefix = f"{user}@{socket.gethostname()}".encode(errors="replace")[:100].decode(errors="ignore")
     return f"{prefix} pid {os.getpid()}"

@@ -16,7 +16,7 @@ from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from functools import partial
 from types import GeneratorType
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._errors import Aborted
 from ._lock import BaseLock
@@ -24,15 +24,13 @@ from ._runtime import call_soon
 from ._session import Session
 from ._types import LossReason
 
-T = TypeVar("T")
-
 _WITH_OPCODES = {dis.opmap.get(name) for name in ("BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL", "SETUP_WITH")}
 """The instructions with which the supported interpreters look up the exit method of a `with` statement."""
 
 _LAZY_ITERATORS = (GeneratorType, map, filter, type(iter(int, 0)))
 
-_blocks: ContextVar[tuple["Block", ...]] = ContextVar("holdfast.blocks", default=())
-_next_statement: ContextVar["Statement | None"] = ContextVar("holdfast.next_statement", default=None)
+_blocks: ContextVar[tuple[Block, ...]] = ContextVar("holdfast.blocks", default=())
+_next_statement: ContextVar[Statement | None] = ContextVar("holdfast.next_statement", default=None)
 
 
 def current_lock() -> BaseLock:
@@ -128,9 +126,6 @@ class Block:
             raise Aborted
 
 
-B = TypeVar("B", bound=Block)
-
-
 class Statement:
     """One execution of a `with` statement."""
 
@@ -168,7 +163,7 @@ class exit_per_statement:
         return method
 
 
-class Scope(Generic[B]):
+class Scope[B: Block]:
     """Pairs the entries and exits of a context manager that many threads or tasks may share."""
 
     def __init__(self) -> None:
@@ -221,7 +216,7 @@ def _is_lazy(result: object) -> bool:
     return isinstance(result, _LAZY_ITERATORS) or type(result).__module__ == "itertools"
 
 
-def require_finished(lock: BaseLock, result: T, *, allow_awaitable: bool = False) -> T:
+def require_finished[T](lock: BaseLock, result: T, *, allow_awaitable: bool = False) -> T:
     """Returns the result of a job or a term, unless the result is work that would run after the release."""
     is_deferred = (
         inspect.iscoroutine(result)

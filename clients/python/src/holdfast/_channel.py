@@ -48,7 +48,7 @@ class ChannelOwner(Owner, Protocol):
     sessions: Sessions
     transport: Transport
     tasks: Tasks
-    channels: "dict[int, BaseChannel]"
+    channels: dict[int, BaseChannel]
 
     def report(self, event: ConnectionEvent) -> None: ...
     def report_closed(self, id: int, node: Node, failure: Failure, error: Response | NoResponse) -> None: ...

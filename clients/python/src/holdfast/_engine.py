@@ -4,7 +4,7 @@ import math
 import os
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 from ._acquire_window import AcquireWindow
 from ._acquisition import Acquisition, Caller, hold_back_limit
@@ -20,9 +20,6 @@ from ._session import Session
 from ._session_pool import SessionPool
 from ._types import Holder, LockEvent
 from ._watch import Observation, Watch
-
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
 
 
 class Engine:
@@ -62,10 +59,10 @@ class Engine:
         reply = await self._lifetime.while_open(partial(self._dispatcher.call, check, deadline=now() + REQUEST_TIMEOUT))
         return reply.body["valid"] is True
 
-    def watch(self, prefix: str) -> "Stream[LockEvent]":
+    def watch(self, prefix: str) -> Stream[LockEvent]:
         return Stream(self._lifetime, lambda: Watch(self._dispatcher, prefix))
 
-    def observe(self, name: str) -> "Stream[Holder | None]":
+    def observe(self, name: str) -> Stream[Holder | None]:
         return Stream(self._lifetime, lambda: Observation(self._dispatcher, name, partial(self.holders, name)))
 
     async def renew_all(self) -> None:
@@ -100,13 +97,13 @@ class Engine:
         await self._lifetime.drain()
 
 
-class _Source(Protocol[T_co]):
-    async def next(self) -> T_co: ...
+class _Source[T](Protocol):
+    async def next(self) -> T: ...
 
     def close(self) -> None: ...
 
 
-class Stream(Generic[T]):
+class Stream[T]:
     """A watch or an observation. Any thread can create it; it connects when the first item is requested."""
 
     def __init__(self, lifetime: Lifetime, start: Callable[[], _Source[T]]) -> None:

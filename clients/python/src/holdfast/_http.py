@@ -8,14 +8,12 @@ import ssl
 import weakref
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Self, TypeVar, cast
+from typing import Self, cast
 
 import h11
 
 from ._runtime import has_result, spawn
 from ._transport import Address
-
-T = TypeVar("T")
 
 _READ_SIZE = 65536
 MAX_MESSAGE_BYTES = 64 << 20
@@ -160,7 +158,7 @@ class Connection:
         except ssl.SSLEOFError:  # Many servers omit the TLS close alert. h11 detects a truncated response.
             return b""
 
-    async def _complete(self, operation: Callable[[], T]) -> T:
+    async def _complete[T](self, operation: Callable[[], T]) -> T:
         """Exchanges TLS records until an operation succeeds. A successful one leaves its output for the next write."""
         while True:
             try:

@@ -5,11 +5,9 @@ import math
 from collections.abc import Callable, Iterable
 from contextlib import ExitStack, suppress
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._host import current_host
-
-T = TypeVar("T")
 
 _MAX_WAIT = 86400.0
 
@@ -17,7 +15,7 @@ _outboxes: dict[tuple[asyncio.AbstractEventLoop, asyncio.AbstractEventLoop], lis
 """The futures that one loop will pass to another in its next iteration."""
 
 
-class Latch(Generic[T]):
+class Latch[T]:
     """Has no mutex, which a signal handler could find locked. It relies on single `dict` operations being atomic."""
 
     def __init__(self) -> None:

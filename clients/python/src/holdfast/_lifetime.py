@@ -3,14 +3,12 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakSet
 
 from ._errors import Aborted, ClientClosed
 from ._latch import Latch
 from ._runtime import CancelScope, call_soon, spawn
-
-T = TypeVar("T")
 
 
 class Lifetime:
@@ -29,7 +27,7 @@ class Lifetime:
         self.aborted.set(True)
         call_soon(partial(self._aborted_on_loop.set, True))
 
-    async def while_open(self, work: Callable[[], Awaitable[T]], *, is_abortable: bool = False) -> T:
+    async def while_open[T](self, work: Callable[[], Awaitable[T]], *, is_abortable: bool = False) -> T:
         """Runs `work`. If the client is closed, cancels the work and raises `ClientClosed`.
 
         If the work is abortable, `abort` cancels it too, and the error is `Aborted`.

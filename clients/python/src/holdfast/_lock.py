@@ -126,7 +126,7 @@ class BaseLock:
     def _is_releasing(self) -> bool:
         return self._may_release and self._session.ended.value is None
 
-    def _share(self, outer: "BaseLock", has_ended: Callable[[], bool]) -> Self:
+    def _share(self, outer: BaseLock, has_ended: Callable[[], bool]) -> Self:
         """Makes this the handle of a reentrant block inside the block of `outer`."""
         self._reentry = outer._reentry = outer._reentry or Reentry(outer)
         self._entry, self._is_inner = (outer, has_ended), True

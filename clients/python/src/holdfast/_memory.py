@@ -24,8 +24,8 @@ class _Session:
     expires_at: float = math.inf
     expiry: asyncio.TimerHandle | None = None
     is_kept: bool = False
-    claims: "dict[str, _Claim]" = field(default_factory=dict)
-    revoked: "dict[int, _Claim]" = field(default_factory=dict)
+    claims: dict[str, _Claim] = field(default_factory=dict)
+    revoked: dict[int, _Claim] = field(default_factory=dict)
     """By token: the grants that renewals report until they are released."""
     last_released: tuple[str, int] | None = None
     seq_done: int = 0

@@ -89,8 +89,8 @@ class Call:
     lease_end: float = math.inf
     deadline: float = math.inf
     result: asyncio.Future[Reply] = field(default_factory=asyncio.Future)
-    in_flight: "list[Attempt]" = field(default_factory=list)
-    latest: "Attempt | None" = None
+    in_flight: list[Attempt] = field(default_factory=list)
+    latest: Attempt | None = None
     first_sent_at: float = math.inf
     backoff: float = 0
     failures: int = 0
@@ -109,7 +109,7 @@ class Call:
 class Attempt:
     call: Call
     operation: Operation
-    channel: "Channel"
+    channel: Channel
     sent_at: float
     is_first: bool
     exchange: asyncio.Task[None] | None = None

@@ -7,7 +7,7 @@ import functools
 import math
 from collections.abc import Callable, Iterator, Mapping
 from contextvars import ContextVar
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from ._base import release_all
 from ._block import enclosing_locks
@@ -16,8 +16,6 @@ from ._host import lease_clock
 from ._lock import BaseLock
 from ._runtime import log
 from ._types import seconds
-
-L = TypeVar("L", bound=BaseLock)
 
 _running: ContextVar[list[object] | None] = ContextVar("holdfast.override", default=None)
 """Contains the client whose override is running. A task that the override has started later finds the list empty."""
@@ -56,7 +54,7 @@ def is_genuine(lock: object) -> bool:
     return issubclass(type(lock), BaseLock)
 
 
-class OverrideCalls(Generic[L]):
+class OverrideCalls[L: BaseLock]:
     """Makes one `acquire` call per name behave like a single request. After an error, it releases the locks."""
 
     def __init__(self, client: object, options: LockOptions, is_gone: Callable[[], bool]) -> None:

@@ -16,13 +16,11 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._errors import Cancelled
 from ._host import current_host, lease_clock, original, start_native_thread
 from ._latch import Latch, post
-
-T = TypeVar("T")
 
 log = logging.getLogger("holdfast")
 
@@ -34,13 +32,13 @@ _RESTART_DELAY = 0.1
 _MIN_POLL_INTERVAL = 0.001
 _native_sleep: Callable[[float], None] = original("time", "sleep")
 _native_thread_id: Callable[[], int] = original("_thread", "get_ident")
-_native_poll: "Callable[[], select.poll] | None" = original("select", "poll")
+_native_poll: Callable[[], select.poll] | None = original("select", "poll")
 
 
 class _PollSelector(selectors.SelectSelector):
     """Uses the unpatched `poll`. With epoll, a forked child could unregister the sockets of its parent."""
 
-    def __init__(self, poll: "select.poll") -> None:
+    def __init__(self, poll: select.poll) -> None:
         super().__init__()
         self._poll = poll
         self._polled_at = -math.inf
@@ -160,14 +158,14 @@ def can_wait() -> bool:
     return is_loop_available() and current_host().can_block
 
 
-class Job(Generic[T]):
+class Job[T]:
     """A coroutine that the application runs on the I/O loop. Its result is kept even if a cancellation comes too late.
 
     Creating a job has no effect, so the caller can put its cleanup in place before it calls `start`.
     `admit` receives the started job on the I/O loop, and can delay its `launch`.
     """
 
-    def __init__(self, work: Callable[[], Coroutine[Any, Any, T]], admit: "Admit | None" = None) -> None:
+    def __init__(self, work: Callable[[], Coroutine[Any, Any, T]], admit: Admit | None = None) -> None:
         self.done: Latch[asyncio.Task[T]] = Latch()
         self._work = work
         self._admit = admit or Job.launch
@@ -231,7 +229,7 @@ class Job(Generic[T]):
 Admit = Callable[[Job[Any]], object]
 
 
-def has_result(task: asyncio.Task[T]) -> bool:
+def has_result[T](task: asyncio.Task[T]) -> bool:
     return not task.cancelled() and task.exception() is None
 
 
@@ -242,7 +240,7 @@ def now() -> float:
     return asyncio.get_running_loop().time()
 
 
-def spawn(
+def spawn[T](
     coroutine: Coroutine[Any, Any, T], on_done: Callable[[asyncio.Task[T]], object] | None = None
 ) -> asyncio.Task[T]:
     """Starts a task, and protects it from garbage collection."""
@@ -315,14 +313,14 @@ class CancelScope:
         self._has_expired = self._has_expired or self._task.cancel()
 
 
-async def unless(latches: Sequence[Latch[Any]], work: Awaitable[T], deadline: float = math.inf) -> T | None:
+async def unless[T](latches: Sequence[Latch[Any]], work: Awaitable[T], deadline: float = math.inf) -> T | None:
     """Awaits `work`. At the deadline, or when a latch is set, cancels the work and returns None."""
     with CancelScope(latches, deadline):
         return await work
     return None
 
 
-async def in_thread(function: Callable[[], T]) -> T:
+async def in_thread[T](function: Callable[[], T]) -> T:
     """Calls a function that may block on a native thread of its own."""
     loop = asyncio.get_running_loop()
     future: asyncio.Future[T] = loop.create_future()

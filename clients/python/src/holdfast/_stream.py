@@ -130,7 +130,7 @@ class NodeStream(BaseChannel):
         self._last_id += 1
         try:
             data = _encode({"id": self._last_id, "op": name, **fields}).encode()
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return False
         if len(data) + 2 > self._max_bytes:
             return False

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from itertools import filterfalse
-from typing import Generic, ParamSpec, Self, TypeVar, Unpack
+from typing import Self, Unpack
 
 from ._base import BaseClient, discard_all, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
@@ -21,9 +21,6 @@ from ._runtime import can_wait
 from ._session import RELEASE_TIMEOUT
 from ._threads import run_blocking
 from ._types import Duration, Holder, LockEvent, seconds
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class Lock(BaseLock):
@@ -118,7 +115,7 @@ class Client(BaseClient):
         except LockHeld:
             return None
 
-    def job(self, name: str, **options: Unpack[LockOptions]) -> Callable[[Callable[P, T]], Callable[P, T]]:
+    def job[**P, T](self, name: str, **options: Unpack[LockOptions]) -> Callable[[Callable[P, T]], Callable[P, T]]:
         """A decorator that holds the lock during each call. The function can get it from `current_lock()`."""
 
         def decorate(function: Callable[P, T]) -> Callable[P, T]:
@@ -133,7 +130,7 @@ class Client(BaseClient):
 
         return decorate
 
-    def lead(
+    def lead[T](
         self,
         name: str,
         work: Callable[[Lock], T],
@@ -160,11 +157,11 @@ class Client(BaseClient):
         """Returns the current leader of an election, or None."""
         return next(iter(self.holders(name)), None)
 
-    def observe(self, name: str, *, cancel: threading.Event | None = None) -> Generator[Holder | None, None, None]:
+    def observe(self, name: str, *, cancel: threading.Event | None = None) -> Generator[Holder | None]:
         """Yields the current leader of an election or None, and then each change. It may skip a very short term."""
         return _iterate(self._engine.observe(name), cancel)
 
-    def watch(self, prefix: str = "", *, cancel: threading.Event | None = None) -> Generator[LockEvent, None, None]:
+    def watch(self, prefix: str = "", *, cancel: threading.Event | None = None) -> Generator[LockEvent]:
         """Yields the events of the locks whose names start with `prefix`, across failovers.
 
         The watch starts when the first event is requested. That event has the type `at`. A `gap` reports missed events.
@@ -226,7 +223,7 @@ class Client(BaseClient):
 _ORIGINAL_METHODS = dict(vars(Client))
 
 
-class _Scope(Scope[Block], Generic[T]):
+class _Scope[T](Scope[Block]):
     """The result of `Client.lock`. With `@contextmanager`, it would also be an unsafe decorator for coroutines."""
 
     def __init__(self, acquire: Callable[[Callable[[], bool]], list[Lock]], present: Callable[[list[Lock]], T]) -> None:
@@ -284,7 +281,7 @@ def _wait_for_release(locks: Sequence[BaseLock]) -> None:
             lock._session.ended.wait(deadline - lease_clock())
 
 
-def _iterate(stream: Stream[T], cancel: threading.Event | None) -> Generator[T, None, None]:
+def _iterate[T](stream: Stream[T], cancel: threading.Event | None) -> Generator[T]:
     try:
         while True:
             yield run_blocking(stream.next, cancel)

@@ -11,17 +11,15 @@ import threading
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from ._runtime import CANCEL_GRACE, Admit, Job, call_soon, can_wait
-
-T = TypeVar("T")
 
 _CANCEL_CHECK_INTERVAL = 0.05
 _MAX_WAKING, _WAKE_INTERVAL = 32, 0.001
 
 
-def run_blocking(
+def run_blocking[T](
     work: Callable[[], Coroutine[Any, Any, T]],
     cancel: threading.Event | None = None,
     discard: Callable[[T], Awaitable[object]] | None = None,

@@ -16,10 +16,10 @@ _FOREVER_MS = 10**12
 class Address(NamedTuple):
     family: int
     sockaddr: tuple[Any, ...]
-    fallback: "Address | None" = None
+    fallback: Address | None = None
     """An address of the same name in the other IP version. Each dial tries both."""
 
-    def swapped(self) -> "Address":
+    def swapped(self) -> Address:
         """Returns the address that prefers the other IP version, if there is one."""
         return self if self.fallback is None else self.fallback._replace(fallback=self._replace(fallback=None))
 

@@ -9,7 +9,6 @@
 """
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from ._async import AsyncClient
 from ._base import BaseClient
@@ -19,9 +18,6 @@ from ._threads import run_blocking
 from ._types import Duration, Holder, seconds
 
 __all__ = ["FakeCluster"]
-
-_C = TypeVar("_C", bound=BaseClient)
-_T = TypeVar("_T")
 
 
 class FakeCluster:
@@ -59,7 +55,7 @@ class FakeCluster:
         grace = seconds("within", within)
         self._change(name, lambda: self._server.revoke(name, grace, by, reason))
 
-    def _connect(self, kind: type[_C], label: str) -> _C:
+    def _connect[C: BaseClient](self, kind: type[C], label: str) -> C:
         client = kind(["http://fake"], label=label, _transport=self._server)
         self._clients.append(client)
         return client
@@ -71,8 +67,8 @@ class FakeCluster:
         for client in self._clients:
             run_blocking(client._engine.renew_all)
 
-    def _run(self, function: Callable[[], _T]) -> _T:
-        async def call() -> _T:
+    def _run[T](self, function: Callable[[], T]) -> T:
+        async def call() -> T:
             return function()
 
         return run_blocking(call)

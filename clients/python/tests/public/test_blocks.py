@@ -11,7 +11,7 @@ import threading
 from collections.abc import AsyncGenerator, Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from types import FrameType
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -20,10 +20,8 @@ from holdfast.testing import FakeCluster
 
 from support import TIMEOUT, eventually
 
-T = TypeVar("T")
 
-
-def elsewhere(function: Callable[[], T]) -> T:
+def elsewhere[T](function: Callable[[], T]) -> T:
     """Calls a function in another thread and context, as FastAPI does with each half of a dependency."""
     with ThreadPoolExecutor(1) as pool:
         return pool.submit(contextvars.copy_context().run, function).result(TIMEOUT)
@@ -91,7 +89,7 @@ def test_exit_that_matches_several_blocks_releases_no_permit_that_may_be_in_use(
 
 
 def test_break_out_of_an_asynchronous_generator_releases_its_lock(cluster: FakeCluster) -> None:
-    async def rows() -> AsyncGenerator[int, None]:
+    async def rows() -> AsyncGenerator[int]:
         async with cluster.async_client().lock("a"):
             yield 1
 

@@ -21,7 +21,7 @@ def enter(client: Client, name: str = "a", **options: Any) -> int:
         return lock.token
 
 
-def suspended_block(client: Client) -> Generator[Lock, None, None]:
+def suspended_block(client: Client) -> Generator[Lock]:
     with client.lock("a", reentrant=True, wait=0) as lock:
         yield lock
 

@@ -364,11 +364,15 @@ class ConnectionManager:
             self._activate(spare, "switch")
         elif spare_faults <= faults and (active.is_outdated or (active.kind == "http" and spare.kind == "stream")):
             self._activate(spare, "switch" if faults > 0 else "move")
-        elif spare_faults + faults == 0 and self._needs_leader and spare.reaches(self._leader):
-            if is_new or self._may_follow_leader:
-                self._following.record(now, self._dialer.random())
-                self._activate(spare, "move")
-                self._dialer.restore_order()
+        elif (
+            spare_faults + faults == 0
+            and self._needs_leader
+            and spare.reaches(self._leader)
+            and (is_new or self._may_follow_leader)
+        ):
+            self._following.record(now, self._dialer.random())
+            self._activate(spare, "move")
+            self._dialer.restore_order()
 
     def _activate(self, connection: Connection, action: Literal["switch", "move"]) -> None:
         old = self._spare = self._active
