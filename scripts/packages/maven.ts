@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
 import { cpSync, globSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { basename, dirname, join } from "node:path"
+import { basename, join } from "node:path"
 import { exec, root } from "./tools.ts"
 
 const javaPackage = "clients/java"
@@ -19,15 +19,9 @@ export const jvmOptions = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 const outputOf = (command: string): string => spawnSync("sh", ["-c", command], { encoding: "utf8" }).stdout
 
 export const missingJava = (): ReadonlyArray<string> => [
-  ...Number(/javac (\d+)/.exec(outputOf("javac -version"))?.[1]) >= 17 ? [] : ["JDK 17 or later"],
+  ...Number(/javac (\d+)/.exec(outputOf("javac -version"))?.[1]) >= 25 ? [] : ["JDK 25 or later"],
   ...outputOf("command -v mvn") === "" ? ["Maven"] : []
 ]
-
-/** Returns the path of a Java 21 or later that a Linux package has installed. */
-export const javaWithVirtualThreads = (): string | undefined =>
-  globSync("/usr/lib/jvm/*/release")
-    .filter((file) => Number(/JAVA_VERSION="(\d+)/.exec(readFileSync(file, "utf8"))?.[1]) >= 21)
-    .map((file) => join(dirname(file), "bin/java"))[0]
 
 export const maven = (directory: string, ...args: ReadonlyArray<string>) =>
   exec(directory, ["mvn", "--batch-mode", "--no-transfer-progress", ...args], { MAVEN_OPTS: jvmOptions.join(" ") })

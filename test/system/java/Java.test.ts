@@ -5,7 +5,7 @@
 import { assert, describe, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { globSync } from "node:fs"
-import { javaWithVirtualThreads, maven, temporaryProject, writeClassPath } from "../../../scripts/packages/maven.ts"
+import { maven, temporaryProject, writeClassPath } from "../../../scripts/packages/maven.ts"
 import { javaDirectory, surfaceOf } from "../../../scripts/surface/java.ts"
 import { SharedCluster } from "../../scenarios/conformance/Cluster.ts"
 import { java } from "../../support/adapters/Toolchains.ts"
@@ -20,38 +20,27 @@ import { assertJavaFakeMatches } from "./fake.ts"
 import { assertKotlinRuns } from "./kotlin.ts"
 import { assertReleasedTestsPass } from "./releasedTests.ts"
 import { assertIntegrationsWork, build } from "./spring.ts"
-import { needsNewerJava, reportSkips, takeSkips } from "./surefire.ts"
+import { reportSkips } from "./surefire.ts"
 
 /** The root of a built copy of the Maven project. */
 class Project extends Context.Service<Project, string>()("test/system/java/Project") {}
 
 const install = (project: string) => maven(project, "--activate-profiles", "lint,release", "install", ...writeClassPath)
 
-const newerJava = javaWithVirtualThreads()
-
 const withProject = layer(Layer.effect(Project, Effect.tap(temporaryProject, install)), { excludeTestServices: true })
 
 describe.runIf(has(java))("Java", () => {
   withProject("packages", (it) => {
     it.effect("Spotless, Error Prone, NullAway, the unit tests and Javadoc pass", () =>
-      Effect.map(Project, (cwd) => assert.lengthOf(globSync("*/target/*-javadoc.jar", { cwd }), 2)))
+      Effect.map(Project, (cwd) => {
+        assert.lengthOf(globSync("*/target/*-javadoc.jar", { cwd }), 2)
+        reportSkips(cwd)
+      }))
 
     it.effect("the public APIs and the Spring properties are as recorded", () =>
       Effect.map(Effect.flatMap(Project, surfaceOf), assertRecordedIn(javaDirectory)))
 
     it.effect("the fake responds like a real node", () => Effect.flatMap(Project, assertJavaFakeMatches))
-
-    it.effect("the unit tests that need virtual threads pass on a newer Java, and other skips are reported", () =>
-      Effect.gen(function*() {
-        const project = yield* Project
-        const skips = takeSkips(project)
-        if (newerJava === undefined || !skips.some(needsNewerJava)) return reportSkips(skips)
-        reportSkips(skips.filter((skip) => !needsNewerJava(skip)))
-        const tests = skips.filter(needsNewerJava).map(({ test }) => test)
-        const selection = isShort ? [`-Dtest=${tests.join()}`, "-Dsurefire.failIfNoSpecifiedTests=false"] : []
-        assert.match(yield* maven(project, `-Djvm=${newerJava}`, ...selection, "surefire:test"), /Tests run: [1-9]/)
-        reportSkips(takeSkips(project))
-      }))
 
     if (!isShort) {
       it.effect("a Kotlin program compiles and runs", () => Effect.flatMap(Project, assertKotlinRuns))

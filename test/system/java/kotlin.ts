@@ -20,7 +20,7 @@ export const assertKotlinRuns = Effect.fnUntraced(function*(project: string) {
   const jars = globSync(join(project, "client/target/holdfast-*[0-9].jar"))
   const classPath = [".", ...jars, classPathOf(directory)].join(delimiter)
   const java = ["java", ...jvmOptions, "-cp", classPath]
-  const compiler = ["org.jetbrains.kotlin.cli.jvm.K2JVMCompiler", "-no-stdlib", "-no-reflect", "-jvm-target", "17"]
+  const compiler = ["org.jetbrains.kotlin.cli.jvm.K2JVMCompiler", "-no-stdlib", "-no-reflect", "-jvm-target", "25"]
   yield* runIn(directory)(...java, ...compiler, "-cp", classPath, "-d", ".", "Recipe.kt", "Callers.kt")
   yield* runIn(directory)(...java, "CallersKt")
 })

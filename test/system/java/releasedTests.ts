@@ -9,7 +9,7 @@ import { maven } from "../../../scripts/packages/maven.ts"
 import { root } from "../../../scripts/packages/tools.ts"
 import { runIn } from "../../support/Process.ts"
 import { previous } from "../../support/Release.ts"
-import { needsNewerJava, reportSkips, takeSkips } from "./surefire.ts"
+import { reportSkips } from "./surefire.ts"
 
 const modules = ["client", "spring-boot-starter"]
 
@@ -33,8 +33,7 @@ export const assertReleasedTestsPass = Effect.fnUntraced(function*(project: stri
   removeTestOfOldConstructor(project)
   const selection = ["*Test", ...outdated.map((test) => `!${test}`)]
   yield* maven(project, "-DfailIfNoTests", "-Dmaven.main.skip", `-Dtest=${selection.join()}`, "test")
-  // The current versions of the tests of virtual threads run on a newer Java.
-  reportSkips(takeSkips(project).filter((skip) => !needsNewerJava(skip)))
+  reportSkips(project)
 })
 
 /** `HoldfastProperties` is not public API, and the test of its deleted constructor would not compile. */

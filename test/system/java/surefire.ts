@@ -4,7 +4,7 @@ import { globSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { canRunPart } from "../../support/Prerequisite.ts"
 
-export interface Skip {
+interface Skip {
   /** `Class#method`, as in Surefire's `-Dtest`. */
   readonly test: string
   readonly reason: string
@@ -22,17 +22,11 @@ const skipsIn = (report: string): ReadonlyArray<Skip> => {
   return skips
 }
 
-/** Returns the skips of the project's last test run, and deletes its reports so that no later run inherits them. */
-export const takeSkips = (project: string): ReadonlyArray<Skip> => {
+/** Reports the skips of the project's last test run, and deletes its reports so that no later run inherits them. */
+export const reportSkips = (project: string): void => {
   const files = globSync(join(project, "*/target/surefire-reports/TEST-*.xml"))
   assert.ok(files.length > 0, "Maven has run no tests")
   const skips = files.flatMap((file) => skipsIn(readFileSync(file, "utf8")))
   for (const file of files) rmSync(file)
-  return skips
-}
-
-export const needsNewerJava = ({ reason }: Skip): boolean => reason.startsWith("Disabled on JRE version")
-
-export const reportSkips = (skips: ReadonlyArray<Skip>): void => {
   for (const { reason, test } of skips) canRunPart(test, () => reason)
 }

@@ -28,8 +28,6 @@ import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 
 /** Tests the blocking API on real threads. No test depends on a duration, and the TTL outlasts any stall. */
 class HoldfastClientTest {
@@ -416,10 +414,8 @@ class HoldfastClientTest {
     }
 
     @Test
-    @EnabledForJreRange(min = JRE.JAVA_21)
     void virtualThreadsWaitTogetherAndAreInterruptedByALoss() throws Exception {
-        var virtual = (ExecutorService)
-                Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+        var virtual = Executors.newVirtualThreadPerTaskExecutor();
         var first = virtual.submit(() -> {
             client.runWithLock("x", LONG, lock -> sleepForever());
             return true;
@@ -443,10 +439,8 @@ class HoldfastClientTest {
     }
 
     @Test
-    @EnabledForJreRange(min = JRE.JAVA_21)
     void virtualThreadsThatOccupyAllCarriersDelayNoNotification() throws Exception {
-        var virtual = (ExecutorService)
-                Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+        var virtual = Executors.newVirtualThreadPerTaskExecutor();
         var released = client.acquire("released", LONG);
         released.close();
         var lock = client.acquire("x", LONG);

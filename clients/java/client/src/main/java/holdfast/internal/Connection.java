@@ -69,7 +69,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
 
     /** Returns whether the manager still knows the connection. */
     final boolean isManaged() {
-        return !isClosed && drainTimer == Timer.NONE;
+        return !isClosed && drainTimer.equals(Timer.NONE);
     }
 
     final boolean hasRequests() {
@@ -88,7 +88,7 @@ abstract sealed class Connection permits StreamConnection, HttpConnection {
 
     final void remove(Attempt attempt) {
         (attempt.call.lane == Lane.WAIT ? waits : requests).remove(attempt);
-        if (drainTimer != Timer.NONE && requests.isEmpty() && waits.isEmpty()) {
+        if (!drainTimer.equals(Timer.NONE) && requests.isEmpty() && waits.isEmpty()) {
             drain();
         }
     }

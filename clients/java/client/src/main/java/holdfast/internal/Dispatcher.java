@@ -35,7 +35,7 @@ final class Dispatcher {
     }
 
     private Window window(Lane lane) {
-        return windows.computeIfAbsent(lane, unused -> new Window(new LinkedHashSet<>(), new LinkedHashSet<>()));
+        return windows.computeIfAbsent(lane, _ -> new Window(new LinkedHashSet<>(), new LinkedHashSet<>()));
     }
 
     boolean isEmpty() {

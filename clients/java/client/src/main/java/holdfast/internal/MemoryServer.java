@@ -304,7 +304,7 @@ final class MemoryServer implements Transport {
         if (queue(name).stream().anyMatch(other -> other.claim.number("permits") != member.claim.number("permits"))) {
             member.rejection = "mode-conflict";
         } else if (session.members.putIfAbsent(name, member) == null) {
-            queues.computeIfAbsent(name, unused -> new ArrayList<>()).add(member);
+            queues.computeIfAbsent(name, _ -> new ArrayList<>()).add(member);
             grant(name);
             if (member.token == 0 && claim.has("waitMs")) {
                 record("queued", member, "");

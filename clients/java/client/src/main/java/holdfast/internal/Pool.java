@@ -10,7 +10,6 @@ import java.net.http.HttpResponse;
 import java.net.http.WebSocket;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -18,16 +17,14 @@ import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.TrustManager;
-import org.jspecify.annotations.Nullable;
 
-/** A JDK client for one node and one way to verify it, which can be closed on every Java version. It is thread-safe. */
+/** A JDK client for one node and one way to verify it. It is thread-safe. */
 final class Pool {
     private static final ThreadLocal<Boolean> IS_SENDING = ThreadLocal.withInitial(() -> false);
 
     private final HttpClient client;
     private final Scheduler scheduler;
     private final Set<Object> users = new HashSet<>();
-    private final @Nullable Thread selector;
     private long firstResponseAt = Millis.FOREVER;
     private boolean isClosed;
     private volatile boolean isUpgraded;
@@ -42,7 +39,6 @@ final class Pool {
                 .sslContext(node.isEncrypted() ? tlsContext(node, trust) : NoTls.CONTEXT)
                 .sslParameters(node.isEncrypted() ? trust.parameters(node) : new SSLParameters())
                 .build();
-        selector = findSelector(client);
     }
 
     private static SSLContext tlsContext(Node node, Trust trust) throws GeneralSecurityException, IOException {
@@ -89,7 +85,7 @@ final class Pool {
 
     /** Keeps the pool open until the user leaves. Returns false if the pool is closed, or its thread has died. */
     synchronized boolean enter(Object user) {
-        return !isClosed && (selector == null || selector.isAlive()) && users.add(user);
+        return !isClosed && !client.isTerminated() && users.add(user);
     }
 
     /** Only a user's first call has an effect. */
@@ -115,31 +111,7 @@ final class Pool {
 
     private void stopIfUnused() {
         if (isClosed && users.isEmpty()) {
-            scheduler.deliver(this::stop);
-        }
-    }
-
-    /** The JDK starts the thread in the caller's group, and names it after the number that ends the client's name. */
-    private static @Nullable Thread findSelector(HttpClient client) {
-        String name = client.toString().replaceFirst(".*\\((\\d+)\\)$", "HttpClient-$1-SelectorManager");
-        var threads = new Thread[2 * Thread.activeCount() + 64];
-        return Arrays.stream(threads, 0, Thread.enumerate(threads))
-                .filter(thread -> thread.getName().equals(name))
-                .findFirst()
-                .orElse(null);
-    }
-
-    /**
-     * Before Java 21, a client has no method to close it, and its connections stay open until a garbage collection that
-     * may be hours away. Interrupting its selector thread has the same effect as that collection.
-     */
-    private void stop() {
-        try {
-            HttpClient.class.getMethod("shutdownNow").invoke(client);
-        } catch (ReflectiveOperationException e) {
-            if (selector != null) {
-                selector.interrupt();
-            }
+            scheduler.deliver(client::shutdownNow);
         }
     }
 }

@@ -354,14 +354,11 @@ public final class Adapter {
             message.addProperty("event", event);
             for (int i = 0; i < more.length; i += 2) {
                 String name = (String) more[i];
-                if (more[i + 1] instanceof Number number) {
-                    message.addProperty(name, number);
-                } else if (more[i + 1] instanceof Boolean flag) {
-                    message.addProperty(name, flag);
-                } else if (more[i + 1] instanceof JsonElement element) {
-                    message.add(name, element);
-                } else {
-                    message.addProperty(name, (String) more[i + 1]);
+                switch (more[i + 1]) {
+                    case Number number -> message.addProperty(name, number);
+                    case Boolean flag -> message.addProperty(name, flag);
+                    case JsonElement element -> message.add(name, element);
+                    case null, default -> message.addProperty(name, (String) more[i + 1]);
                 }
             }
             System.out.writeBytes((message + "\n").getBytes(UTF_8));
