@@ -1,6 +1,6 @@
 # One Holdfast node. To build: npm ci && npm pack && docker build --tag holdfast .
-# The base image needs Node 22 (22.19 or later), or Node 24 or later.
-ARG BASE=docker.io/library/node:24-bookworm-slim
+# The base image needs Node 26 or later.
+ARG BASE=docker.io/library/node:26-bookworm-slim
 
 FROM ${BASE} AS package
 # Fails if there are packages of several versions.

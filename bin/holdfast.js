@@ -18,11 +18,9 @@ const built = new URL("../dist/effect/own/cli.cjs", import.meta.url)
 const isClone = existsSync(source)
 const ownNode = fileURLToPath(new URL("../node_modules/.bin/node", import.meta.url))
 
-/** Matches `engines` in package.json. Node 23 reached its end of life without all the required features. */
-const isSupported = () => {
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number)
-  return major >= 24 || (major === 22 && minor >= 19)
-}
+/** Matches `engines` in package.json. */
+const nodeMajorMin = 26
+const supported = `Node ${nodeMajorMin} or later`
 
 /** Re-runs this file under `node`, and exits with that process's code. */
 const rerunUnder = (/** @type {string} */ node) => {
@@ -61,21 +59,10 @@ const fitHeap = () => {
   const own = memory / Number(process.env["HOLDFAST_DEV_NODES"] ?? 1)
   const heap = `--max-old-space-size=${Math.floor(Math.max(own / 2, own * 2 / 3 - 100))}`
   try {
-    const args = [process.execPath, ...process.execArgv, heap, ...process.argv.slice(1)]
-    // Node 22.19 starts the new process with an empty environment unless one is passed.
-    process.execve?.(process.execPath, args, process.env)
+    process.execve?.(process.execPath, [process.execPath, ...process.execArgv, heap, ...process.argv.slice(1)])
   } catch {
     // Windows has no `execve`, so V8's default applies.
   }
-}
-
-/** Node 22 warns at every start that SQLite is experimental. Every Holdfast release is tested with it. */
-const suppressSqliteWarning = () => {
-  const printers = process.listeners("warning")
-  process.removeAllListeners("warning").on("warning", (warning) => {
-    const isKnown = warning.name === "ExperimentalWarning" && warning.message.startsWith("SQLite ")
-    if (!isKnown) { for (const print of printers) print(warning) }
-  })
 }
 
 /**
@@ -129,13 +116,11 @@ const load = async () => {
   })
 }
 
-const supported = "Node 22 (22.19 or later) or Node 24 or later"
-
 // Log rotation often sends these signals. Without a listener, SIGUSR1 opens Node's debugger, which has no
 // authentication, and SIGUSR2 ends the process.
 process.on("SIGUSR1", () => {}).on("SIGUSR2", () => {})
 
-if (isSupported()) {
+if (parseInt(process.versions.node, 10) >= nodeMajorMin) {
   if (process.argv[2] === "start") {
     // Files on a hung disk can occupy libuv's four threads, which DNS lookups and token checks need too.
     process.env["UV_THREADPOOL_SIZE"] ??= "16"
@@ -143,7 +128,6 @@ if (isSupported()) {
     process.env["MALLOC_ARENA_MAX"] ??= "2"
     fitHeap()
   }
-  suppressSqliteWarning()
   await load()
 } else if (existsSync(ownNode)) {
   rerunUnder(ownNode)

@@ -36,7 +36,7 @@ const asNode = (version: string) => [
   `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"${version}"})`
 ]
 
-const asOldNode = asNode("22.18.0")
+const asOldNode = asNode("24.21.0")
 
 interface ExitStatus {
   readonly code: number | null
@@ -82,17 +82,6 @@ describe("the launcher", () => {
     rmSync(join(directory, "src"), { recursive: true })
     writeStub("dist/effect/own/cli.cjs", printer("built"))
     assert.deepStrictEqual(await run(["a"]), { code: 0, signal: null, output: "built a\n" })
-  })
-
-  it("the launcher prints warnings, except Node 22's warning that SQLite is experimental", async () => {
-    const warn = (text: string) => `process.emitWarning(${JSON.stringify(text)}, "ExperimentalWarning")\n`
-    writeStub(
-      "src/cli/main.ts",
-      warn("SQLite is an experimental feature and might change at any time") + warn("Another")
-    )
-    const { output } = await run([])
-    assert.match(output, /ExperimentalWarning: Another/)
-    assert.notMatch(output, /SQLite/)
   })
 
   it("the launcher uses the compile cache only if no other user can write to it", async () => {
@@ -249,20 +238,18 @@ describe("the launcher under an unsupported Node", () => {
   const { engines } = JSON.parse(readFileSync(join(import.meta.dirname, "../package.json"), "utf8"))
 
   it.each([
-    ["22.18.0", false],
-    ["22.19.0", true],
-    ["23.5.0", false],
-    ["23.11.1", false],
-    ["24.0.0", true],
-    ["26.1.0", true]
+    ["24.21.0", false],
+    ["25.9.0", false],
+    ["26.0.0", true],
+    ["100.0.0", true]
   ])("the launcher agrees with package.json on Node %s (supported: %s)", async (version, isSupported) => {
-    assert.strictEqual(engines.node, "^22.19 || >=24")
+    assert.strictEqual(engines.node, ">=26")
     const { code } = await runCommand(process.execPath, [...asNode(version), launcher])
     assert.strictEqual(code, isSupported ? 0 : 1)
   })
 
   it("the launcher prints the required version and, in a clone, how to install it", async () => {
-    const needs = "holdfast: requires Node 22 (22.19 or later) or Node 24 or later, but this is Node 22.18.0"
+    const needs = "holdfast: requires Node 26 or later, but this is Node 24.21.0"
     const inClone = await run([], { old: true })
     assert.deepStrictEqual(inClone, {
       code: 1,

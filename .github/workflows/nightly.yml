@@ -16,13 +16,12 @@ jobs:
   nightly:
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged --shm-size 1g --volume /tmp
     timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
-        # test.yml covers the part `node`.
         part: ${{ fromJSON(inputs.parts || '["simulation", "mutants", "mutation", "chaos", "random", "platforms", "compatibility", "release"]') }}
     steps:
       - uses: actions/checkout@v5

@@ -30,11 +30,12 @@ jobs:
       - uses: actions/checkout@v5
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: 17 }
+        with: { distribution: temurin, java-version: 25 }
+      - uses: actions/setup-python@v6
       - uses: actions/setup-go@v6
-        with: { go-version: "1.26", cache: false }
+        with: { go-version: "1.27", cache: false }
       - uses: docker/setup-qemu-action@v4
       - run: npm ci
       - run: npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
@@ -54,7 +55,7 @@ jobs:
       - uses: actions/download-artifact@v7
         with: { name: release, path: release }
       - uses: actions/setup-node@v5
-        with: { node-version: 24, registry-url: "https://registry.npmjs.org" }
+        with: { node-version: 26, registry-url: "https://registry.npmjs.org" }
       # npm authenticates with the job's identity token, and adds provenance if the repository is public.
       - run: scripts/release/upload.sh npm https://registry.npmjs.org
 
@@ -125,7 +126,7 @@ jobs:
       - uses: actions/download-artifact@v7
         with: { name: release, path: release }
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: >-
           node scripts/release/announce/main.ts
           ${{ needs.npm.result == 'success' && 'npm' || '' }}

@@ -1,5 +1,5 @@
-# Runs the parts of .ci/run in parallel, and `npm test` on every supported version of Node and on macOS. It also runs
-# every night, because the packages that the tests install change without a commit.
+# Runs the parts of .ci/run in parallel, and `npm test` on macOS. It also runs every night, because the packages
+# that the tests install change without a commit.
 name: Test
 
 on:
@@ -22,25 +22,6 @@ defaults:
     shell: bash
 
 jobs:
-  linux:
-    name: Node ${{ matrix.node }} on Linux
-    runs-on: ubuntu-latest
-    container:
-      image: node:${{ matrix.node }}-bookworm
-      options: --init --privileged
-    timeout-minutes: 45
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [22, 24, 26]
-    steps:
-      - uses: actions/checkout@v5
-      - uses: ./.github/actions/toolchains
-      - run: .ci/install debian
-      # The install script of the dev dependency `node` would replace the version under test.
-      - run: npm ci --ignore-scripts
-      - run: . .ci/steps.sh; step 25 npm test; summary
-
   macos:
     runs-on: macos-latest
     timeout-minutes: 45
@@ -48,11 +29,11 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       # .ci/steps.sh needs the GNU versions of these two programs.
       - run: |
@@ -67,7 +48,7 @@ jobs:
     runs-on: ubuntu-latest
     # The tests create namespaces, mounts and containers. Podman's storage in /tmp cannot be on an overlay file system.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged --shm-size 1g --volume /tmp
     timeout-minutes: 135
     strategy:

@@ -13,16 +13,16 @@ export const kubernetesModule = join(goPackage, "kubernetes")
 const succeeds = (command: string, ...args: ReadonlyArray<string>): boolean =>
   spawnSync(command, args, { stdio: "ignore" }).status === 0
 
-/** The first Python 3.11 or later that has all these modules. Debian's packages are only for `/usr/bin/python3`. */
+/** The interpreter, if it is Python 3.15 or later and has all these modules. */
 export const findPython = (...modules: ReadonlyArray<string>): string | undefined => {
   const test = "import importlib.util as u, sys; " +
-    "sys.exit(sys.version_info < (3, 11) or not all(map(u.find_spec, sys.argv[1:])))"
-  const { PYTHON: chosen } = process.env
-  return (chosen ? [chosen] : ["python3", "/usr/bin/python3"]).find((path) => succeeds(path, "-c", test, ...modules))
+    "sys.exit(sys.version_info < (3, 15) or not all(map(u.find_spec, sys.argv[1:])))"
+  const python = process.env["PYTHON"] || "python3"
+  return succeeds(python, "-c", test, ...modules) ? python : undefined
 }
 
 export const missingPython = (...modules: ReadonlyArray<string>): ReadonlyArray<string> =>
-  findPython(...modules) === undefined ? [`Python 3.11 or later with ${modules.join(", ")}`] : []
+  findPython(...modules) === undefined ? [`Python 3.15 or later with ${modules.join(", ")}`] : []
 
 const timeoutMillis = 900_000
 

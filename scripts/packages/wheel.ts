@@ -10,7 +10,7 @@ import { exec, findPython, pythonPackage } from "./tools.ts"
 export const buildWheel = Effect.fnUntraced(function*(directory: string) {
   const offline = findPython("pip", "flit_core")
   const python = offline ?? findPython("pip")
-  if (python === undefined) return yield* Effect.die(new Error("The wheel needs Python 3.11 or later with pip."))
+  if (python === undefined) return yield* Effect.die(new Error("The wheel needs Python 3.15 or later with pip."))
   const flags = offline === undefined ? [] : ["--no-index", "--no-build-isolation"]
   yield* exec(directory, [python, "-m", "pip", "wheel", "--no-deps", ...flags, "--wheel-dir", directory, pythonPackage])
   return join(directory, globSync("holdfast_client-*.whl", { cwd: directory })[0]!)

@@ -49,7 +49,7 @@ const compile = (): Build => {
   const [program, control] = [join(directory, "slow-disk"), join(directory, "control")]
   const source = join(import.meta.dirname, "slow-disk.c")
   try {
-    outputSync("cc", ["-O2", "-Wall", "-Wextra", "-Werror", "-o", program, source])
+    outputSync("cc", ["-std=gnu23", "-O2", "-Wall", "-Wextra", "-Werror", "-o", program, source])
     writeFileSync(control, new Uint8Array(controlBytes))
     outputSync(program, [control, "all", "true", `--data-dir=${directory}`])
     return { program, obstacle: null }

@@ -18,7 +18,7 @@ export const buildGo = Effect.fnUntraced(function*(source: string, directory: st
 /** Builds `Clients.java` in `source`, with the libraries of its `pom.xml`. */
 export const buildJava = Effect.fnUntraced(function*(source: string, directory: string) {
   const [run, libraries, classes] = [runIn(source), join(directory, "jars"), join(directory, "classes")]
-  const copy = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+  const copy = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"
   yield* run("mvn", "--quiet", "--batch-mode", copy, `-DoutputDirectory=${libraries}`)
   yield* run("javac", "-Xlint:all,-classfile,-path", "-Werror", "-cp", `${libraries}/*`, "-d", classes, "Clients.java")
   return ["java", "-XX:TieredStopAtLevel=1", "-cp", `${libraries}/*:${classes}`, "Clients"]

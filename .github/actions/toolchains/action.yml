@@ -6,26 +6,25 @@ runs:
   steps:
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false
     - uses: actions/setup-java@v5
-      id: newest-java
       with:
         distribution: temurin
         java-version: 25
-    # The packages are built with the oldest supported Java, which is set up last to become the default.
-    - uses: actions/setup-java@v5
-      with:
-        distribution: temurin
-        java-version: 17
     - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
-    # The tests with virtual threads search /usr/lib/jvm, and the checkout belongs to the runner's user.
+    # Debian's Python, Maven and GCC are too old.
     - shell: bash
       run: |
-        mkdir -p /usr/lib/jvm
-        ln -s "${{ steps.newest-java.outputs.path }}" /usr/lib/jvm/temurin-25-jdk
+        micromamba create --yes --prefix /opt/tools --override-channels --channel conda-forge "python=$(<.python-version)" gcc=16
+        curl -fsSL https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz |
+          tar -xz -C /opt/tools --strip-components=1
+        echo /opt/tools/bin >>"$GITHUB_PATH"
+    # The checkout belongs to the runner's user.
+    - shell: bash
+      run: |
         git config --system --add safe.directory "$GITHUB_WORKSPACE"
         git config --system --add safe.directory "$GITHUB_WORKSPACE/.git"
     # The kubelet needs controllers, which a cgroup v2 group can pass to its children only while it has no processes.

@@ -14,7 +14,7 @@ import { output } from "../System.ts"
 const sources = join(import.meta.dirname, "../../../clients/python/src")
 const requirements = join(import.meta.dirname, "requirements.txt")
 export const python = process.env["PYTHON"] || "python3"
-const hint = `set PYTHON to Python 3.11 or later with pip, ${pythonDependencies.join(" and ")}`
+const hint = `set PYTHON to Python 3.15 or later with pip, ${pythonDependencies.join(" and ")}`
 
 const driverOf = (name: string, library: string, path: string): Driver => ({
   name,

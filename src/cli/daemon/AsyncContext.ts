@@ -1,5 +1,5 @@
 /**
- * Node.js 24 initializes its async context tracking on first use, by replacing the prototype of an internal class. If
+ * Node.js initializes its async context tracking on first use, by replacing the prototype of an internal class. If
  * V8 has already recorded the original prototype, every later callback can take a slow path, which adds 3% to the
  * instructions of a lock cycle.
  */

@@ -1,6 +1,6 @@
 /**
  * Reaches an issuer through the proxy in `HTTPS_PROXY`, unless `NO_PROXY` exempts its host. The proxy only opens a
- * tunnel, so the node still verifies the issuer's certificate. Node.js 22 has no built-in support for these variables.
+ * tunnel, so the node still verifies the issuer's certificate.
  */
 import { Config, Data, Effect, Result, type Scope } from "effect"
 import { HttpsProxyAgent } from "https-proxy-agent"

@@ -154,8 +154,7 @@ export const startWorker: Start = (onResponse) => {
   const shared: Shared = { signal: new Int32Array(new SharedArrayBuffer(4)), memory: buffer.memory }
   const worker = new Worker(entryPoint(), {
     workerData: shared,
-    // Node 22 would warn that SQLite is experimental.
-    execArgv: ["--no-warnings"],
+    execArgv: [],
     resourceLimits: { maxYoungGenerationSizeMb: 3 }
   })
   let crash: Response = null

@@ -40,9 +40,7 @@ const dial = (url: string) => dialWebSocket(Option.getOrThrow(parseNode(url, { "
 const withKey = (pin: string) =>
   Effect.provideService(CurrentCredentials, Effect.succeed([{ pin, key: "secret", own: null }]))
 
-/** From Node.js 26, version 1 is only an adapter of the dispatcher. */
-const dispatcherKey = (): symbol =>
-  [2, 1].map((version) => Symbol.for(`undici.globalDispatcher.${version}`)).find((key) => key in globalThis)!
+const dispatcherKey = Symbol.for("undici.globalDispatcher.2")
 
 describe("A WebSocket to a node", () => {
   it.effect("the handshake has the URL's path and credentials and the headers, and no origin", () =>
@@ -120,7 +118,7 @@ describe("A WebSocket to a node", () => {
       // The first use of `fetch` installs the default dispatcher.
       yield* Effect.promise(() => fetch("data:,"))
       yield* dialing
-      const key = dispatcherKey()
+      const key = dispatcherKey
       const agent = Reflect.get(globalThis, key)
       yield* Effect.addFinalizer(() => Effect.sync(() => Reflect.set(globalThis, key, agent)))
       const Agent = agent.constructor
@@ -141,7 +139,7 @@ describe("A WebSocket to a node", () => {
   it.effect("the default dispatcher is recognized after a bundler has renamed its class", () =>
     Effect.gen(function*() {
       yield* Effect.promise(() => fetch("data:,"))
-      const { constructor } = Reflect.get(globalThis, dispatcherKey())
+      const { constructor } = Reflect.get(globalThis, dispatcherKey)
       const { name } = constructor
       yield* Effect.addFinalizer(() => Effect.sync(() => Object.defineProperty(constructor, "name", { value: name })))
       Object.defineProperty(constructor, "name", { value: "e" })

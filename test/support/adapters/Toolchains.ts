@@ -9,12 +9,10 @@ const obstacleOf = (missing: ReadonlyArray<string>) => missing.length === 0 ? nu
 export const pythonWith = (...modules: ReadonlyArray<string>): Prerequisite => () =>
   obstacleOf(missingPython(...modules))
 
-export const goFrom = (oldestMinor: number): Prerequisite => () => {
+export const go: Prerequisite = () => {
   const minor = /go1\.(\d+)/.exec(runSync("go", ["version"]).stdout ?? "")?.[1]
-  return Number(minor) >= oldestMinor ? null : `install Go 1.${oldestMinor} or later`
+  return Number(minor) >= 27 ? null : "install Go 1.27 or later"
 }
-
-export const go = goFrom(19)
 
 export const java: Prerequisite = () => obstacleOf(missingJava())
 

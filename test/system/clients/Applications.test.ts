@@ -3,7 +3,7 @@ import { layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { findPython } from "../../../scripts/packages/tools.ts"
 import { SharedCluster } from "../../scenarios/conformance/Cluster.ts"
-import { go, goFrom, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
+import { go, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
 import { has } from "../../support/Prerequisite.ts"
 import * as PostgreSql from "../../support/servers/PostgreSqlServer.ts"
 import { redisPrograms } from "../../support/servers/RedisServer.ts"
@@ -31,7 +31,7 @@ layer(SharedCluster.layer, { excludeTestServices: true })("While the leader is k
       )
   )
 
-  it.effect.runIf(has(goFrom(26)))(
+  it.effect.runIf(has(go))(
     "two Kubernetes controller managers take turns",
     () => Effect.flatMap(SharedCluster.healed, assertManagersTakeTurns)
   )

@@ -9,8 +9,8 @@ import { findPython, goPackage, kubernetesModule, pythonPackage, root } from "..
 import { apiListers, clientsDirectory, clientsSurface, kubernetesSurface } from "../../../scripts/surface/clients.ts"
 import { assertFakeMatches } from "../../scenarios/fakes/Replay.ts"
 import { adapters } from "../../support/adapters/Programs.ts"
-import { go, goFrom, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
-import { has, succeeds } from "../../support/Prerequisite.ts"
+import { go, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
+import { has } from "../../support/Prerequisite.ts"
 import { type Command, runIn } from "../../support/Process.ts"
 import { previousRelease } from "../../support/Release.ts"
 import { filesOf } from "../manual/Programs.ts"
@@ -26,7 +26,6 @@ import { assertSamplesFailOver } from "./samples.ts"
 
 const modules = [...pythonDependencies, "pytest", "ruff", "mypy", "psycopg"]
 const python = findPython(...modules) ?? "python3"
-const debianPython = "/usr/bin/python3"
 const fleet = join(root, "bench/standing/fleet.py")
 const backlog = join(root, "bench/backlog")
 const features = join(root, "bench/features")
@@ -58,17 +57,12 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
   itSucceeds("relies on private members that asyncio has", runIn(pythonPackage)(python, "-c", wakeupMembers))
   itSucceeds("passes pytest", pytest(python, pythonPackage))
   itSucceeds(
-    "passes pytest on Python 3.11",
-    pytest(debianPython, pythonPackage, { coveredElsewhere: /could not import '(gevent|eventlet|freezegun)'/ }),
-    succeeds(debianPython, "-c", `import ${pythonDependencies.join()}, pytest, sys; assert sys.version_info[1] == 11`)
-  )
-  itSucceeds(
     "has a fake that responds like a real node",
     assertFakeMatches((...files) => runIn(pythonPackage, { PYTHONPATH: "src" })(python, "tests/replay.py", ...files))
   )
   itSucceeds(
     "has public tests that need no private test",
-    Effect.flatMap(withPublicTestsOf(root, "python"), (copy) => pytest(python, copy, { args: ["--setup-plan"] }))
+    Effect.flatMap(withPublicTestsOf(root, "python"), (copy) => pytest(python, copy, "--setup-plan"))
   )
   itSucceeds("passes the tests of the previous release", checkReleasedPythonTests(python), previousRelease)
 })
@@ -83,8 +77,7 @@ describe.runIf(has(go))("The Go package", () => {
   const replay = ["test", "-count=1", "-vet=all", "-tags=replay", "-run=Replay", "./internal/memory", "-args"]
   itSucceeds(
     "has a fake that responds like a real node",
-    assertFakeMatches((...files) => inGo(goPackage, ...replay, ...files)),
-    goFrom(25)
+    assertFakeMatches((...files) => inGo(goPackage, ...replay, ...files))
   )
   itSucceeds("has public tests that need no private test", Effect.flatMap(withPublicTestsOf(root, "go"), vet))
   itSucceeds("passes the tests of the previous release", checkReleasedGoTests("."), previousRelease)
@@ -95,7 +88,7 @@ describe.runIf(has(go, pythonWith(...modules)))("Python and Go", () => {
   itSucceeds("the sample files wait for an unresponsive node only once", assertSamplesFailOver(python))
 })
 
-describe.runIf(has(goFrom(26)))("The Kubernetes adapter", () => {
+describe.runIf(has(go))("The Kubernetes adapter", () => {
   itSucceeds("passes go test", goTest(kubernetesModule))
   itSucceeds("passes the tests of the previous release", checkReleasedGoTests("kubernetes"), previousRelease)
   itSucceeds("has the API of its snapshot", checkSurface(kubernetesSurface))

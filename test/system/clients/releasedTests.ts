@@ -42,7 +42,7 @@ const previousPublicTests = Effect.fnUntraced(function*(language: "python" | "go
 
 export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
   const args = outdated.python.map((test) => `--deselect=tests/public/${test}`)
-  yield* pytest(python, yield* previousPublicTests("python"), { args })
+  yield* pytest(python, yield* previousPublicTests("python"), ...args)
 })
 
 export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {

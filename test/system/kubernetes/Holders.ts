@@ -11,7 +11,7 @@ import type { Cluster } from "./Cluster.ts"
 import { eventually } from "./Commands.ts"
 import { asOperator } from "./Release.ts"
 
-export const holderPrerequisites = ["go", "java", "javac", "mvn", "/usr/bin/python3"]
+export const holderPrerequisites = ["go", "java", "javac", "mvn", "python3"]
 
 const directoryOf = ({ directory }: Cluster): string => join(directory, "holders")
 

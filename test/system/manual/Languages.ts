@@ -103,7 +103,7 @@ const go: Language = {
   validation: `if customer == "invalid" { return fmt.Errorf("invalid customer") }`,
   stuckStep: `fmt.Println("stuck"); os.Stdin.Read(make([]byte, 1))`,
   // The PostgreSQL driver needs a later version than the client.
-  needs: [Toolchains.goFrom(21)],
+  needs: [Toolchains.go],
   stoppedCode: 0,
   build: Effect.fnUntraced(function*(project) {
     yield* save(project, go, (name) => `go/${name}/main.go`)

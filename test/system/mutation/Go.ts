@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { goPackage } from "../../../scripts/packages/tools.ts"
-import { goFrom } from "../../support/adapters/Toolchains.ts"
+import * as Toolchains from "../../support/adapters/Toolchains.ts"
 import { runIn } from "../../support/Process.ts"
 import type { Area, Mutant } from "./Area.ts"
 import { equivalents } from "./equivalents/Go.ts"
@@ -73,4 +73,4 @@ const mutants = Effect.gen(function*() {
   })
 })
 
-export const go: Area = { name: "go", needs: [goFrom(25)], mutants, equivalents }
+export const go: Area = { name: "go", needs: [Toolchains.go], mutants, equivalents }

@@ -84,14 +84,14 @@ layer(Layer.effect(Setup, prepare), { excludeTestServices: true })("The package"
   it.effect(`works with ${effectOldest}`, () =>
     Effect.gen(function*() {
       const { file, nodes } = yield* Setup
-      yield* assertWorksWithEffect(yield* install(file, effectOldest, "@types/node@24"), nodes)
+      yield* assertWorksWithEffect(yield* install(file, effectOldest, "@types/node@26"), nodes)
     }))
 
   nightly(() => {
     it.effect("works with the newest effect 4, and compiles with each TypeScript", () =>
       Effect.gen(function*() {
         const { file, nodes, toolchains } = yield* Setup
-        const project = yield* install(file, "effect@4", "@types/node@24")
+        const project = yield* install(file, "effect@4", "@types/node@26")
         yield* assertWorksWithEffect(project, nodes)
         yield* assertEffectsCompile(project, toolchains)
       }))

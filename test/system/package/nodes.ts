@@ -22,7 +22,7 @@ export const assertServes = Effect.fnUntraced(function*(address: string) {
 
 /**
  * Starts one node with the given Node binary, configured only by environment variables. `holdfast start` re-executes
- * itself to set the heap limit, and Node 22.19 drops the environment in that call unless it is passed explicitly.
+ * itself to set the heap limit, and must keep them.
  */
 export const assertStartsFromEnvironment = Effect.fnUntraced(function*(project: string, runtime: string) {
   const [http, raft, rpc] = yield* freePorts(3)

@@ -1,6 +1,6 @@
 /**
- * Tests the package with each supported Node version, with Bun and Deno, and with three bundlers. These and the test
- * runners are installed into one project, which has no `effect`.
+ * Tests the package with the oldest and the current Node, with Bun and Deno, and with three bundlers. These and the
+ * test runners are installed into one project, which has no `effect`.
  */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
@@ -13,8 +13,7 @@ import type { Project } from "./projects.ts"
 const nodeOf = (name: string, version: string) => `${name}@npm:node-${process.platform}-${process.arch}@${version}`
 
 export const tools = [
-  nodeOf("oldest", "22.19.0"),
-  nodeOf("newest", "26"),
+  nodeOf("oldest", "26.0.0"),
   "bun@1",
   "deno@2",
   "esbuild@0.28",
@@ -31,7 +30,6 @@ export const oldestNode = "node_modules/oldest/bin/node"
 const runtimes: ReadonlyArray<readonly [command: string, ...args: ReadonlyArray<string>]> = [
   [oldestNode],
   ["node"],
-  ["node_modules/newest/bin/node"],
   ["node_modules/.bin/bun"],
   ["node_modules/.bin/deno", "run", "--allow-all"]
 ]

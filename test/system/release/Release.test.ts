@@ -97,7 +97,7 @@ const publishJava = Effect.gen(function*() {
   return directory
 })
 
-const toolchains = [Toolchains.goFrom(26), Toolchains.java, Toolchains.pythonWith("ensurepip")]
+const toolchains = [Toolchains.go, Toolchains.java, Toolchains.pythonWith("ensurepip")]
 const canRun = has(...Image.prerequisites, ...toolchains, "curl", "docker-registry", "gpg", "helm", "skopeo")
 
 describe.runIf(canRun)("A rehearsed release", () => {

@@ -7,7 +7,7 @@ import { Cause, Context, Deferred, Effect, FiberSet, Layer, Stream } from "effec
 import { constFalse } from "effect/Function"
 import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
 import { Socket } from "effect/socket"
-import { IncomingMessage } from "node:http"
+import type { IncomingMessage } from "node:http"
 import type { Socket as NetSocket } from "node:net"
 import { overloaded } from "../../../api/OverloadLimits.ts"
 import { InvalidRequest, NotFound } from "../../../api/Problems.ts"
@@ -41,23 +41,12 @@ const unreadBytesToPause = 1024 * 1024
 const unreadBytesMax = 64 * 1024 * 1024
 
 /**
- * A request that Node.js upgrades only on this route. Other upgrades, such as `h2c`, are ignored (RFC 9110 §7.8): on a
- * raw socket, a disconnect would go unnoticed. Node.js 22.19 has no `shouldUpgradeCallback` option for this purpose.
+ * Selects the upgrade requests that Node.js upgrades. Others, such as `h2c`, are served as plain requests (RFC 9110
+ * §7.8): on a raw socket, a disconnect would go unnoticed.
  */
-export class UpgradableRequest extends IncomingMessage {
-  /** Not a private field, because the constructor of the base class already assigns `upgrade`. */
-  declare private requestsUpgrade: boolean
-
-  get upgrade(): boolean {
-    if (!this.requestsUpgrade || this.method === "CONNECT") return this.requestsUpgrade
-    return this.method === route.method && this.url?.split("?")[0] === route.path &&
-      this.headers.upgrade?.toLowerCase() === "websocket" && !hasHttpResponse(this.socket)
-  }
-
-  set upgrade(isRequested: boolean) {
-    this.requestsUpgrade = isRequested
-  }
-}
+export const isHandshake = ({ headers, method, socket, url }: IncomingMessage): boolean =>
+  method === route.method && url?.split("?")[0] === route.path && headers.upgrade?.toLowerCase() === "websocket" &&
+  !hasHttpResponse(socket)
 
 /** Whether an HTTP response is using the socket: that of an earlier pipelined request, or of a rejected handshake. */
 const hasHttpResponse = (socket: NetSocket): boolean => "_httpMessage" in socket && socket._httpMessage !== null

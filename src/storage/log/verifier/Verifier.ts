@@ -21,8 +21,7 @@ export const verifyOnThread: Verify = (expected) =>
   Effect.callback((resume) => {
     const fail = ({ message }: Error) => resume(Effect.fail(new ScrubFailed({ message })))
     try {
-      // Node 22 would warn that SQLite is experimental.
-      const worker = new Worker(entryPoint(), { workerData: expected, execArgv: ["--no-warnings"] })
+      const worker = new Worker(entryPoint(), { workerData: expected, execArgv: [] })
       worker.on("message", (corruption) => resume(Effect.succeed(corruption))).on("error", fail)
     } catch (thrown) {
       fail(thrown as Error)

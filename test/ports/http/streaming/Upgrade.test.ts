@@ -4,6 +4,7 @@ import { afterEach, assert, expect, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { HttpRouter, HttpServerRequest } from "effect/http"
 import { TestClock } from "effect/testing"
+import { IncomingMessage } from "node:http"
 import { Socket } from "node:net"
 import { disconnectsPerBatch } from "../../../../src/ports/http/streaming/Disconnects.ts"
 import { type Connection, StreamingApi } from "../../../../src/ports/http/streaming/StreamingApi.ts"
@@ -18,19 +19,17 @@ afterEach(() => void vi.restoreAllMocks())
 it.each([
   [{}, true],
   [{ url: "/v1/stream?a=1" }, true],
-  [{ method: "CONNECT", url: "host:443" }, true],
   [{ socket: { _httpMessage: null } }, true],
   [{ socket: { _httpMessage: {} } }, false],
-  [{ upgrade: false }, false],
   [{ method: "POST" }, false],
   [{ url: "/v1/locks" }, false],
   [{ url: undefined }, false],
   [{ headers: { upgrade: "h2c" } }, false],
   [{ headers: {} }, false]
 ])("A handshake with %j is upgraded: %s", (fields, isUpgraded) => {
-  const handshake = { method: "GET", url: "/v1/stream", headers: { upgrade: "WebSocket" }, upgrade: true }
-  const request = new WebSocketRoute.UpgradableRequest(new Socket())
-  assert.strictEqual(Object.assign(request, handshake, fields).upgrade, isUpgraded)
+  const handshake = { method: "GET", url: "/v1/stream", headers: { upgrade: "WebSocket" } }
+  const request = Object.assign(new IncomingMessage(new Socket()), handshake, fields)
+  assert.strictEqual(WebSocketRoute.isHandshake(request), isUpgraded)
 })
 
 it.each([[{}, true], [null, false]])("A socket that ends with the response %j is destroyed: %s", (response, ends) => {
