@@ -2,15 +2,15 @@
  * Limits the size of V8's young generation, where new objects are allocated.
  *
  * A minor collection pauses the program and copies the live objects, of which a busy node has many. V8 lets each
- * semi-space grow to 64 MB, where a pause typically takes 20 ms. At 16 MB it takes 7 ms, and the total pause time is
- * the same. The limit is set at runtime because a container or service may start `node` without flags.
+ * semi-space grow to 32 MB. At 16 MB, pauses are shorter, and the total pause time is the same. The limit is set at
+ * runtime because a container or service may start `node` without flags.
  */
 import { Effect, type Scope } from "effect"
 import { PerformanceObserver } from "node:perf_hooks"
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8"
 
 export interface Space {
-  /** Returns the size of the young generation in bytes, including both semi-spaces. */
+  /** Returns the capacity of one semi-space in bytes. */
   readonly bytes: () => number
   /** Sets the factor by which V8 will next grow the young generation. */
   readonly growBy: (factor: 1 | 2) => void
@@ -20,7 +20,11 @@ export interface Space {
 
 /** Controls this process's young generation. V8 rereads the flag before each growth, so it can change at runtime. */
 const processSpace: Space = {
-  bytes: () => getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size ?? 0,
+  bytes: () => {
+    // `space_size` omits the pages that V8 has not used yet.
+    const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")!
+    return space.space_used_size + space.space_available_size
+  },
   growBy: (factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`),
   onCollected: (listener) => {
     const observer = new PerformanceObserver(listener)
@@ -43,7 +47,8 @@ export const limit = (space: Space = processSpace): Effect.Effect<void, never, S
   ))
 }
 
-const bytesMax = 32 * 2 ** 20
+/** The capacity excludes the headers of pages, so it is slightly below 16 MiB. */
+const bytesMax = 15 * 2 ** 20
 
 /**
  * Makes V8 allocate every object in the young generation. After a collection that finds many requests in flight, V8

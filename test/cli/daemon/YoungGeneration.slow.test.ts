@@ -6,7 +6,7 @@ import { outputOf } from "../../support/Process.ts"
 
 const module = new URL("../../../src/cli/daemon/YoungGeneration.ts", import.meta.url).href
 
-/** Allocates 100 MB of live objects, and prints the young generation's size in MiB. */
+/** Allocates many live objects, and prints the capacity of a semi-space in MiB. */
 const program = `
   import { Effect } from "effect"
   import { getHeapSpaceStatistics } from "node:v8"
@@ -14,11 +14,12 @@ const program = `
   await Effect.runPromise(Effect.scoped(Effect.gen(function*() {
     if (process.argv[1] === "limited") yield* YoungGeneration.limit()
     const kept = []
-    for (let turn = 0; turn < 150; turn++) {
+    for (let turn = 0; turn < 400; turn++) {
       for (let count = 0; count < 10_000; count++) kept.push({ turn, count: [count] })
       yield* Effect.sleep(0)
     }
-    console.log(getHeapSpaceStatistics().find((space) => space.space_name === "new_space").space_size / 2 ** 20)
+    const space = getHeapSpaceStatistics().find((space) => space.space_name === "new_space")
+    console.log(Math.round((space.space_used_size + space.space_available_size) / 2 ** 20))
   })))
 `
 
@@ -29,10 +30,10 @@ const mebibytes = (how: string) =>
   )
 
 describe("The young generation", () => {
-  it.live("V8's young generation stops growing at 32 MiB with the limit, and grows further without it", () =>
+  it.live("V8's semi-spaces stop growing at 16 MiB with the limit, and grow further without it", () =>
     Effect.gen(function*() {
-      assert.strictEqual(yield* mebibytes("limited"), 32)
-      assert.isAbove(yield* mebibytes("free"), 32)
+      assert.strictEqual(yield* mebibytes("limited"), 16)
+      assert.isAbove(yield* mebibytes("free"), 16)
     }))
 
   it.effect("the young generation may grow again after V8 has shrunk it", () =>
@@ -48,7 +49,7 @@ describe("The young generation", () => {
           return () => {}
         }
       })
-      for (size of [16, 32, 32, 2, 4, 32]) collected()
+      for (size of [8, 16, 16, 2, 4, 16]) collected()
       assert.deepStrictEqual(factors, [1, 2, 1])
     }))
 })
