@@ -52,7 +52,8 @@ export interface Faults {
   /** The node that received the latest request other than a ping. */
   active: NodeId | null
   connections: number
-  batches: number
+  /** The number of batches that have carried an acquire. */
+  acquireBatches: number
   /** How many milliseconds the clients' machine has been suspended. */
   asleepMillis: number
 }
@@ -109,7 +110,9 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
       return {
         address,
         send: (groups) => {
-          faults.batches += 1
+          if (groups.some(({ operations }) => operations.some(({ _tag }) => _tag === "Acquire"))) {
+            faults.acquireBatches += 1
+          }
           if (groups[0]?.operations[0]?._tag !== "Ping") faults.active = id
           for (const { session } of groups) if (session !== undefined) faults.sessions.add(session)
           const problem = faults.rejecting.get(id)
@@ -138,7 +141,7 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
     sessions: new Set(),
     active: null,
     connections: 0,
-    batches: 0,
+    acquireBatches: 0,
     asleepMillis: 0
   }
   const transport = makeTransport(cluster, faults, settings)

@@ -22,7 +22,7 @@ describe("Many concurrent acquires", () => {
       )
       const waiting = Effect.repeat(one.get("a"), { until: ({ queueLength }) => queueLength === 10_000 })
       yield* during(waiting)
-      assert.isAtMost(faults.batches, 40)
+      assert.isAtMost(faults.acquireBatches, 12)
       assert.isAtMost(faults.sessions.size, 6)
       yield* during(lock.release)
       const tokens = yield* during(Effect.all([Fiber.join(first), Fiber.join(second)]))
