@@ -52,8 +52,8 @@ const install = Effect.fnUntraced(function*(python: string, cluster: Cluster) {
   write("log", "")
 
   const wheel = yield* buildWheel(directory)
-  yield* run(python, "-m", "venv", "--system-site-packages", "--without-pip", "venv")
-  yield* run("venv/bin/python", "-m", "pip", "install", "--no-index", wheel)
+  yield* run(python, "-m", "venv", "venv")
+  yield* run("venv/bin/python", "-m", "pip", "install", wheel)
   write("invoices.py", withWork(firstProgram(pythonPackage, "python", cluster), pythonWork))
 
   write("main.go", withWork(firstProgram(goPackage, "go", cluster), "work(lock.Context())"))
