@@ -29,7 +29,8 @@ export const makeBase = Effect.gen(function*() {
   chmodSync(join(root, "tmp"), 0o1777)
   const files = ["/bin/sh", ...programs.map((name) => `/usr/bin/${name}`)]
   const libraries = (yield* outputOf(["ldd", process.execPath, ...files])).match(/\/\S+(?= \(0x)/g) ?? []
-  yield* outputOf(["cp", "--dereference", "--parents", ...files, ...new Set(libraries), root])
+  // The loader needs its cache to find a library outside the standard directories.
+  yield* outputOf(["cp", "--dereference", "--parents", ...files, ...new Set(libraries), "/etc/ld.so.cache", root])
   mkdirSync(join(root, "usr/local/bin"), { recursive: true })
   cpSync(process.execPath, join(root, "usr/local/bin/node"))
   yield* outputOf(["tar", "-C", root, "-cf", join(directory, "base.tar"), "."])
