@@ -26,5 +26,5 @@ export const clientsSurface = (python: string): Effect.Effect<Surface> =>
     go: goApi(goPackage)
   })
 
-/** The adapter is a separate module, and needs a later Go than the client does. */
+/** The adapter is a separate module. */
 export const kubernetesSurface: Effect.Effect<Surface> = Effect.all({ "go-kubernetes": goApi(kubernetesModule) })

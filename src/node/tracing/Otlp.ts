@@ -76,10 +76,7 @@ export const makeTracer = Effect.fnUntraced(function*(
     }
   }).pipe(
     Effect.provide([
-      Layer.provide(
-        withoutOkStatus,
-        settings.protocol === "http/json" ? OtlpSerialization.layerJson : OtlpSerialization.layerProtobuf
-      ),
+      settings.protocol === "http/json" ? OtlpSerialization.layerJson : OtlpSerialization.layerProtobuf,
       Layer.provide(CollectorClient.layer(settings, report), FetchHttpClient.layer),
       OtlpExporter.layerFlusher
     ]),
@@ -89,24 +86,3 @@ export const makeTracer = Effect.fnUntraced(function*(
     Effect.provideService(References.MinimumLogLevel, "Error")
   )
 })
-
-const statusCodes = { unset: 0, ok: 1 } as const
-
-/**
- * Effect's tracer gives every span that did not fail the status OK. OpenTelemetry reserves that status for
- * applications, and requires instrumentation to leave it unset.
- */
-const withoutOkStatus = Layer.effect(
-  OtlpSerialization.OtlpSerialization,
-  Effect.map(OtlpSerialization.OtlpSerialization, (serialization) => ({
-    ...serialization,
-    traces: (data) => {
-      for (const { spans } of data.resourceSpans.flatMap(({ scopeSpans }) => scopeSpans)) {
-        for (const { status } of spans) {
-          if (status.code === statusCodes.ok) Object.assign(status, { code: statusCodes.unset })
-        }
-      }
-      return serialization.traces(data)
-    }
-  }))
-)

@@ -14,10 +14,10 @@ import { folders, nightly, type Program, read, sourcesIn, type Syntax } from "./
 /** What the TypeScript and Effect programs import, besides `holdfast`. */
 export const npmPackages = [
   "pg@8.23.1",
-  "@types/node@24.19.2",
+  "@types/node@26.6.13",
   "@types/pg@8.23.1",
   ...["effect", "@effect/platform-node", "@effect/platform-node-shared", "@effect/sql-pg"].map((name) =>
-    `${name}@4.2.2`
+    `${name}@4.2.3`
   )
 ]
 

@@ -5,9 +5,10 @@
 // in clients/window-transcripts. docs/internals/connection-manager.md specifies it. All times are in milliseconds.
 package window
 
-import "slices"
-
-import "container/heap"
+import (
+	"container/heap"
+	"slices"
+)
 
 // Never stands for an unlimited duration, and for a time that does not come.
 const Never int64 = 1_000_000_000_000

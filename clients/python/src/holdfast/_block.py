@@ -24,8 +24,8 @@ from ._runtime import call_soon
 from ._session import Session
 from ._types import LossReason
 
-_WITH_OPCODES = {dis.opmap.get(name) for name in ("BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL", "SETUP_WITH")}
-"""The instructions with which the supported interpreters look up the exit method of a `with` statement."""
+_WITH_OPCODE = dis.opmap["LOAD_SPECIAL"]
+"""The instruction that looks up the exit method of a `with` statement."""
 
 _LAZY_ITERATORS = (GeneratorType, map, filter, type(iter(int, 0)))
 
@@ -158,7 +158,7 @@ class exit_per_statement:
         method = partial(self._method, scope, statement=statement)
         statement.exit = weakref.ref(method)
         caller = sys._getframe(1)
-        statement.is_explicit = caller.f_code.co_code[caller.f_lasti] not in _WITH_OPCODES
+        statement.is_explicit = caller.f_code.co_code[caller.f_lasti] != _WITH_OPCODE
         _next_statement.set(statement)
         return method
 

@@ -48,13 +48,8 @@ export const isHandshake = ({ headers, method, socket, url }: IncomingMessage): 
   method === route.method && url?.split("?")[0] === route.path && headers.upgrade?.toLowerCase() === "websocket" &&
   !hasHttpResponse(socket)
 
-/** Whether an HTTP response is using the socket: that of an earlier pipelined request, or of a rejected handshake. */
+/** Whether the response to an earlier pipelined request is using the socket. */
 const hasHttpResponse = (socket: NetSocket): boolean => "_httpMessage" in socket && socket._httpMessage !== null
-
-/** Closes the socket of a rejected handshake. Effect only half-closes it, and HTTP timeouts no longer apply. */
-export const closeIfRejected = (socket: NetSocket): void => {
-  socket.once("finish", () => hasHttpResponse(socket) && socket.destroy())
-}
 
 /** Limits the frames that would otherwise accumulate in memory while a client is not reading. */
 class BoundedWebSocket extends WebSocket {
@@ -62,7 +57,13 @@ class BoundedWebSocket extends WebSocket {
     if (this.bufferedAmount < 16_384) super.pong(...frame)
   }
 
-  // Effect limits its input buffer by bytes, which does not limit empty messages.
+  // Effect would suspend a fiber for each unsent message, which no limit on unread bytes accounts for.
+  override send(message: string, onSent?: unknown): void {
+    super.send(message)
+    if (typeof onSent === "function") onSent()
+  }
+
+  // An empty message costs much more than the one byte that Effect counts for it.
   override emit(event: string, ...args: Array<unknown>): boolean {
     if (event !== "message" || (args[0] as Buffer | ArrayBuffer).byteLength > 0) return super.emit(event, ...args)
     this.close(closeCodes.policyViolation, "The message is empty.")
@@ -132,7 +133,7 @@ const serve = Effect.fnUntraced(function*(
   const run = Effect.runForkWith(yield* Effect.context())
   const buffers = buffersOf(net)
   const send = (message: string) => {
-    // A write to an open WebSocket is synchronous, so this fiber ends immediately.
+    // A write to a `BoundedWebSocket` is synchronous, so this fiber ends immediately.
     run(write(message))
     if (net.writableLength > unreadBytesMax) net.destroy()
     buffers?.changed()

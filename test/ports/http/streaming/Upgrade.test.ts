@@ -2,7 +2,9 @@
 import { WebSocket } from "@effect/platform-node/NodeWS"
 import { afterEach, assert, expect, it, vi } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
+import { constVoid } from "effect/Function"
 import { HttpRouter, HttpServerRequest } from "effect/http"
+import { fromWebSocket } from "effect/socket/Socket"
 import { TestClock } from "effect/testing"
 import { IncomingMessage } from "node:http"
 import { Socket } from "node:net"
@@ -32,12 +34,18 @@ it.each([
   assert.strictEqual(WebSocketRoute.isHandshake(request), isUpgraded)
 })
 
-it.each([[{}, true], [null, false]])("A socket that ends with the response %j is destroyed: %s", (response, ends) => {
-  const socket = Object.assign(new Socket(), { _httpMessage: response })
-  WebSocketRoute.closeIfRejected(socket)
-  socket.emit("finish")
-  assert.strictEqual(socket.destroyed, ends)
-})
+it.effect("A write to a client that does not read ends at once", () =>
+  Effect.gen(function*() {
+    const send = vi.spyOn(WebSocket.prototype, "send").mockReturnValue()
+    const state = { readyState: { value: WebSocket.OPEN }, bufferedAmount: { value: 2 ** 20 } }
+    const ws = Object.create(WebSocketRoute.webSocketOptions.WebSocket!.prototype, state)
+    Object.assign(ws, { pause: constVoid, resume: constVoid })
+    const socket = yield* fromWebSocket(Effect.succeed(ws))
+    yield* socket.reader
+    const { write } = yield* socket.writer
+    assert.isDefined(Effect.runFork(write("[]")).pollUnsafe())
+    expect(send).toHaveBeenCalledWith("[]")
+  }))
 
 it.each([[16_383, 1], [16_384, 0]])("A client with %d unread bytes gets %d pongs", (bufferedAmount, count) => {
   const pong = vi.spyOn(WebSocket.prototype, "pong").mockReturnValue()
