@@ -5,7 +5,7 @@ import { cpSync, globSync, mkdirSync, realpathSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { buildClientJar, jvmOptions, temporaryProject } from "../../../scripts/packages/maven.ts"
 import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/tools.ts"
-import { find, runIn } from "../../support/Process.ts"
+import { find, outputSync, runIn } from "../../support/Process.ts"
 import { logOf, machinePrograms, startClient } from "./ClientPods.ts"
 import type { Cluster } from "./Cluster.ts"
 import { eventually } from "./Commands.ts"
@@ -33,10 +33,12 @@ export const buildHolders = (cluster: Cluster): Promise<void> =>
 export const startHolders = (cluster: Cluster): Promise<void> => {
   const javaHome = join(realpathSync(find("java")!), "../..")
   const java = `${javaHome}/bin/java ${jvmOptions.join(" ")} -cp client.jar:. Holder`
-  const loops = ["node holder.mjs", "python3 holder.py", "./holder", java]
+  const pythonHome = outputSync(findPython() ?? "python3", ["-c", "import sys; print(sys.base_prefix)"]).trim()
+  const loops = ["node holder.mjs", `${pythonHome}/bin/python3 holder.py`, "./holder", java]
     .map((command) => `while :; do ${command} || echo "exited: ${command}"; sleep 5; done &`)
   // Debian keeps the JDK's configuration in /etc.
-  const mounts = [...machinePrograms, javaHome, ...globSync("/etc/java-*"), directoryOf(cluster)]
+  const homes = [javaHome, pythonHome, ...globSync("/etc/java-*")]
+  const mounts = [...new Set([...machinePrograms, ...homes, directoryOf(cluster)])]
   return startClient(cluster, "holders", [`cd ${directoryOf(cluster)}`, ...loops, "wait"].join("\n"), mounts)
 }
 
