@@ -21,7 +21,7 @@ const suites = readdirSync(new URL("../../test/system", import.meta.url), { with
   .filter((entry) => entry.isDirectory())
 
 const long: Readonly<Record<string, string>> = {
-  effect: "npx --yes --package @effect/tsgo@0.45.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
+  effect: "npx --yes --package @effect/tsgo@0.80.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
     "--severity error,warning --format text",
   history: "node test/spec/history/main.ts",
   ...Object.fromEntries(suites.map(({ name }) => [name, `node test/system/main.ts ${name}`]))
