@@ -35,6 +35,8 @@ export interface Handovers {
 }
 
 const boundMillis = 20
+/** A transfer waits for three syncs: the last entry, the vote, and the new leader's first entry. */
+const gapsMax = 3
 const intervalMillis = 300
 
 /** Runs `count` transfers on a new cluster. */
@@ -55,7 +57,7 @@ export const measure = Effect.fnUntraced(function*(count: number) {
     load: { before, after: Machine.load() },
     pause,
     usual,
-    isMet: pause.p90 <= Math.max(boundMillis, usual.p90),
+    isMet: pause.p90 <= Math.max(boundMillis, gapsMax * usual.p90),
     trials
   } satisfies Handovers as Handovers
 }, Effect.scoped)
@@ -124,7 +126,7 @@ export const format = ({ isMet, load, machine, pause, trials, usual }: Handovers
       : `Some writes returned ${failed.join(", ")}; all others returned 200.`,
     `${isMet ? "Met" : "MISSED"}: p90 ${
       formatMillis(pause.p90)
-    }, at most ${boundMillis} ms (the target), or the gap on ` +
+    }, at most ${boundMillis} ms (the target), or ${gapsMax} times the gap on ` +
     "this machine without a transfer"
   ].join("\n")
 }
