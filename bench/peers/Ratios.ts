@@ -32,15 +32,12 @@ export const ratioTo = (row: Rates, rows: ReadonlyArray<Rates>): Spread | null =
   return theirs === undefined ? null : ratio(rates(row), rates(theirs))
 }
 
-const singleTarget = 0.85
-
-/** One worker in Go or TypeScript must come close to etcd's throughput. */
+/** One worker in Go or TypeScript must reach etcd's throughput. */
 export const misses = (rows: ReadonlyArray<Rates>): ReadonlyArray<string> =>
   rows.filter(({ load, system }) => load === loads.single.name && [own, "Holdfast, Go"].includes(system))
     .flatMap((row) => {
       const times = ratioTo(row, rows)?.median ?? 1
-      const miss = `${row.load}, ${row.system}: ${times.toFixed(2)} times etcd's throughput, target ${singleTarget}`
-      return times >= singleTarget ? [] : [miss]
+      return times >= 1 ? [] : [`${row.load}, ${row.system}: ${times.toFixed(2)} times etcd's throughput, target 1`]
     })
 
 const rates = ({ runs }: Rates) => runs.map(({ perSecond }) => perSecond)
