@@ -11,6 +11,6 @@ export const assertRecordedIn = (directory: string) => (current: Surface): void 
     ...difference(recorded, current).map((entry) => `removed or changed: ${entry}`),
     ...difference(current, recorded).map((entry) => `not recorded: ${entry}`)
   ]
-  const hint = `To record additions, run \`npx node scripts/surface/main.ts --${basename(directory)}\`.`
+  const hint = `To record additions, run \`node scripts/surface/main.ts --${basename(directory)}\`.`
   assert.ok(changes.length === 0, [...changes, hint].join("\n"))
 }
