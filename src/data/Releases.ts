@@ -100,7 +100,15 @@ export const releases = [
     peerProtocol: 8,
     httpApi: 6
   },
-  { name: "0.9.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 8, httpApi: 6 }
+  {
+    name: "0.9.0",
+    commit: "7e65dc8b4b5a630f325dd36654190c30969893d5",
+    lockSnapshot: 6,
+    entries: [9],
+    peerProtocol: 8,
+    httpApi: 6
+  },
+  { name: "0.10.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 9, httpApi: 7 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!
