@@ -11,7 +11,7 @@ import (
 	"unicode/utf16"
 )
 
-const libraryVersion = "0.9.0"
+const libraryVersion = "0.10.0"
 
 const (
 	maxIdentityLength = 1024

@@ -1,4 +1,4 @@
 /**
  * The release version that nodes report to users and to each other.
  */
-export const version = "0.9.0"
+export const version = "0.10.0"
