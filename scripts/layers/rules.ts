@@ -97,7 +97,7 @@ const layerRules = layers.map(({ may, name, why }): IForbiddenRuleType => ({
 }))
 
 // dependency-cruiser sees only files, so `.oxlintrc.json` restricts the names that a pure core imports from these.
-const effectData = "(^|/)node_modules/effect/dist/(index|[A-Z]\\w+|encoding/(index|SchemaBinary))\\.js$"
+const effectData = "(^|/)node_modules/effect/dist/(index|[A-Z]\\w+|encoding/(index|Crc32|SchemaBinary))\\.js$"
 
 const otherRules: ReadonlyArray<IForbiddenRuleType> = [
   {
@@ -172,7 +172,7 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
       dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"],
       pathNot: [
         "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|jose|preact|uplot|yaml)/",
-        "(^|/)node_modules/(@exodus/bytes|fastest-levenshtein|https-proxy-agent|strip-json-comments)/"
+        "(^|/)node_modules/(@exodus/bytes|fastest-levenshtein|https-proxy-agent)/"
       ]
     }
   },

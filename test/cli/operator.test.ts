@@ -104,12 +104,12 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
 
   it.effect("a command refuses a node of an unsupported release, and accepts the oldest supported one", () =>
     Effect.gen(function*() {
-      for (const version of ["0.1.0", "0.7.0"]) {
+      for (const version of ["0.1.0", "0.8.0"]) {
         const old = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version })}`)
         assert.strictEqual(old.code, 69)
-        assert.include(old.stderr, "runs a release before 0.8.0, the oldest that this client supports")
+        assert.include(old.stderr, "runs a release before 0.9.0, the oldest that this client supports")
       }
-      const current = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version: "0.8.0" })}`)
+      const current = yield* holdfast("losses", `--nodes=127.0.0.1:${yield* portOf({ version: "0.9.0" })}`)
       assert.deepStrictEqual(current, { code: 0, stdout: "No lost locks in the last 1h.", stderr: "" })
     }))
 
@@ -143,21 +143,21 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
 
   it.effect("status offers a downgrade to the previous release of the newest node", () =>
     Effect.gen(function*() {
-      const can = yield* portOf({}, "0.8.0")
-      const ahead = yield* portOf({}, "0.10.0")
+      const can = yield* portOf({}, "0.9.0")
+      const ahead = yield* portOf({}, "0.11.0")
       const cannot = yield* portOf({})
       const see = (...ports: ReadonlyArray<number>) =>
         Effect.map(
           holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`),
           ({ stdout }) => stdout.split("\n\n")[1]
         )
-      assert.strictEqual(yield* see(can), "The nodes can be downgraded to release 0.8.0.")
-      assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 0.10.0.")
+      assert.strictEqual(yield* see(can), "The nodes can be downgraded to release 0.9.0.")
+      assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 0.11.0.")
       assert.match((yield* see(can, 1))!, /^The nodes that responded can be downgraded/)
       assert.match((yield* see(can, cannot))!, /^The nodes cannot be downgraded/)
       const { stdout } = yield* holdfast("status", "--json", `--nodes=127.0.0.1:${can},127.0.0.1:${cannot}`)
       assert.deepStrictEqual(JSON.parse(stdout).nodes.map(({ goesBackTo }: { goesBackTo?: unknown }) => goesBackTo), [
-        "0.8.0",
+        "0.9.0",
         null
       ])
     }))

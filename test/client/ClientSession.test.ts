@@ -282,7 +282,7 @@ describe("A minimum hold", () => {
 
   it.each(
     [
-      ["SessionRenewed", { _tag: "NodeTooOld", node: "the other end", detail: expect.stringContaining("0.8.0") }],
+      ["SessionRenewed", { _tag: "NodeTooOld", node: "the other end", detail: expect.stringContaining("0.9.0") }],
       ["TimedOut", { _tag: "SessionExpired" }]
     ] as const
   )("a hold fails if its result is %s without a TTL", (result, problem) => {

@@ -89,7 +89,7 @@ it.effect.each(["2", "5"])(
       assert.include(outcome, {
         _tag: "NodeTooOld",
         detail:
-          "The node at http://127.0.0.1:8081 runs a release before 0.8.0, the oldest that this client supports. " +
+          "The node at http://127.0.0.1:8081 runs a release before 0.9.0, the oldest that this client supports. " +
           "Upgrade the node."
       })
     })

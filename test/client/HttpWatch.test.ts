@@ -123,7 +123,7 @@ describe("A watch over HTTP", () => {
   it.effect("a watch fails on a node of an unsupported release, and names the oldest supported one", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(Stream.runDrain(makeNodes(["one"], "5").watch))
-      assert.include(message, "http://one (runs a release before 0.8.0")
+      assert.include(message, "http://one (runs a release before 0.9.0")
     }))
 
   it.effect("a watch reports a gap if its stream ends before the first event", () =>

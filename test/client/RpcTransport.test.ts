@@ -56,6 +56,6 @@ it.effect("a node whose first frame times out is reported as unresponsive", () =
 it.effect("a node that closes the connection at once is reported with the oldest supported release", () =>
   Effect.gen(function*() {
     const { failure, preambles } = yield* connectWithoutFrame((socket) => socket.end())
-    assert.include((yield* Fiber.join(failure)).why, "runs a release before 0.8.0")
+    assert.include((yield* Fiber.join(failure)).why, "runs a release before 0.9.0")
     assert.deepStrictEqual(preambles, [text(streamPreamble(2))])
   }))

@@ -1,7 +1,13 @@
 /** The rules that each new row of the release table must follow. */
 import { assert, it } from "@effect/vitest"
 import packageJson from "../../package.json" with { type: "json" }
-import { currentRelease, earlierReleases, type Release, releases } from "../../src/data/Releases.ts"
+import {
+  currentRelease,
+  earlierReleases,
+  oldestSupportedRelease,
+  type Release,
+  releases
+} from "../../src/data/Releases.ts"
 
 const stepOf = (from: Release, to: Release, versionOf: (release: Release) => number) =>
   Math.sign(versionOf(to) - versionOf(from))
@@ -21,4 +27,9 @@ it("no version decreases, and a new snapshot format has a new entry format and p
     assert.isAtLeast(stepOf(from, to, ({ peerProtocol }) => peerProtocol), snapshotStep, to.name)
     assert.isAtLeast(to.httpApi, from.httpApi, to.name)
   }
+})
+
+it("this release raises the peer protocol and the API version, so that a later one can refuse its predecessor", () => {
+  assert.isAbove(currentRelease.peerProtocol, oldestSupportedRelease.peerProtocol)
+  assert.isAbove(currentRelease.httpApi, oldestSupportedRelease.httpApi)
 })

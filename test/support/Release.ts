@@ -1,6 +1,6 @@
 /** The released versions, and how to install each from its commit. */
 import { Effect, Semaphore } from "effect"
-import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs"
+import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
 import { earlierReleases } from "../../src/data/Releases.ts"
@@ -65,6 +65,10 @@ export const unpackSource = (release: Released, parent: string, tests = ["test/l
   const directory = join(parent, release.commit)
   unpack(release, directory, "package.json", "src", ...tests)
   symlinkSync(join(root, "node_modules"), join(directory, "node_modules"))
+  // Releases up to 0.9.0 import this package for their configuration file, which no test gives them.
+  const missing = join(directory, "src/node_modules/strip-json-comments")
+  mkdirSync(missing, { recursive: true })
+  writeFileSync(join(missing, "index.js"), `module.exports = () => { throw new Error("Not installed") }`)
   return directory
 }
 

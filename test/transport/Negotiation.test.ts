@@ -57,9 +57,9 @@ const negotiate = (dialer: LocalNode, acceptor: LocalNode) =>
 const old = { oldest: 2, newest: 7 }
 const start = (id: string) => `the cluster requires the cluster key: start ${id} with --cluster-key-file`
 const other = "the peer has a different cluster key: give both nodes the same key file"
-const upgradePeer = "no common protocol version: the peer supports versions 2 to 7, this node version 8. " +
-  "Upgrade the peer, which is older than 0.8.0, the oldest supported release"
-const upgradeSelf = "no common protocol version: the peer supports version 8, this node versions 2 to 7. " +
+const upgradePeer = "no common protocol version: the peer supports versions 2 to 7, this node versions 8 to 9. " +
+  "Upgrade the peer, which is older than 0.9.0, the oldest supported release"
+const upgradeSelf = "no common protocol version: the peer supports versions 8 to 9, this node versions 2 to 7. " +
   "Upgrade this node, whose release the peer no longer supports"
 
 const cases: Readonly<Record<string, readonly [LocalNode, LocalNode, string, string]>> = {

@@ -8,7 +8,7 @@ from ._types import Json, LockEvent, millis
 
 RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 MIN_POLL = 1.0
-OLDEST_RELEASE, OLDEST_API = "0.8.0", 6
+OLDEST_RELEASE, OLDEST_API = "0.9.0", 6
 """The oldest supported nodes, and the `Holdfast-Api` header that they send."""
 _FOREVER_MS = 10**12
 

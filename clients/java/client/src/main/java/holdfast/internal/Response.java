@@ -29,7 +29,7 @@ record Response(
     /** Replaces the response of a node that this client does not support. */
     static Response nodeTooOld(Node node, long sentAt) {
         String detail = "The node at " + node.url()
-                + " runs a release before 0.8.0, the oldest that this client supports. Upgrade the node.";
+                + " runs a release before 0.9.0, the oldest that this client supports. Upgrade the node.";
         var problem = new Json().with("type", PROBLEMS + "node-too-old").with("detail", detail);
         return new Response(node, sentAt, 409, 0, problem, null);
     }

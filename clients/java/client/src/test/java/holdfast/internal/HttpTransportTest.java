@@ -595,7 +595,7 @@ class HttpTransportTest {
         });
         Response response = transport(node).send(node, Request.end("s")).join();
         assertThat(response.isFinalRejection() && response.is("node-too-old")).isEqualTo(isRejected);
-        assertThat(response.body().string("detail").contains("before 0.8.0")).isEqualTo(isRejected);
+        assertThat(response.body().string("detail").contains("before 0.9.0")).isEqualTo(isRejected);
     }
 
     @Test
