@@ -27,6 +27,7 @@ const paths: Readonly<Record<string, string>> = {
 
 /** For each export of 0.1.0, its name in later releases. */
 const names: Readonly<Record<string, string>> = {
+  AccessAnswer: "AccessQueryResult",
   LockAnswer: "LockQueryResult",
   beyond: "extensionCodec",
   claimKey: "queueKey",
