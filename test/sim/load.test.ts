@@ -4,6 +4,7 @@ import { Effect } from "effect"
 import { runLoad } from "./load/LoadRun.ts"
 import { capacity, drawScenario } from "./load/LoadScenario.ts"
 import { scaled, unlimited, violationsOf } from "./load/Properties.ts"
+import { toleratedAmong } from "./load/ViolationRate.ts"
 
 const timeoutMillis = 120_000
 
@@ -14,7 +15,7 @@ for (const seed of [7, 11, 29, 157, 313, 361, 424, 24, 36, ...regressions]) {
   const { bottleneck, latency, load } = scenario
   it.live(
     `seed ${seed} (${load}, ${latency.kind} syncs, limited by the ${bottleneck}) has the three properties`,
-    () => Effect.map(violationsOf(scenario), (violations) => assert.deepStrictEqual(violations, [])),
+    () => Effect.map(violationsOf(scenario), (found) => assert.deepStrictEqual(found, { bugs: [], statistical: [] })),
     timeoutMillis
   )
 }
@@ -37,7 +38,7 @@ it.live(
 
 it.live(
   "control: a window that cannot grow is visible below the capacity",
-  () => Effect.map(violationsOf(drawScenario(5), { ...scaled, max: scaled.initial }), assert.isNotEmpty),
+  () => Effect.map(violationsOf(drawScenario(5), { ...scaled, max: scaled.initial }), (found) => assert.isNotEmpty(found.statistical)),
   timeoutMillis
 )
 
@@ -46,13 +47,17 @@ it.live(
   () =>
     Effect.map(
       violationsOf(drawScenario(210), { ...scaled, initial: scaled.max }),
-      (found) => assert.match(found.join(), /elections/)
+      (found) => assert.match(found.statistical.join(), /elections/)
     ),
   timeoutMillis
 )
 
 it.live(
   "control: without a window, an overload harms bystanders",
-  () => Effect.map(violationsOf(drawScenario(36), unlimited), (found) => assert.match(found.join(), /bystanders/)),
+  () => Effect.map(violationsOf(drawScenario(36), unlimited), (found) => assert.match(found.bugs.join(), /bystanders/)),
   timeoutMillis
 )
+
+it.each([[250, 5], [2_000, 13]])("a run of %d seeds tolerates %d with a statistical violation", (seeds, tolerated) => {
+  assert.strictEqual(toleratedAmong(seeds), tolerated)
+})

@@ -1,20 +1,29 @@
 /**
  * `npm run check -- load [--seeds N] [--from S]` checks the properties of admission control (`test/sim/load`) on one
- * core. A failure prints its scenario, and `--from S --seeds 1` repeats it.
+ * core. Each violation prints its scenario, and `--from S --seeds 1` repeats it.
  */
 import { assert, it } from "@effect/vitest"
-import { Array as Arr, Effect } from "effect"
+import { Array as Arr, Console, Effect } from "effect"
 import { drawScenario } from "../../sim/load/LoadScenario.ts"
 import { violationsOf } from "../../sim/load/Properties.ts"
+import { toleratedAmong } from "../../sim/load/ViolationRate.ts"
 import * as Options from "../Options.ts"
 
 const from = Options.integer("from", 1, 0)
+const seeds = Arr.makeBy(Options.integer("seeds", 500), (at) => from + at)
 
-it.live.each(Arr.makeBy(Options.integer("seeds", 500), (at) => from + at))(
-  "Seed %d has the three properties",
-  (seed) => {
+const withStatisticalViolation: Array<number> = []
+
+it.live.each(seeds)("Seed %d loses no lock, and drains its backlog", (seed) =>
+  Effect.gen(function*() {
     const scenario = drawScenario(seed)
-    return Effect.map(violationsOf(scenario), (found) => assert.deepStrictEqual(found, [], JSON.stringify(scenario)))
-  },
-  120_000
-)
+    const { bugs, statistical } = yield* violationsOf(scenario)
+    assert.deepStrictEqual(bugs, [], JSON.stringify(scenario))
+    if (statistical.length === 0) return
+    withStatisticalViolation.push(seed)
+    yield* Console.log(`Seed ${seed}: ${statistical.join("; ")}. ${JSON.stringify(scenario)}`)
+  }), 120_000)
+
+it("The seeds that violate a statistical property do not exceed the stated rate", () => {
+  assert.isAtMost(withStatisticalViolation.length, toleratedAmong(seeds.length), withStatisticalViolation.join(", "))
+})
