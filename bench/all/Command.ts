@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- all` runs the benchmarks behind `docs/performance.md`, one after another, and writes their figures
- * to `figures.json` and into that page. It fails if a target is missed. A part that cannot finish keeps its previous
- * figures.
+ * to `figures.json` and into that page. It fails if a target is missed, unless `AcceptedMisses.ts` lists the miss. A
+ * part that cannot finish keeps its previous figures.
  */
 import { Cause, Console, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -12,6 +12,7 @@ import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import * as Page from "../report/Page.ts"
 import { launcherOf } from "../standing/Systems.ts"
+import { classify } from "./AcceptedMisses.ts"
 import * as Figures from "./Figures.ts"
 import { type Measurement, measurements } from "./Parts.ts"
 
@@ -44,7 +45,8 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, { add,
   const [before, since] = [Machine.load(), performance.now()]
   yield* Console.error(`\n${part}`)
   const measured = yield* Effect.scoped(measure(runs))
-  const [allRuns, misses] = [(stored?.runs ?? 0) + runs, [...stored?.misses ?? [], ...measured.misses]]
+  const allRuns = (stored?.runs ?? 0) + runs
+  const { accepted, misses } = classify(part, [...stored?.misses ?? [], ...measured.misses])
   yield* Console.error(`${part} took ${((performance.now() - since) / 1000).toFixed(0)} s`)
   const taken: Figures.Taken<Figures.Results[P]> = {
     command: `${Figures.commandOf(part)}${repeats ? ` --runs ${allRuns}` : ""}`,
@@ -55,12 +57,14 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, { add,
     seconds,
     runs: repeats && allRuns,
     misses,
+    acceptedMisses: { ...stored?.acceptedMisses, ...accepted },
     results: stored && combine ? combine(stored.results, measured.results) : measured.results
   }
   // Save after each part, so that a later failure does not lose it.
   Figures.write({ ...Figures.read(), [part]: taken })
   execFileSync(process.execPath, ["scripts/format/main.ts", "bench/all/figures.json"])
   Page.write(Figures.read())
+  for (const [miss, why] of Object.entries(accepted)) yield* Console.error(`Accepted in ${part}: ${miss}. ${why}`)
   const lines = misses.map((miss) => `Missed in ${part}: ${miss}`)
   for (const line of lines) yield* Console.error(line)
   return lines
@@ -70,7 +74,7 @@ const takeAll = Effect.fnUntraced(function*(parts: ReadonlyArray<Figures.Part>, 
   const failed = (part: Figures.Part) => (cause: Cause.Cause<unknown>) =>
     Effect.as(Console.error(Cause.pretty(cause)), [`${part} did not finish`])
   const problems = (yield* Effect.forEach(parts, (part) => Effect.catchCause(take(part, options), failed(part)))).flat()
-  yield* Console.log(problems.length === 0 ? "No target was missed." : problems.join("\n"))
+  yield* Console.log(problems.length === 0 ? "No target was missed without an accepted reason." : problems.join("\n"))
   if (problems.length > 0) process.exitCode = 1
 })
 

@@ -75,8 +75,10 @@ export interface Taken<Result> {
   readonly seconds?: number | undefined
   /** The number of runs, if the part is repeated. */
   readonly runs?: number | undefined
-  /** Describes each missed target. */
+  /** Describes each missed target that prevents a release. */
   readonly misses?: ReadonlyArray<string>
+  /** The other missed targets, each with the reason for accepting it. */
+  readonly acceptedMisses?: Readonly<Record<string, string>>
   readonly results: Result
 }
 

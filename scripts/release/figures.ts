@@ -1,4 +1,4 @@
-/** Finds the published figures that a release must measure again. */
+/** Finds the published figures that a release must measure again, and the misses that prevent it. */
 
 /** A part of `bench/all/figures.json`. */
 interface Part {
@@ -20,3 +20,7 @@ export const partsToMeasure = (
       !hasSameProduct(commit) || misses.length > 0 || runs < runsMin
     )
     .map(([name]) => name)
+
+/** Returns the recorded misses for which `bench/all/AcceptedMisses.ts` had no reason. */
+export const missesIn = (figures: Readonly<Record<string, Part>>): ReadonlyArray<string> =>
+  Object.entries(figures).flatMap(([name, { misses = [] }]) => misses.map((miss) => `${name}: ${miss}`))

@@ -14,7 +14,7 @@ import { buildArtifacts } from "./artifacts.ts"
 import { channelOf } from "./channel.ts"
 import { coordinatesOf } from "./Coordinates.ts"
 import { chartPath } from "./edits.ts"
-import { partsToMeasure } from "./figures.ts"
+import { missesIn, partsToMeasure } from "./figures.ts"
 import { notesOf } from "./notes.ts"
 
 const usage = "npm run release -- https://HOST/OWNER/NAME [--checked] [--platform OS/ARCH,…] [--base-image IMAGE]"
@@ -39,6 +39,7 @@ const tag = `v${version}`
 const { GITHUB_REF_NAME: pushed = tag } = process.env
 const coordinates = coordinatesOf(positionals.join(" "), version) ?? usageError(usage, "Pass the repository's address.")
 const notes = notesOf(read("CHANGELOG.md"), version, coordinates.files)
+const figures = JSON.parse(read("bench/all/figures.json"))
 
 /** Returns a message that says what prevents the release, and how to fix it. */
 const releaseBlocker = (): string | null => {
@@ -62,7 +63,8 @@ const releaseBlocker = (): string | null => {
   const missing = [...missingJava(), ...missingPython("ensurepip"), ...programs]
   if (missing.length > 0) return `Install ${missing.join(", ")}. See .ci/install.`
   if (git("status", "--porcelain") !== "") return "There are uncommitted changes. Commit them first."
-  if (checked) return null
+  // Without `--checked`, the parts with a miss are measured again.
+  if (checked) return missesIn(figures).map((miss) => `Missed in ${miss}`).join("\n") || null
   return git("tag", "--list", tag) === "" ? null : `${tag} is already released. Raise the version in package.json.`
 }
 
@@ -72,7 +74,7 @@ if (why !== null) {
   process.exit(1)
 }
 const parts = partsToMeasure(
-  JSON.parse(read("bench/all/figures.json")),
+  figures,
   (commit) =>
     spawnSync("git", ["diff", "--quiet", commit, "--", "src", "clients", ":!*.md"], { cwd: root }).status === 0
 )
