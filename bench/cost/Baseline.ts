@@ -5,6 +5,7 @@
 import { Record, Schema } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import type { Figures } from "./Measure.ts"
+import * as PinnedNode from "./PinnedNode.ts"
 
 const Values = Schema.Record(Schema.String, Schema.Number)
 
@@ -18,7 +19,7 @@ const Baseline = Schema.Struct({
 })
 export type Baseline = typeof Baseline.Type
 
-export const platform = `Node ${process.version} on ${process.platform} ${process.arch}`
+export const platform = `Node v${PinnedNode.version} on ${process.platform} ${process.arch}`
 
 const file = new URL("baseline.json", import.meta.url)
 

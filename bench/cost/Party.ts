@@ -7,6 +7,7 @@ import { once } from "node:events"
 import { mkdirSync } from "node:fs"
 import type { Duplex } from "node:stream"
 import { controlFd, opcodes } from "./party/Protocol.ts"
+import * as PinnedNode from "./PinnedNode.ts"
 
 export interface Options {
   /** The working directory, which is created. */
@@ -56,7 +57,7 @@ export class Party {
 
   private constructor({ args, directory, seed, within }: Options) {
     mkdirSync(directory, { recursive: true })
-    const [command, ...rest] = [...within, process.execPath, ...v8Flags, `--random-seed=${seed}`, ...args]
+    const [command, ...rest] = [...within, PinnedNode.executable(), ...v8Flags, `--random-seed=${seed}`, ...args]
     // Settings in the caller's environment must not reach the party.
     const env = { PATH: process.env["PATH"] }
     this.directory = directory

@@ -12,6 +12,7 @@ import { typescriptSource } from "../start/Programs.ts"
 import type { Build } from "./Build.ts"
 import * as Cluster from "./Cluster.ts"
 import type { Figures } from "./Measure.ts"
+import * as PinnedNode from "./PinnedNode.ts"
 
 /**
  * Under Valgrind, timeouts would expire that a process at full speed never reaches. `holdfast run` would also try to
@@ -41,7 +42,7 @@ export const counts = Effect.fnUntraced(
     // The nodes' time passes so slowly that none of their timeouts expires either.
     yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.uninterruptible(Effect.promise(round)), "20 millis")))
     const run = (within: Command, args: Command) =>
-      outputOf([...within, process.execPath, "--require=./preload.cjs", ...args], {
+      outputOf([...within, PinnedNode.executable(), "--require=./preload.cjs", ...args], {
         cwd: directory,
         env: { PATH: process.env["PATH"], XDG_CACHE_HOME: directory }
       })
