@@ -3,9 +3,10 @@
 ARG BASE=docker.io/library/node:26-bookworm-slim
 
 FROM ${BASE} AS package
-# Fails if there are packages of several versions.
-COPY holdfast-*.tgz /holdfast.tgz
-RUN mkdir /holdfast && tar -xzf /holdfast.tgz -C /holdfast --strip-components=1 --no-same-owner
+COPY holdfast-*.tgz /packages/
+RUN set -- /packages/*.tgz && \
+  if [ $# -ne 1 ]; then echo "Found several packages: $*. Delete all but one." >&2; exit 1; fi && \
+  mkdir /holdfast && tar -xzf "$1" -C /holdfast --strip-components=1 --no-same-owner
 
 FROM ${BASE}
 COPY --from=package /holdfast /opt/holdfast

@@ -10,8 +10,9 @@ import { parse } from "yaml"
 import { limits, podman } from "../../support/Podman.ts"
 import { has } from "../../support/Prerequisite.ts"
 import { until } from "../../support/Until.ts"
+import { packageFile } from "../PackageFile.ts"
 import { type Container, holdfast, makeHost, settled } from "./Host.ts"
-import { image, prerequisites } from "./Image.ts"
+import { buildFrom, buildImage, image, prerequisites } from "./Image.ts"
 
 interface Service {
   readonly hostname: string
@@ -99,4 +100,15 @@ it.live.runIf(has(...prerequisites))(
         [[token]]
       )
     }).pipe(Effect.scoped)
+)
+
+it.live.runIf(has(...prerequisites))(
+  "The build fails if the package of another release is also present",
+  () =>
+    Effect.gen(function*() {
+      yield* buildImage
+      const packed = yield* packageFile
+      const building = buildFrom({ "holdfast-0.1.0.tgz": packed, "holdfast-0.2.0.tgz": packed }, `${image}-ambiguous`)
+      assert.include((yield* Effect.flip(building)).message, "Found several packages: /packages/holdfast-0.1.0.tgz")
+    })
 )

@@ -37,13 +37,18 @@ export const makeBase = Effect.gen(function*() {
   yield* podman("import", `--change=CMD ["/usr/bin/sleep", "infinity"]`, join(directory, "base.tar"), base)
 }).pipe(Effect.scoped)
 
-const build = Effect.gen(function*() {
+/** Builds an image from a directory that has the given packages. */
+export const buildFrom = Effect.fnUntraced(function*(packages: Readonly<Record<string, string>>, tag: string) {
   const context = yield* tempDir
   for (const file of ["Dockerfile", ".dockerignore"]) cpSync(join(project, file), join(context, file))
-  const packed = yield* packageFile
-  cpSync(packed, join(context, basename(packed)))
+  for (const [name, source] of Object.entries(packages)) cpSync(source, join(context, name))
   const run = ["--isolation", "chroot", "--format", "docker"]
-  yield* buildah("bud", ...run, "--build-arg", `BASE=${base}`, "--tag", image, context)
+  yield* buildah("bud", ...run, "--build-arg", `BASE=${base}`, "--tag", tag, context)
+}, Effect.scoped)
+
+const build = Effect.gen(function*() {
+  const packed = yield* packageFile
+  yield* buildFrom({ [basename(packed)]: packed }, image)
   // Images from earlier runs are now untagged.
   yield* podman("image", "prune", "--force")
 }).pipe(Effect.scoped)
