@@ -33,10 +33,12 @@ jobs:
         with: { node-version: 26 }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 25 }
+      - uses: ./.github/actions/maven
       - uses: actions/setup-python@v6
       - uses: actions/setup-go@v6
         with: { go-version: "1.27", cache: false }
       - uses: docker/setup-qemu-action@v4
+      - run: sudo apt-get update && sudo apt-get install --yes buildah
       - run: npm ci
       - run: npm run release -- "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --checked --platform linux/amd64,linux/arm64
       - id: result
@@ -104,6 +106,7 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/download-artifact@v7
         with: { name: release, path: release }
+      - run: sudo apt-get update && sudo apt-get install --yes skopeo
       - run: |
           skopeo login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm registry login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"

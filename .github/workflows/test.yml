@@ -41,7 +41,7 @@ jobs:
           mkdir "$RUNNER_TEMP/bin"
           ln -s "$(brew --prefix coreutils)"/libexec/gnubin/{tail,timeout} "$RUNNER_TEMP/bin"
           echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
-      - run: npm ci --ignore-scripts
+      - run: npm ci
       - run: . .ci/steps.sh; step 25 npm test; summary
 
   parts:

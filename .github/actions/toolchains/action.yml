@@ -15,12 +15,11 @@ runs:
     - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
-    # Debian's Python, Maven and GCC are too old.
+    - uses: ./.github/actions/maven
+    # Debian's Python and GCC are too old.
     - shell: bash
       run: |
         micromamba create --yes --prefix /opt/tools --override-channels --channel conda-forge "python=$(<.python-version)" gcc=16
-        curl -fsSL https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz |
-          tar -xz -C /opt/tools --strip-components=1
         echo /opt/tools/bin >>"$GITHUB_PATH"
     # The checkout belongs to the runner's user.
     - shell: bash
