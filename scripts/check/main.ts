@@ -23,6 +23,9 @@ const suites = readdirSync(new URL("../../test/system", import.meta.url), { with
 const long: Readonly<Record<string, string>> = {
   effect: "npx --yes --package @effect/tsgo@0.80.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
     "--severity error,warning --format text",
+  // Scripts without an extension are recognized by their first line.
+  shell: "{ git ls-files '*.sh'; git grep -n '^#!.*sh$' -- ':!*.*' '.ci/*' | sed -n 's/:1:.*//p'; } | sort -u | " +
+    "xargs shellcheck --external-sources",
   history: "node test/spec/history/main.ts",
   ...Object.fromEntries(suites.map(({ name }) => [name, `node test/system/main.ts ${name}`]))
 }
