@@ -42,7 +42,7 @@ export const copyJavaSources = (directory: string): string => {
     const filter = (path: string) => basename(path) !== "target"
     cpSync(join(root, folder), join(directory, folder), { recursive: true, filter })
   }
-  for (const example of globSync("examples/*/*.java", { cwd: root, exclude: ["examples/other-languages/*"] })) {
+  for (const example of globSync("examples/*/*.java", { cwd: root })) {
     cpSync(join(root, example), join(directory, javaPrograms, "src", example))
   }
   return join(directory, javaPackage)

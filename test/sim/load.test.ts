@@ -38,7 +38,11 @@ it.live(
 
 it.live(
   "control: a window that cannot grow is visible below the capacity",
-  () => Effect.map(violationsOf(drawScenario(5), { ...scaled, max: scaled.initial }), (found) => assert.isNotEmpty(found.statistical)),
+  () =>
+    Effect.map(
+      violationsOf(drawScenario(5), { ...scaled, max: scaled.initial }),
+      (found) => assert.isNotEmpty(found.statistical)
+    ),
   timeoutMillis
 )
 

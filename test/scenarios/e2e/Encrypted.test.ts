@@ -14,7 +14,7 @@ import { curlPin, format } from "../../../src/net/ClusterKeyFile.ts"
 import { runToEnd } from "../../support/Holdfast.ts"
 import { request as ask } from "../../support/Http.ts"
 import { offByDays } from "../../support/OtherClock.ts"
-import { inEachLanguage, startClient, withCurl } from "../../support/OtherLanguages.ts"
+import { startClient, withCurl } from "../../support/OtherLanguages.ts"
 import { canRunPart, has } from "../../support/Prerequisite.ts"
 import { runProgram } from "../../support/Process.ts"
 import { TestCluster } from "../../support/TestCluster.ts"
@@ -122,15 +122,13 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
           metrics,
           ({ body: { text } }) => Number(/^holdfast_session_renewals_total\S* (\d+)$/m.exec(String(text))?.[1])
         )
-        const before = yield* renewals
-        let languages = 0
-        // Each works for six seconds, and renews its session after five.
-        yield* inEachLanguage(Effect.fnUntraced(function*(program, language) {
-          languages += 1
-          const client = yield* startClient(program, leader.httpPort, `jobs/${language}`, 60, secure, 15)
+        if (canRunPart("the sample client in Python", "python3")) {
+          const before = yield* renewals
+          // It works for six seconds, and renews its session after five.
+          const client = yield* startClient(leader.httpPort, "jobs/python", 60, secure, 15)
           yield* client.untilPrints("is done")
-        }))
-        assert.isAtLeast((yield* renewals) - before, languages)
+          assert.isAbove(yield* renewals, before)
+        }
         if (!canRunPart("the sample client for the shell", "curl")) return
         const { httpPort } = leader
         const withKey = { ...process.env, ...secure, HOLDFAST_HTTP: `https://127.0.0.1:${httpPort}` }

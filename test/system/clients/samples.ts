@@ -1,6 +1,6 @@
 /**
- * Checks the failover of the Python and Go sample files: with the first node unresponsive, only the first request may
- * wait for it. The nodes are stubs, because the samples' other tests use a real cluster.
+ * Checks the failover of the Python sample file: with the first node unresponsive, only the first request may wait for
+ * it. The nodes are stubs, because the sample's other tests use a real cluster.
  */
 import { Effect } from "effect"
 import assert from "node:assert/strict"
@@ -9,7 +9,6 @@ import { join } from "node:path"
 import { root } from "../../../scripts/packages/tools.ts"
 import { listen } from "../../scenarios/conformance/Proxy.ts"
 import { runIn } from "../../support/Process.ts"
-import { tempDir } from "../../support/TempDir.ts"
 
 const samples = join(root, "examples/other-languages")
 
@@ -30,10 +29,6 @@ const countIgnored = Effect.fnUntraced(function*(command: ReadonlyArray<string>)
 })
 
 export const assertSamplesFailOver = Effect.fnUntraced(function*(python: string) {
-  const program = join(yield* tempDir, "holdfast")
-  yield* runIn(samples)("go", "build", "-buildvcs=false", "-o", program, "holdfast.go")
-  for (const command of [[python, "-c", threeLocks], [program, "report", "15", "0"]]) {
-    // A stalled machine can cause a second attempt. A sample that forgets the working node makes three.
-    assert.ok((yield* countIgnored(command)) < 3, `${command[0]} kept trying the unresponsive node`)
-  }
+  // A stalled machine can cause a second attempt. A sample that forgets the working node makes three.
+  assert.ok((yield* countIgnored([python, "-c", threeLocks])) < 3, "the sample kept trying the unresponsive node")
 })

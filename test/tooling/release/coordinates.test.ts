@@ -49,7 +49,7 @@ describe("The edits of a release", () => {
 
   it("give the Go examples the published import path", () => {
     const edited = Edits.editedFiles(root, Edits.npm(coordinates))
-    const programs = globSync("examples/*/*.go", { cwd: root, exclude: ["examples/other-languages/*"] })
+    const programs = globSync("examples/*/*.go", { cwd: root })
     assert.isNotEmpty(programs)
     for (const path of programs) assert.include(edited.get(path), `\t"${coordinates.goModule}"\n`)
   })
