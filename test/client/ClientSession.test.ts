@@ -182,7 +182,7 @@ describe("The end of a session", () => {
     assert.strictEqual(session.cleanupDeadline, Infinity)
     lock.onLost(() => lock.release(ignore))
     client.run(8_100)
-    expect([client.pending, client.lastCall.deadline, session.drainMillis]).toEqual([["Release"], 3_617_100, 900])
+    expect([client.pending, client.lastCall.deadline]).toEqual([["Release"], 3_617_100])
     assert.include(client.lastCall, { isBlocking: false, isCleanup: true })
     client.respond("Released")
     other.release(ignore)
@@ -223,6 +223,17 @@ describe("The end of a session", () => {
     session.close(client.cleanup)
     expect([client.pending, client.overReports]).toEqual([["EndSession"], [true, false]])
   })
+
+  it.each([[2_000, 9_000], [8_100, 900]])(
+    "a close after %d ms without a renewal waits %d ms for work",
+    (at, millis) => {
+      const { client, lock, session } = holding()
+      lock.beginWork()
+      client.run(at)
+      session.close(client.cleanup)
+      assert.strictEqual(session.drainMillis, millis)
+    }
+  )
 
   it("a close releases only the grants under which no work is running", () => {
     const { client, lock, session } = holding()

@@ -41,9 +41,9 @@ class ScriptedCalls {
 
   resendCallsOf(): void {}
 
-  failCallsOf(session: ClientSession, problem: Problem, cleanup: string, kind?: Call["kind"]): void {
+  failCallsOf(session: ClientSession, problem: Problem, cleanup: string): void {
     for (const call of Array.from(this.pending)) {
-      if (call.session !== session || (kind && call.kind !== kind)) continue
+      if (call.session !== session) continue
       if (!call.isCleanup || cleanup === "fail") this.settle(call, { _tag: "Failed", problem })
       else if (cleanup === "background") call.onRejected?.(problem)
     }

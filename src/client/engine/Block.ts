@@ -7,7 +7,7 @@
  */
 import { LockLost } from "../ClientErrors.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
-import type { Grant, HeldLock } from "./HeldLock.ts"
+import { type Grant, type HeldLock, sparesWork } from "./HeldLock.ts"
 
 /** The state that all blocks of a lock share. */
 interface Group {
@@ -66,9 +66,9 @@ export class Block {
     return this.#releaseIfUnused(done)
   }
 
-  /** Records that the work has failed. If a closing client has stopped it, another host may do the job instead. */
+  /** Records that the work has failed. If a loss or a close has stopped it, another host may do the job instead. */
   fail(): void {
-    if (this.#isOutermost && this.loss?.reason === "closed") this.#group.isReleased = true
+    if (this.#isOutermost && sparesWork(this.loss?.reason)) this.#group.isReleased = true
   }
 
   /** Ends the block. The last block releases the lock, or keeps it for its minimum hold if the work has started. */

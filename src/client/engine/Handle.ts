@@ -1,5 +1,5 @@
 /** What a session and a claim need to know about the handle of a lock. */
-import type { Notice } from "../../api/rpc/StreamProtocol.ts"
+import type { AcquireFields, Notice } from "../../api/rpc/StreamProtocol.ts"
 import type { LossReason } from "../ClientErrors.ts"
 
 /** Identifies a grant in a release request. */
@@ -11,7 +11,7 @@ export interface GrantId {
 
 /** The interface through which a session notifies and releases the handle of one of its locks. */
 export interface Handle {
-  readonly grant: GrantId
+  readonly grant: GrantId & { readonly params: Pick<AcquireFields, "lockDelayMs"> }
   readonly lose: (reason: LossReason) => void
   /** Checks the clock, and reports the lock as lost if it has expired. */
   readonly checkExpiry: () => void

@@ -34,7 +34,7 @@ export type LockState = "held" | "jeopardy" | "lost"
 
 export interface Grant extends GrantId {
   readonly session: ClientSession
-  readonly params: Pick<AcquireFields, "mode" | "permits">
+  readonly params: Pick<AcquireFields, "lockDelayMs" | "mode" | "permits">
   /** The time on the lease clock at which `maxHold` or an earlier force-release ends the lock, or `Infinity`. */
   readonly holdLostAt: number
   readonly maxHoldMillis?: number | undefined
@@ -47,12 +47,15 @@ export interface Grant extends GrantId {
 /** The loss reasons for which the session has ended in the cluster, or will end with the release of its last lock. */
 const sessionLosses: ReadonlySet<LossReason> = new Set(["expired", "no-progress", "session-ended"])
 
+/** Whether the cluster may still have the grant after this loss. Running work then keeps it. */
+export const sparesWork = (reason: LossReason | undefined): boolean => reason === "expired" || reason === "closed"
+
 export class HeldLock implements Handle {
   readonly grant: Grant
   readonly #session: ClientSession
   /** The loss that the holder sees. */
   #lossReason: LossReason | null = null
-  /** Why the lock has ended. A closed client signals a loss to the work, but keeps its lock. */
+  /** Why the lock has ended. An expired lease or a close signals a loss to running work, but keeps its lock. */
   #endReason: LossReason | null = null
   #loss: LockLost | null = null
   #diagnosis: Diagnosis | null = null
@@ -104,8 +107,10 @@ export class HeldLock implements Handle {
 
   /** The error that explains why the lock was lost, or null while the lock is held. */
   get loss(): LockLost | null {
-    const session = this.#session
-    if (this.#endReason === null && !session.isOver && this.#hasExpired) this.lose(this.#expiryReason)
+    if (this.#endReason === null) {
+      void this.#session.isOver
+      if (this.#hasExpired) this.lose(this.#expiryReason)
+    }
     if (this.#lossReason === null) return null
     this.#loss ??= this.#errorFor(this.#lossReason)
     return this.#loss
@@ -168,7 +173,7 @@ export class HeldLock implements Handle {
 
   /**
    * Marks the start of `withLock`, `withLocks` or `lead` work, which lasts until `release` or `finish` is called. If
-   * the client closes during the work, the lock is still renewed.
+   * the lease expires or the client closes during the work, the lock is still renewed.
    */
   beginWork(): void {
     if (this.loss === null) this.#session.beginWork(this)
@@ -235,11 +240,11 @@ export class HeldLock implements Handle {
   lose(reason: LossReason): void {
     if (this.#endReason !== null) return
     if (this.#lossReason === null && reason !== "released" && reason !== "closed" && !this.#isReleasedByHolder) {
-      this.#lossReason = this.#endReason = reason
+      this.#lossReason = reason
       this.#diagnosis = this.#diagnose(reason)
     }
     this.#lossReason ??= reason
-    if (reason !== "closed" || !this.isWorking) this.#end(reason)
+    if (!sparesWork(reason) || !this.isWorking) this.#end(reason)
     const listeners = [...this.#lossListeners]
     this.#lossListeners.clear()
     if (this.#isReleasedByHolder) return
@@ -353,7 +358,8 @@ export class HeldLock implements Handle {
     session.notices.released(token)
     this.lose("released")
     const { isClosed } = session.calls
-    if (!isClosed && !sessionLosses.has(this.#endReason!)) {
+    const isAbandoned = sessionLosses.has(this.#endReason!) || this.#lossReason === "expired" || session.hasLapsed
+    if (!isClosed && !isAbandoned) {
       this.#submitRelease(session.seqs.next(), true)
       return this.#unregister()
     }

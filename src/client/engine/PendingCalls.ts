@@ -17,6 +17,7 @@ import type { Load } from "../manager/Events.ts"
 import type { SessionNotice } from "../transport/ClientTransport.ts"
 import { type Batch, packBatches } from "./Batches.ts"
 import type { Channel } from "./Channel.ts"
+import { renewFraction } from "./LeaseFractions.ts"
 import { LossReports } from "./LossReports.ts"
 import { Observations } from "./Observations.ts"
 import type { Outbox } from "./Outbox.ts"
@@ -338,15 +339,10 @@ export class PendingCalls {
     }
   }
 
-  /** Fails a session's calls, or those of one kind. Its cleanup calls can continue, with or without their callers. */
-  failCallsOf(
-    session: CallSession,
-    problem: Problem,
-    cleanup: "fail" | "continue" | "background",
-    kind?: Call["kind"]
-  ): void {
+  /** Fails a session's calls. Its cleanup calls can continue, with or without their callers. */
+  failCallsOf(session: CallSession, problem: Problem, cleanup: "fail" | "continue" | "background"): void {
     for (const call of this.#all()) {
-      if (call.session !== session || (kind && call.kind !== kind) || !this.#isPending(call)) continue
+      if (call.session !== session || !this.#isPending(call)) continue
       if (call.isCleanup !== true || cleanup === "fail") this.reject(call, problem)
       else if (cleanup === "background") call.onRejected?.(problem)
     }
@@ -580,7 +576,9 @@ const addLoad = (load: Summary["load"], call: Call, now: number): void => {
   load.oldestMillis = Math.max(load.oldestMillis, Math.floor(now - call.startedAt))
   if (kind !== "renewal" || session === null) return
   load.renewals += 1
-  load.leaseMillis = Math.min(load.leaseMillis, Math.max(0, Math.floor(session.lostAt - now)))
+  // A lease that has ended is renewed only for running work. After an outage, the cluster allows a TTL for that.
+  const leaseMillis = session.lostAt > now ? session.lostAt - now : session.ttlMillis * renewFraction
+  load.leaseMillis = Math.min(load.leaseMillis, Math.floor(leaseMillis))
 }
 
 type TransientProblem = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeUnknown" | "Overloaded" }>

@@ -75,7 +75,7 @@ export class SessionPool {
 
   get inUse(): ReadonlyArray<ClientSession> {
     const inUse: Array<ClientSession> = []
-    for (const sessions of this.#byTtl.values()) {
+    for (const sessions of [...this.#byTtl.values(), this.#lingering.keys()]) {
       for (const session of sessions) if (session.isInUse) inUse.push(session)
     }
     return inUse

@@ -70,7 +70,6 @@ it.live("The thread renews only a due, live session with a lock and progress, wh
     watch("not due", {}, { renewMillis: 59_000 })
     watch("no lock", { renewUntil: never })
     watch("no progress", { renewUntil: startedAt + 40 })
-    watch("lost", { renewedAt: startedAt - 60_000 })
     watch("over", { heartbeatAt: never })
     watch("blocked")
     yield* untilTrue(() => sessions.length >= 5)
