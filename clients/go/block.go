@@ -27,11 +27,6 @@ type blockGroup struct {
 	skipsMinimumHold bool
 }
 
-// isEmpty reports whether the grant has never had a block. It requires the mutex.
-func (g *blockGroup) isEmpty() bool {
-	return g.count[blockRunning]+g.count[blockReleasing]+g.count[blockEnded] == 0
-}
-
 func (l *Lock) blockState() blockState {
 	l.session.blocks.mu.Lock()
 	defer l.session.blocks.mu.Unlock()

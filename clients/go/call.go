@@ -176,6 +176,15 @@ func (c *call) responseTime() time.Duration {
 	return max(min(c.ttl/6, retryMillisMax*time.Millisecond), 2*retryMillis*time.Millisecond)
 }
 
+// leaseLeft returns how urgent a renewal is. A lease that has run out is no longer urgent: the outage may be long, and
+// the next leader restarts the TTL.
+func (c *call) leaseLeft(now time.Duration) time.Duration {
+	if now < c.expiresAt {
+		return c.expiresAt - now
+	}
+	return c.ttl / 3
+}
+
 // testsConnection reports whether the call's failures are faults of the active connection. A gateway that blocks only
 // watches must not move the sessions of a working stream.
 func (c *call) testsConnection() bool {

@@ -29,7 +29,7 @@ type Config struct {
 	Label string
 
 	// Key is an access key or an identity token. It is sent only over TLS, and only to a node that was verified.
-	// The default is HOLDFAST_KEY, or the file that HOLDFAST_KEY_FILE names. With an access key from any of
+	// The default is HOLDFAST_KEY, or the file that HOLDFAST_KEY_FILE names. With a key or token from any of
 	// these sources, New rejects http:// nodes.
 	Key string
 
@@ -39,8 +39,7 @@ type Config struct {
 	KeyFunc func() (string, error)
 
 	// CAFile is a PEM file with CAs to trust, or "default" for the system trust store. With an identity token, the
-	// file can contain the cluster's certificate instead. The client then rejects http:// nodes, which it cannot verify.
-	// The default is HOLDFAST_CA_FILE.
+	// file can contain the cluster's certificate instead. The default is HOLDFAST_CA_FILE.
 	CAFile string
 
 	// Transport replaces the HTTP transport. The replacement is responsible for verifying the nodes, and for

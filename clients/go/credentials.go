@@ -27,7 +27,6 @@ const (
 
 var (
 	errWrongCluster = errors.New("the server's certificate is not the cluster's")
-	errUnverified   = errors.New("an http:// node cannot be verified, and the client has an identity token and a CA file")
 	errRequiresTLS  = errors.New(
 		"holdfast: keys and identity tokens are sent only over TLS: node URLs must start with https://",
 	)
@@ -47,8 +46,6 @@ type trust struct {
 	ca      string // Certificates in PEM, systemCA, or empty.
 	isToken bool
 }
-
-func (c credentials) isAccessKey() bool { return c.key != "" && !c.isToken }
 
 // loadCredentials reads the current key and CA file, falling back to the environment. Its errors never contain the key.
 func (c Config) loadCredentials() (loaded credentials, err error) {

@@ -78,3 +78,8 @@ func (s *simulation) WantGranted(want bool, locks ...*Lock) {
 	s.Helper()
 	s.wantGranted(want, locks...)
 }
+
+// RestartTTL does what a new leader does to the session of a lock.
+func (s *simulation) RestartTTL(lock *Lock) {
+	s.apply(&operation{op: "renew", lockRequest: lockRequest{Session: lock.session.id}})
+}

@@ -142,7 +142,6 @@ func TestKeptSessionIsDroppedSilentlyUnlessItsRenewalSucceeds(t *testing.T) {
 		"notice":      returning(fields{"status": 200, "expiresInMs": 12000, "notices": []fields{{"endsInMs": 1}}}),
 		"no response": delaying(30 * time.Second),
 	}, func(s *simulation, renewals network) {
-		s.acceptsReports = true
 		kept := s.keepSession()
 		s.intercept("renew", renewals)
 		s.runTo(simulatedTTL / 2)

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"fmt"
 	"time"
 	"unicode/utf8"
 )
@@ -55,8 +56,7 @@ func WithValue(value string) Option { return func(c *claim) { c.value = value } 
 func WithLockDelay(delay time.Duration) Option { return func(c *claim) { c.lockDelay = delay } }
 
 // WithAtLeast keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner.
-// With it, a job that is scheduled on several hosts runs only once. A shorter [WithMaxHold] takes precedence, which
-// logs a warning. A hold above the cluster's longest TTL fails with [ErrInvalidRequest], before the lock is requested.
+// A hold above [WithMaxHold] or the cluster's longest TTL fails with [ErrInvalidRequest], before the lock is requested.
 //
 // The default wait is then 0, because a host that waited would repeat the job. [Client.Lead] and semaphores still wait.
 func WithAtLeast(d time.Duration) Option { return func(c *claim) { c.atLeast = min(d, forever) } }
@@ -114,6 +114,8 @@ func (c *claim) validate() error {
 		detail = "a duration is below 1 ms: write it with a unit, such as 15 * time.Second"
 	case c.wait < 0 || c.atLeast < 0 || c.lockDelay < 0 || c.maxHold < 0 || c.progress < 0:
 		detail = "a duration must not be negative"
+	case 0 < c.maxHold && c.maxHold < c.atLeast:
+		detail = fmt.Sprintf("the minimum hold (%v) exceeds the maximum hold (%v)", c.atLeast, c.maxHold)
 	case c.permits < 1 || c.take < 1:
 		detail = "the number of permits must be at least 1"
 	case c.reentrant && (c.permits > 1 || c.take > 1 || c.atLeast > 0 ||

@@ -50,6 +50,16 @@ func TestAccessKeyInTheEnvironmentRejectsAPlainNodeButNotTheTestCluster(t *testi
 	}
 }
 
+func TestIdentityTokenInTheEnvironmentRejectsAPlainNode(t *testing.T) {
+	ClearEnvironment(t)
+	t.Setenv("HOLDFAST_KEY", IdentityToken)
+	for _, nodes := range [][]string{{"http://a"}, {"https://a", "http://b"}} {
+		if _, err := New(Config{Nodes: nodes}); err == nil || !strings.Contains(err.Error(), "sent only over TLS") {
+			t.Errorf("%v: got %v", nodes, err)
+		}
+	}
+}
+
 func TestEmptyKeyFileAllowsAPlainNode(t *testing.T) {
 	ClearEnvironment(t)
 	t.Setenv("HOLDFAST_KEY_FILE", os.DevNull)

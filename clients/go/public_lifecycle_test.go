@@ -68,11 +68,16 @@ func TestDurationBelowAMillisecondIsRoundedUpWithAWarning(t *testing.T) {
 	})
 }
 
-func TestMinimumHoldAboveTheMaximumHoldLogsAWarning(t *testing.T) {
+func TestMinimumHoldAboveTheMaximumHoldIsInvalid(t *testing.T) {
 	maxHolds := map[string]time.Duration{"none": 0, "equal": time.Hour, "shorter": time.Minute}
 	SimulateEach(t, maxHolds, func(s *Simulation, maxHold time.Duration) {
-		s.MustAcquire(WithAtLeast(time.Hour), WithMaxHold(maxHold))
-		WantEqual(s.T, "warned", s.Logged("exceeds the maximum hold") == 1, maxHold == time.Minute)
+		_, err := s.Acquire(background, "x", WithAtLeast(time.Hour), WithMaxHold(maxHold))
+		if maxHold == time.Minute {
+			WantError(s.T, err, ErrInvalidRequest)
+			s.WantSent("open", "")
+		} else {
+			WantError(s.T, err, nil)
+		}
 	})
 }
 

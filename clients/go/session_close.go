@@ -7,15 +7,12 @@ import (
 
 // close signals the holder. The renewals continue only under a block, because nothing else is certain to release.
 func (s *session) close() {
-	s.blocks.mu.Lock()
-	defer s.blocks.mu.Unlock()
-	if s.blocks.isEmpty() {
-		s.stop(ReasonClosed)
-		return
-	}
 	s.update(func() {
-		s.isClosing = true
-		s.signal(&LostError{Name: s.claim.name, Token: s.token, Reason: ReasonClosed})
+		if s.hasBlock {
+			s.loseLocked(ReasonClosed)
+		} else {
+			s.stopLocked(ReasonClosed)
+		}
 	})
 }
 

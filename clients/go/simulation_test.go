@@ -34,9 +34,8 @@ type simulation struct {
 	server    memory.Server
 	lockCount atomic.Int64
 
-	acceptsReports bool // Of backlogs.
-	leader         string
-	clusterIDs     map[string]string // By node.
+	leader     string
+	clusterIDs map[string]string // By node.
 
 	mu         sync.Mutex
 	network    network
@@ -68,7 +67,6 @@ type network func(o *operation, apply func() fields) fields
 // simulate runs a test in virtual time. The test also fails if a goroutine outlives the closed client.
 func simulate(t *testing.T, test func(s *simulation)) {
 	t.Helper()
-	t.Setenv("GODEBUG", "asynctimerchan=0") // The Go version in go.mod selects timers that synctest does not support.
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(background)
 		s := &simulation{T: t, ctx: ctx, startedAt: time.Now()}
@@ -261,7 +259,6 @@ func (s *simulation) openStreams() {
 		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, Ready: true}
 		s.locked(func() { state.ClusterID = s.clusterIDs[pipe.node] })
 		state.Limits.MessageBytes, state.Limits.MessageRequests, state.Limits.IdleMs = 1<<20, 1024, 30000
-		state.BacklogReports = s.acceptsReports
 		return &socket{messageConn: pipe, state: state, close: func() {}}, nil
 	}
 }

@@ -26,7 +26,6 @@ type nodeState struct {
 	NodeID, LeaderID string
 	ClusterID        string // Empty if the node has not confirmed it.
 	Ready            bool
-	BacklogReports   bool // Whether a ping may report the held-back and failed acquires.
 	Limits           struct {
 		MessageBytes, MessageRequests int
 		IdleMs                        int64

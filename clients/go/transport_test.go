@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"holdfast/internal/memory"
 )
 
 // A stubTransport is a transport with a manual clock. Its node records the keys that it receives.
@@ -157,8 +155,8 @@ func TestConnectionFailuresReloadTheCredentialsAtMostOncePerSecond(t *testing.T)
 func TestIdentityTokenIsNotSentOverPlainHTTP(t *testing.T) {
 	s := newStubTransport(t, token)
 	_, err := s.send(background, &node{url: "http://node"}, request{})
-	wantError(t, err, nil)
-	s.wantReceived("")
+	wantError(t, err, errRequiresTLS)
+	s.wantReceived()
 }
 
 func TestConnectionsAreReplacedForANewPinButNotForANewToken(t *testing.T) {
@@ -167,18 +165,6 @@ func TestConnectionsAreReplacedForANewPinButNotForANewToken(t *testing.T) {
 	if n.connections(trust{isToken: true}) != first || n.connections(trust{keyPin: "ab"}) == first {
 		t.Fatal("connections must be shared exactly when they are verified in the same way")
 	}
-}
-
-func TestPlaintextNodeIsRejectedWithATokenAndACAFile(t *testing.T) {
-	clearEnvironment(t)
-	t.Setenv("HOLDFAST_KEY", token)
-	_, err := New(Config{Nodes: []string{"http://a"}, CAFile: systemCA})
-	wantError(t, err, errUnverified)
-
-	mixed := must(newTransport(Config{Nodes: []string{"http://a", "https://b"}, CAFile: systemCA}))
-	mixed.custom = &memory.Server{}
-	_, err = mixed.send(background, &node{url: "http://a"}, request{method: opReady})
-	wantError(t, err, errUnverified)
 }
 
 func TestPlaintextNodeIsUsedWithAWarningUntilTheKeyFileHasAKey(t *testing.T) {
@@ -194,7 +180,7 @@ func TestPlaintextNodeIsUsedWithAWarningUntilTheKeyFileHasAKey(t *testing.T) {
 	for _, step := range []struct {
 		key  string
 		want error
-	}{{"", nil}, {token, errUnverified}, {otherKey, errRequiresTLS}} {
+	}{{"", nil}, {token, errRequiresTLS}, {otherKey, errRequiresTLS}} {
 		wantError(t, os.WriteFile(file, []byte(step.key), 0o600), nil)
 		now += tokenMaxAge
 		wantError(t, transport.admitPlaintext(background, &node{url: "http://a"}), step.want)

@@ -197,7 +197,7 @@ func (w *windowDriver) ping(report *window.Report) {
 	}
 	// Until the ping is written, writtenAt is when it was queued.
 	ping := &attempt{method: opPing, conn: s.connection, writtenAt: d.uptime()}
-	if report != nil && s.state.Load().BacklogReports {
+	if report != nil {
 		ping.body = fields{"heldBack": report.HeldBack, "failed": report.Failed}
 	}
 	ping.onEnd = func(resp *response) {

@@ -263,9 +263,9 @@ func TestAcquireWhoseOpenWasRejectedTakesTheNextIdleSessionWithItsTTL(t *testing
 	})
 }
 
-func TestBacklogIsReportedOnlyToANodeThatAcceptsReports(t *testing.T) {
-	simulateEach(t, map[string]bool{"current": true, "older": false}, func(s *simulation, accepts bool) {
-		s.leader, s.acceptsReports = "node-a", accepts
+func TestBacklogIsReportedOnceASecond(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.leader = "node-a"
 		s.openStreams()
 		s.congest()
 		expiring, cancel := context.WithTimeout(s.ctx, 100*time.Millisecond)
@@ -280,7 +280,7 @@ func TestBacklogIsReportedOnlyToANodeThatAcceptsReports(t *testing.T) {
 				reports = append(reports, fmt.Sprint(o.sentAt, *o.HeldBack, *o.Failed))
 			}
 		}
-		want := map[bool]string{true: `["1s 2 1" "2s 2 0" "3s 1 1"]`, false: "[]"}[accepts]
+		want := `["1s 2 1" "2s 2 0" "3s 1 1"]`
 		wantEqual(s.T, "times, held-back and failed acquires", fmt.Sprintf("%q", reports), want)
 	})
 }

@@ -47,8 +47,6 @@ class Network:
         self.credentials = Credentials("eyJ.first.token")
         self.limits: Json = {"messageBytes": 2**20, "messageRequests": 1024, "idleMs": 30_000, "sessions": None}
         self.api = 6
-        self.features: Json = {}
-        """Further fields of the `node` event."""
         self.leader = "a"
         self.clusters: dict[str, str] = {}
         """The cluster ID that each node states, if any."""
@@ -166,7 +164,7 @@ class Peer(asyncio.Protocol):
     def announce(self) -> None:
         state = {"nodeId": self.node, "leaderId": self._net.leader, "ready": self.node not in self._net.unready}
         cluster = {"clusterId": self._net.clusters[self.node]} if self.node in self._net.clusters else {}
-        self.push({"event": "node", **state, **cluster, **self._net.features, "limits": self._net.limits})
+        self.push({"event": "node", **state, **cluster, "limits": self._net.limits})
 
     def push(self, item: object) -> None:
         assert self._websocket is not None

@@ -188,24 +188,19 @@ def reports(net: Network) -> list[tuple[int, int]]:
 
 
 @pytest.mark.usefixtures("_endless_rounds")
-@pytest.mark.parametrize("is_supported", [True, False])
 @simulated
-async def test_backlog_is_reported_once_a_second_to_a_node_that_supports_it(
-    net: Network, app: Application, is_supported: bool
-) -> None:
-    net.features = {"backlogReports": True} if is_supported else {}
+async def test_backlog_is_reported_once_a_second(net: Network, app: Application) -> None:
     await app.burst(NAMES[:20])
     await asyncio.sleep(0.98)
     assert reports(net) == []
     await asyncio.sleep(1.02)
     await app.catch_up()
     await asyncio.sleep(3)
-    assert reports(net) == ([(4, 0), (4, 0)] if is_supported else [])
+    assert reports(net) == [(4, 0), (4, 0)]
 
 
 @simulated
 async def test_series_of_short_bursts_is_not_reported(net: Network, app: Application) -> None:
-    net.features = {"backlogReports": True}
     for start in range(0, 300, 50):
         await granted((await app.burst(NAMES[start : start + 50]))[-1])
         await app.catch_up()
@@ -214,7 +209,7 @@ async def test_series_of_short_bursts_is_not_reported(net: Network, app: Applica
 
 @simulated
 async def test_acquires_that_fail_in_the_queue_are_overloaded_and_reported_once(net: Network, app: Application) -> None:
-    net.features, net.delays, app.loop = {"backlogReports": True}, dict.fromkeys("abc", 0.9), None
+    net.delays, app.loop = dict.fromkeys("abc", 0.9), None
     jobs = await app.burst(map(str, range(600)), wait=0.1)
     errors = await asyncio.gather(*map(granted, jobs), return_exceptions=True)
     await asyncio.sleep(3)

@@ -87,14 +87,6 @@ def _ca_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("_ca_file")
-def test_client_with_an_identity_token_and_a_ca_file_uses_no_plain_node(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("HOLDFAST_KEY", TOKEN)
-    assert Client(["http://a", "https://b"])._urls == ["https://b"]
-    with pytest.raises(ConfigError, match="http://a cannot be verified"):
-        Client(["http://a"])
-
-
-@pytest.mark.usefixtures("_ca_file")
 def test_client_with_a_ca_file_but_no_key_warns_about_a_plain_node(caplog: pytest.LogCaptureFixture) -> None:
     assert Client(["http://a"])._urls == ["http://a"]
     assert "http://a cannot be verified" in caplog.text

@@ -292,7 +292,7 @@ async def test_node_of_an_unsupported_release_fails_the_call_at_once(
 ) -> None:
     net.connect("a", transport=transport)
     net.api, net.upgrade = 5, 404
-    with pytest.raises(NodeTooOld, match=r"^The node at https://a runs a release before 0\.8\.0, the oldest"):
+    with pytest.raises(NodeTooOld, match=r"^The node at https://a runs a release before 0\.9\.0, the oldest"):
         await asyncio.wait_for(net.acquire(), 2)
     net.api = 0
     assert (await net.acquire()).token == 1

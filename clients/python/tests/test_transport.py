@@ -171,8 +171,9 @@ def test_connection_failures_reload_the_credentials_at_most_once_per_second() ->
 
 def test_identity_token_is_not_sent_over_plain_http() -> None:
     transport = StubTransport("eyJ.some.token")
-    asyncio.run(transport.status("http://node"))
-    assert transport.received == [""]
+    with pytest.raises(NoResponse, match="https://"):
+        asyncio.run(transport.status("http://node"))
+    assert transport.received == []
 
 
 async def node_of(server: asyncio.Server, transport: HttpTransport, scheme: str = "http") -> Node:

@@ -16,21 +16,15 @@ import { pytest } from "./pytest.ts"
  */
 const outdated = {
   python: [
-    // `close` now keeps renewing under a block.
-    "test_abort.py::test_close_warns_only_when_a_lease_ends_under_a_running_block",
-    // A lazy result is now an error.
-    "test_blocks.py::test_job_accepts_a_finished_future_and_warns_about_a_lazy_iterator",
-    // `release()` now keeps the minimum hold of a plain acquire.
-    "test_options.py::test_release_keeps_the_minimum_hold_on_request_and_warns_by_default[None"
+    // A subclass that overrides only `acquire` is now an error. The first file defines one when it is imported.
+    "test_overrides.py",
+    "test_reentrancy.py::test_override_of_acquire_reenters_the_name_that_it_has_chosen",
+    // A maximum hold below the minimum hold is now an error.
+    "test_options.py::test_minimum_hold_above_the_maximum_hold_logs_a_warning[601"
   ],
   go: [
-    // Nodes of unsupported releases are now refused.
-    "TestNodeThatReportsAnOlderAPIGetsNoBatch",
-    // Work that returns nil after `Close` now keeps its minimum hold.
-    "TestWorkThatCloseAbortsIsReleasedWithoutItsMinimumHold",
-    // A minimum hold no longer waits by default.
-    "TestPartitionAfterTheGrantEndsTheLockBeforeItsSessionExpires",
-    "TestMinimumHoldKeepsAReleasedLockBeyondItsTTLAndThenEnds"
+    // A maximum hold below the minimum hold is now an error.
+    "TestMinimumHoldAboveTheMaximumHoldLogsAWarning"
   ]
 }
 
@@ -41,7 +35,7 @@ const previousPublicTests = Effect.fnUntraced(function*(language: "python" | "go
 })
 
 export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
-  const args = outdated.python.map((test) => `--deselect=tests/public/${test}`)
+  const args = outdated.python.map((test) => `--${test.includes("::") ? "deselect" : "ignore"}=tests/public/${test}`)
   yield* pytest(python, yield* previousPublicTests("python"), ...args)
 })
 

@@ -23,7 +23,6 @@ type replayedRequest struct {
 // TestReplay sends the request sequences of test/scenarios/fakes, which checks the responses. Its arguments are the two files.
 // It is a test because only tests have virtual time.
 func TestReplay(t *testing.T) {
-	t.Setenv("GODEBUG", "asynctimerchan=0") // The Go version in go.mod selects timers that synctest does not support.
 	var script struct {
 		StepMs    int64
 		Sequences []struct{ Requests []replayedRequest }

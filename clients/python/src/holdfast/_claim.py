@@ -5,7 +5,6 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypedDict
 
 from ._errors import InvalidRequest
-from ._runtime import log
 from ._types import Duration, Json, millis, seconds
 
 if TYPE_CHECKING:
@@ -41,7 +40,7 @@ class LockOptions(TypedDict, total=False):
     at_least: Duration
     """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner.
 
-    `release(keep=False)` frees the lock sooner. `max_hold` takes precedence.
+    `release(keep=False)` frees the lock sooner. It must not exceed `max_hold`.
     """
     max_hold: Duration | None
     """Lose the lock after this long, even if it is renewed. Default: no limit."""
@@ -104,12 +103,8 @@ class Claim(NamedTuple):
         if options.get("reentrant") and (conflict := claim._conflict_with_reentry()):
             raise ValueError(f"reentrant cannot be combined with {conflict}, which an inner block could not apply")
         if claim.at_least > claim.max_hold:
-            log.warning(
-                "lock %s: the minimum hold (at_least=%g) exceeds the maximum hold (max_hold=%g); "
-                "the lock will be freed after the maximum hold, and another client can then repeat the work",
-                ", ".join(map(repr, claim.names)),
-                claim.at_least,
-                claim.max_hold,
+            raise ValueError(
+                f"the minimum hold (at_least={claim.at_least:g}) exceeds the maximum hold (max_hold={claim.max_hold:g})"
             )
         return claim
 

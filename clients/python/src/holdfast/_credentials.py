@@ -53,12 +53,8 @@ class Credentials:
     """Whether the key file is empty."""
 
     @property
-    def is_access_key(self) -> bool:
-        return self.key is not None and self.key.startswith("hfk_")
-
-    @property
     def is_token(self) -> bool:
-        return self.key is not None and not self.is_access_key
+        return self.key is not None and not self.key.startswith("hfk_")
 
 
 def load_credentials(key: KeySource | None, ca_file: StrPath | None, uses_tls: bool = True) -> Credentials:

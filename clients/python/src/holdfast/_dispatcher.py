@@ -148,19 +148,19 @@ class Dispatcher:
         time, requests = now(), self._requests
         if stuck := requests or (self._waits if self._driver.active is None else None):
             self._warn_if_stuck(next(iter(stuck)))
-        lease_ends = [call.lease_end for call in requests if call.lane is Lane.RENEWAL]
+        leases = [_lease_left(call, time) for call in requests if call.lane is Lane.RENEWAL]
         deadlines = [call.deadline for call in (*requests, *self._waits)] if self._driver.active is None else []
         load = Load(
             sessions=sessions,
             waits=len(self._waits),
             requests=len(requests),
-            renewals=len(lease_ends),
+            renewals=len(leases),
             acquires=self.acquires,
             has_progress=self._has_progress,
             has_new_wait=self._has_new_wait,
             oldest_millis=_millis(time - min((call.first_sent_at for call in requests), default=time)),
             ttl_millis=_millis(max(_MIN_TTL, min([session_ttl, *(call.ttl for call in requests)]))),
-            lease_millis=_millis(min(lease_ends, default=math.inf) - time),
+            lease_millis=_millis(min(leases, default=math.inf)),
             deadline_millis=_millis(min(deadlines, default=math.inf) - time),
             undrained=undrained,
         )
@@ -346,6 +346,11 @@ class Dispatcher:
             failures.setdefault(call.latest.channel.node, call.error)
         errors = ", ".join(f"{node} ({error})" for node, error in failures.items())
         return Unavailable(f"no node is available: {errors or 'earlier requests have had no response'}")
+
+
+def _lease_left(renewal: Call, time: float) -> float:
+    """A lease that has run out is no longer urgent: the outage may be long, and the next leader restarts the TTL."""
+    return renewal.lease_end - time if time < renewal.lease_end else renewal.ttl / 3
 
 
 def _millis(seconds: float) -> int:

@@ -69,8 +69,7 @@ class Engine:
         sessions = list(self._renewer.sessions)
         await self._renewer.renew(sessions)
         for session in sessions:
-            if session.loss is not None:
-                session.stop(session.loss)
+            session.notify_if_lost()
 
     def abort(self) -> None:
         self._lifetime.abort()

@@ -106,8 +106,7 @@ class BaseLock:
             return LossReason.RELEASED
         if os.getpid() != self._pid:
             return LossReason.FORKED
-        loss = self._session.loss  # Read first, because `close` precedes the release that it causes.
-        return LossReason.CLOSED if self._session.is_closing else loss
+        return self._session.loss
 
     @property
     def _is_aborted(self) -> bool:
@@ -167,7 +166,7 @@ class BaseLock:
 
     def _release_explicitly(self, keep: bool | None) -> None:
         session = self._session
-        if not self._is_detached and session.loss is None:
+        if not self._is_detached and session.is_renewed:
             session.keeps = not (session.has_block or self._is_aborted) if keep is None else keep
         self._has_released = True
         self._release_if_unused()

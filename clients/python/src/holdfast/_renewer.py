@@ -104,20 +104,20 @@ class Renewer:
         time = now()
         scan_at, is_due, candidates = time + _MAX_SCAN_INTERVAL, False, []
         for session in list(self.sessions):
+            session.notify_if_lost()
             if session.needs_end:
                 session.end()
-            elif (loss := session.loss) is not None:
-                session.stop(loss)
+            elif session.stopped.value is not None:
                 if time < session.expires_at:
                     scan_at = min(scan_at, session.expires_at)
                 else:
                     self._remove(session)
             elif session.pending_renewals:
-                scan_at = min(scan_at, session.deadline)
+                scan_at = min(scan_at, session.changes_at)
             elif session.is_stalled:
-                scan_at = min(scan_at, session.deadline, time + _TICK)
+                scan_at = min(scan_at, session.changes_at, time + _TICK)
             else:
-                scan_at = min(scan_at, session.deadline, session.renew_at)
+                scan_at = min(scan_at, session.changes_at, session.renew_at)
                 is_due = is_due or session.renew_at <= time + 0.001
                 if session.renew_at - session.ttl / 12 <= time:
                     candidates.append(session)
@@ -127,11 +127,12 @@ class Renewer:
 
     def _start(self, sessions: list[Session]) -> list[asyncio.Future[Reply]]:
         """The holders are renewed before the waiters."""
-        return [self._submit(each) for each in sorted(sessions, key=lambda each: not each.token) if not each.loss]
+        return [self._submit(each) for each in sorted(sessions, key=lambda each: not each.token) if each.is_renewed]
 
     def _submit(self, session: Session) -> asyncio.Future[Reply]:
         def build() -> Operation | None:
-            return None if session.loss or session.is_stalled else Operation("renew", {"session": session.id})
+            is_needed = session.is_renewed and not session.is_stalled
+            return Operation("renew", {"session": session.id}) if is_needed else None
 
         def finished(result: asyncio.Future[Reply]) -> None:
             session.stopped.unsubscribe(cancel)
@@ -142,7 +143,7 @@ class Renewer:
                     session.renewed(reply.sent_at, reply.body)
             except Exception as error:
                 _failed(session, error)
-            self.scan_by(min(session.renew_at, session.deadline))
+            self.scan_by(min(session.renew_at, session.changes_at))
 
         call = Call(build, Lane.RENEWAL, session.ttl, session.lease_end)
         cancel = partial(self._dispatcher.finish, call)
@@ -158,4 +159,5 @@ def _failed(session: Session, error: Exception) -> None:
         session.stop(LossReason.SESSION_ENDED, error.problem.get("forceRelease"))
     else:  # The session may still exist, so the lease stays valid.
         session.renew_at = now() + min(1, session.ttl / 10)
-        warn("cannot renew lock %r: %s", session.name, error)
+        if session.loss is None:
+            warn("cannot renew lock %r: %s", session.name, error)

@@ -35,7 +35,6 @@ class NodeStream(BaseChannel):
         super().__init__(driver, id, node)
         self.has_session_limit = True
         self.cluster_id: str | None = None
-        self._accepts_backlog_reports = False
         self._state: NodeState | None = None
         self._max_bytes = self._max_requests = self._last_id = 0
         self._handlers: dict[int, Callable[[Response], None]] = {}
@@ -62,9 +61,8 @@ class NodeStream(BaseChannel):
         self.flush()
 
     def report_backlog(self, fields: Json) -> None:
-        if self._accepts_backlog_reports:
-            self._append("ping", fields, lambda _: None)
-            self.flush()
+        self._append("ping", fields, lambda _: None)
+        self.flush()
 
     def send_report(self, fields: Json) -> None:
         if not self._append("report", fields, self._report_answered):
@@ -172,7 +170,6 @@ class NodeStream(BaseChannel):
                 limits, previous = event["limits"], self._state
                 self._max_bytes, self._max_requests = limits["messageBytes"], limits["messageRequests"]
                 self.has_session_limit = limits["sessions"] is not None
-                self._accepts_backlog_reports = event.get("backlogReports") is True
                 self.cluster_id = cluster_of(event)
                 self._driver.record_cluster(self.node, self.cluster_id)
                 state = NodeState(event["nodeId"], event["leaderId"] or "", event["ready"], limits["idleMs"])

@@ -4,11 +4,10 @@ import functools
 import inspect
 import threading
 from collections.abc import Callable, Generator, Iterable, Sequence
-from contextlib import AbstractContextManager, ExitStack
-from itertools import filterfalse
+from contextlib import AbstractContextManager
 from typing import Self, Unpack
 
-from ._base import BaseClient, discard_all, release_all, several
+from ._base import BaseClient, discard_all, reject_override_of_acquire, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
 from ._claim import LockOptions, for_election, reject_reentrant
 from ._engine import Stream
@@ -16,7 +15,6 @@ from ._errors import Aborted, Cancelled, LockHeld, LockLost
 from ._host import current_host, lease_clock
 from ._latch import wait_for_any
 from ._lock import BaseLock
-from ._override import OverrideCalls, is_genuine, is_in_override, uses_override
 from ._runtime import can_wait
 from ._session import RELEASE_TIMEOUT
 from ._threads import run_blocking
@@ -67,6 +65,10 @@ class Lock(BaseLock):
 class Client(BaseClient):
     """A client of one cluster. It is safe to share between threads or greenlets, and to use after `fork`."""
 
+    def __init_subclass__(cls, **arguments: object) -> None:
+        super().__init_subclass__(**arguments)
+        reject_override_of_acquire(cls, Client)
+
     def __enter__(self) -> Self:
         return self
 
@@ -77,7 +79,7 @@ class Client(BaseClient):
         self, name: str, *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]
     ) -> AbstractContextManager[Lock, None]:
         """Holds the lock for the duration of a `with` block. Threads can share the result. See `acquire` and `Lock`."""
-        return _Scope(functools.partial(self._acquire_for, "lock", [name], cancel, options), lambda locks: locks[0])
+        return _Scope(functools.partial(self._acquire, [name], cancel, options), lambda locks: locks[0])
 
     def locks(
         self, names: Iterable[str], *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]
@@ -89,7 +91,7 @@ class Client(BaseClient):
         """
         reject_reentrant("locks", options)
         ordered = several(names)
-        acquire = functools.partial(self._acquire_for, "locks", ordered, cancel, options)
+        acquire = functools.partial(self._acquire, ordered, cancel, options)
         return _Scope(acquire, lambda locks: dict(zip(ordered, locks, strict=True)))
 
     def acquire(self, name: str, *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]) -> Lock:
@@ -104,8 +106,7 @@ class Client(BaseClient):
             Overloaded: A limit of the account or the cluster still applied at the end of `wait`.
             Unavailable: No node responded within `wait`.
         """
-        if not is_in_override(self):
-            reject_reentrant("acquire", options)
+        reject_reentrant("acquire", options)
         return self._acquire([name], cancel, options, lambda: False)[0]
 
     def try_acquire(self, name: str, **options: Unpack[LockOptions]) -> Lock | None:
@@ -196,32 +197,6 @@ class Client(BaseClient):
             return [lock]
         return run_blocking(call.run, cancel, discard_all, call.admit)
 
-    def _acquire_for(
-        self,
-        method: str,
-        names: list[str],
-        cancel: threading.Event | None,
-        options: LockOptions,
-        is_gone: Callable[[], bool],
-    ) -> list[Lock]:
-        if not uses_override(self, method, _ORIGINAL_METHODS):
-            return self._acquire(names, cancel, options, is_gone)
-        acquire = self.acquire if cancel is None else functools.partial(self.acquire, cancel=cancel)
-        calls: OverrideCalls[Lock] = OverrideCalls(self, options, is_gone)
-        try:
-            with calls:
-                for name, arguments in calls.arguments(names):
-                    calls.add(acquire(name, **arguments))
-        except BaseException:
-            for substitute in filterfalse(is_genuine, calls.results):
-                substitute.release()
-            _wait_for_release(list(calls.held))
-            raise
-        return calls.results
-
-
-_ORIGINAL_METHODS = dict(vars(Client))
-
 
 class _Scope[T](Scope[Block]):
     """The result of `Client.lock`. With `@contextmanager`, it would also be an unsafe decorator for coroutines."""
@@ -234,12 +209,6 @@ class _Scope[T](Scope[Block]):
     def __enter__(self) -> T:
         statement = self._entering()
         locks = self._acquire(statement.end_check())
-        if not all(map(is_genuine, locks)):
-            with ExitStack() as stack:
-                entered, block = [stack.enter_context(lock) for lock in locks], Block([])
-                block.substitutes = stack.pop_all()
-            self._entered(statement, block)
-            return self._present(entered)
         try:
             self._entered(statement, _begin(locks))
             return self._present(locks)
@@ -252,10 +221,7 @@ class _Scope[T](Scope[Block]):
         self, _type: object, error: BaseException | None, _traceback: object, statement: Statement | None = None
     ) -> None:
         if (block := self._exiting(statement)) is not None:
-            if block.substitutes is None:
-                _end(block, error)
-            else:
-                block.substitutes.__exit__(_type, error, _traceback)
+            _end(block, error)
 
 
 def _begin(locks: Sequence[Lock]) -> Block:

@@ -49,11 +49,12 @@ def test_key_argument_is_rejected_if_a_node_uses_plain_http(key: str) -> None:
 
 @pytest.mark.parametrize("variable", ["HOLDFAST_KEY", "HOLDFAST_KEY_FILE"])
 @pytest.mark.parametrize("nodes", [["http://a"], ["https://a", "http://b"]])
-def test_access_key_in_the_environment_rejects_a_plain_node_but_not_the_fake_cluster(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str, nodes: list[str]
+@pytest.mark.parametrize("key", [KEY, TOKEN], ids=["access key", "identity token"])
+def test_key_in_the_environment_rejects_a_plain_node_but_not_the_fake_cluster(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str, nodes: list[str], key: str
 ) -> None:
-    (tmp_path / "key").write_text(KEY)
-    monkeypatch.setenv(variable, KEY if variable == "HOLDFAST_KEY" else str(tmp_path / "key"))
+    (tmp_path / "key").write_text(key)
+    monkeypatch.setenv(variable, key if variable == "HOLDFAST_KEY" else str(tmp_path / "key"))
     with pytest.raises(ConfigError, match="https://"):
         Client(nodes)
     with FakeCluster().client().lock("a") as lock:

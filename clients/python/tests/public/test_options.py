@@ -12,12 +12,10 @@ from holdfast.testing import FakeCluster
 from support import TIMEOUT, eventually
 
 
-@pytest.mark.parametrize(("at_least", "count"), [(600, 0), (601, 1)])
-def test_minimum_hold_above_the_maximum_hold_logs_a_warning(
-    cluster: FakeCluster, caplog: pytest.LogCaptureFixture, at_least: int, count: int
-) -> None:
-    with cluster.client().lock("a", at_least=at_least, max_hold=600):
-        assert caplog.text.count("exceeds the maximum hold") == count
+def test_minimum_hold_above_the_maximum_hold_is_an_error(cluster: FakeCluster) -> None:
+    with pytest.raises(ValueError, match="exceeds the maximum hold"):
+        cluster.client().acquire("a", at_least=601, max_hold=600)
+    assert cluster.client().acquire("a", at_least=600, max_hold=600).held
 
 
 @pytest.mark.parametrize("is_async", [False, True])

@@ -13,7 +13,7 @@ import pytest
 from holdfast import Aborted, Cancelled, Client, Deadlock, Lock, LockHeld, LockLost, LockOptions, Rejected, WaitTimeout
 from holdfast.testing import FakeCluster
 
-from support import TIMEOUT, connect
+from support import TIMEOUT
 
 
 def enter(client: Client, name: str = "a", **options: Any) -> int:
@@ -150,22 +150,6 @@ def test_loss_fails_every_block_and_later_calls_but_skips_the_callbacks_of_ended
             call()
     assert lost.wait(TIMEOUT)
     assert not stale.is_set()
-
-
-def test_override_of_acquire_reenters_the_name_that_it_has_chosen(cluster: FakeCluster) -> None:
-    class Prefixed(Client):
-        tenant = "x/"
-
-        def acquire(self, name: str, **options: Any) -> Lock:
-            return super().acquire(self.tenant + name, **options)
-
-    client = connect(cluster, Prefixed)
-    with client.lock("a") as outer:
-        assert enter(client) == outer.token
-        client.tenant = "y/"
-        assert enter(client) != outer.token
-        assert client.check("x/a", outer.token)
-    assert cluster.holders("x/a") == []
 
 
 @pytest.mark.parametrize(("wait", "error"), [(None, Deadlock), (TIMEOUT, WaitTimeout)])
