@@ -58,7 +58,7 @@ export type ClientGroup = typeof ClientGroup.Type
 
 const MissingNode = Schema.Struct({
   nodeId: Schema.String,
-  reason: openEnum(["no-response", "too-old"])
+  reason: openEnum(["no-response"])
 }).annotate({ identifier: "MissingNode" })
 export type MissingNode = typeof MissingNode.Type
 

@@ -7,7 +7,7 @@
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
 import { departures, losses, returns } from "../lock/EndReason.ts"
-import { type Fields, LockMode, optionalAccount } from "./FieldSchemas.ts"
+import { completed, type Fields, LockMode, optionalAccount, optionalRunKey } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
 import { InvalidRequest, OverloadedResponse } from "./Problems.ts"
 
@@ -18,7 +18,8 @@ const lockFields = {
   owner: Schema.String,
   // The time of the event, if its log entry has one.
   at: Schema.optionalKey(Schema.String),
-  account: optionalAccount
+  account: optionalAccount,
+  runKey: optionalRunKey
 }
 const token = Schema.Natural
 const queueLength = Schema.Natural
@@ -31,6 +32,7 @@ const payloads = {
     token,
     heldMs: Schema.Natural,
     reason: openEnum(returns),
+    completed,
     queueLength
   }),
   expired: Schema.Struct({
@@ -38,6 +40,7 @@ const payloads = {
     token,
     heldMs: Schema.Natural,
     reason: openEnum(losses),
+    completed,
     queueLength
   }),
   queued: Schema.Struct({ ...lockFields, queueLength }),

@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { losses, returns } from "../lock/EndReason.ts"
-import { LockMode, optionalAccount } from "./FieldSchemas.ts"
+import { completed, LockMode, optionalAccount, optionalRunKey } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
 import { CycleStep, Holder } from "./Problems.ts"
 import { Notice } from "./SessionEndpoints.ts"
@@ -19,8 +19,20 @@ const Waiter = Schema.Struct({
   waitedMs: Schema.Natural,
   waitEndsInMs: Schema.Natural,
   estimatedWaitMs: Schema.NullOr(Schema.Natural),
-  account: optionalAccount
+  account: optionalAccount,
+  runKey: optionalRunKey
 }).annotate({ identifier: "Waiter" })
+
+/** The lock's completed run keys, newest first. Absent if there are none. */
+const completions = Schema.optionalKey(Schema.Array(
+  Schema.Struct({
+    runKey: Schema.String,
+    token: Schema.Natural,
+    label: Schema.String,
+    completedAtMs: Schema.Natural,
+    account: optionalAccount
+  }).annotate({ identifier: "Completion" })
+))
 
 const Estimate = Schema.Struct({
   waitMs: Schema.NullOr(Schema.Natural),
@@ -54,7 +66,8 @@ export const Explanation = Schema.Struct({
   estimate: Estimate,
   notices: Schema.optionalKey(Schema.Array(Notice)),
   circle: Schema.optionalKey(Schema.Array(CycleStep)),
-  waitingOn
+  waitingOn,
+  completions
 }).annotate({ identifier: "Explanation" })
 export type Explanation = typeof Explanation.Type
 
@@ -67,11 +80,13 @@ const Hold = Schema.Struct({
   endedAt: Schema.NullOr(Schema.String),
   heldMs: Schema.Natural,
   ended: Schema.NullOr(openEnum([...returns, ...losses])),
-  account: optionalAccount
+  account: optionalAccount,
+  runKey: optionalRunKey,
+  completed
 }).annotate({ identifier: "Hold" })
 export type Hold = typeof Hold.Type
 
-export const History = Schema.Struct({ name: Schema.String, history: Schema.Array(Hold) }).annotate({
+export const History = Schema.Struct({ name: Schema.String, history: Schema.Array(Hold), completions }).annotate({
   identifier: "History"
 })
 export type History = typeof History.Type

@@ -12,6 +12,8 @@ export const fieldDescription = (schema: string, field: string): string | undefi
 
 const libraryVersion = "The version of the client's library; empty if it is unknown."
 
+const keyToForget = "The run key to forget. Default: all keys."
+
 const limitsReached = Object.entries(overloadLimits).map(([limit, meaning]) => `\`${limit}\`: ${meaning}`)
 
 const causeOfLoss = `In a report: ${lossCauses.join(", ")}. In an expiry: session-expired, max-hold or force-released.`
@@ -131,6 +133,18 @@ const descriptions: Readonly<Record<string, string>> = {
     "this request waits in the queue. If 0 or absent, nothing is force-released: only `free` ends a grant immediately.",
   holding: "The locks that the caller holds until this request completes. The cluster uses them to detect a " +
     "deadlock and reject the request.",
+  runKey: "Identifies one run of a job, such as its scheduled date. The lock is not granted for a key that it has " +
+    "completed.",
+  "Forget.runKey": keyToForget,
+  "ForgetNamed.runKey": keyToForget,
+  complete: "Records the grant's run key as complete. Set it only if the work has succeeded.",
+  completed: "Whether the grant completed its run key. Absent if it had none, or has not ended.",
+  "Released.completed": "Whether the lock has a record of a run key that this token completed. Present only if the " +
+    "request set `complete`.",
+  completedAtMs: "When the run key was completed, in Unix milliseconds by the clock of the leader at that time.",
+  completions: "The lock's last 256 completed run keys, newest first. Absent if there are none.",
+  byPrefix: "Selects all locks whose names start with `name`.",
+  forgotten: "How many records of run keys were deleted.",
   withinMs: "How many milliseconds the holder has to release the lock. 0 ends the grant immediately.",
   "Free.reason": "The reason for the force-release, which is shown to the holder.",
   "FreeNamed.reason": "The reason for the force-release, which is shown to the holder.",
@@ -145,7 +159,7 @@ const descriptions: Readonly<Record<string, string>> = {
   freed: "Always true: if the lock has no holder, the response is a problem.",
   endsInMs: "Milliseconds until the grant ends at the latest.",
   alsoEnds: "The other locks that also end, because the whole session is revoked.",
-  words: "Has no effect. A node of 0.8.0 needs it to send `notice` events and the reason `freed`.",
+  words: "Has no effect. The client packages send it for older nodes.",
   notices: "The revocation notices for the session's locks. Absent if there are none.",
   "Lock.notices": "The grants that are being force-released. Present only in searches, for locks with such grants.",
   "Explanation.notices": "The grants that are being force-released, and when each ends at the latest. Absent if " +
@@ -307,7 +321,7 @@ const descriptions: Readonly<Record<string, string>> = {
   count: "The number of clients in the group.",
   search: "Selects the clients with this text in their label, account, library, version or address. Ignores case.",
   missingNodes: "The members whose data is missing from this response.",
-  "MissingNode.reason": "Why the data is missing. Only a node of 0.8.0 reports `too-old`.",
+  "MissingNode.reason": "Why the data is missing.",
   losses: "Lost locks, as their clients reported them.",
   cause: `The cause according to the client: ${lossCauses.join(", ")}. Any other value counts as unknown.`,
   "Losses.expiries": "Grants that the cluster ended without a release, and that have no known report. Newest first.",

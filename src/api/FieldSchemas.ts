@@ -36,6 +36,12 @@ export type Consistency = typeof Consistency.Type
 /** The account of the client. Absent if the client has no access key. */
 export const optionalAccount = Schema.optionalKey(Schema.String)
 
+/** The run key of a grant or waiter. Absent if its acquire had none. */
+export const optionalRunKey = Schema.optionalKey(Schema.String)
+
+/** Whether a grant that has ended completed its run key. Absent if the grant had no run key. */
+export const completed = Schema.optionalKey(Schema.Boolean)
+
 /**
  * Marks a grant or session that never expires. Its duration fields are then 2,147,483,647, for the benefit of clients
  * that ignore this marker.
@@ -56,6 +62,7 @@ const HeldLockRef = Schema.Struct({ name: Schema.String, token: Schema.Natural }
 const withinMillisMax = 86_400_000
 const heldNamesMax = 64
 const reasonBytesMax = 512
+const runKeyBytesMax = 128
 const renewalsMax = 1_000
 
 const clientConstraints = {
@@ -88,6 +95,9 @@ export const describeConstraints = (limits: Limits) => ({
   resize: "true or false",
   takeBackMs: integerText(0, withinMillisMax, "milliseconds"),
   holding: `at most ${heldNamesMax} locks, each with a valid \`name\` and its \`token\``,
+  runKey: `1 to ${runKeyBytesMax} bytes of UTF-8, and absent for a shared lock or a lock with several permits`,
+  complete: "true or false",
+  byPrefix: "true or false",
   withinMs: integerText(0, withinMillisMax, "milliseconds"),
   reason: stringText(reasonBytesMax),
   scope: `"lock" or "session"`,
@@ -170,6 +180,9 @@ export const makeFields = (limits: Limits) => {
     resize: described("resize", Schema.Boolean),
     takeBackMs: described("takeBackMs", integer(0, withinMillisMax)),
     holding: described("holding", heldLocks(limits.nameBytesMax)),
+    runKey: described("runKey", text(1, runKeyBytesMax)),
+    complete: described("complete", Schema.Boolean),
+    byPrefix: described("byPrefix", Schema.Boolean),
     losses: described("losses", lossReports(limits.nameBytesMax)),
     periodMs: described("periodMs", integer(1, Number.MAX_SAFE_INTEGER)),
     withinMs: described("withinMs", integer(0, withinMillisMax)),

@@ -2,7 +2,7 @@
  * The representation of a lock's holder, shared by reads and errors.
  */
 import { Schema } from "effect"
-import { expires, kept, LockMode, optionalAccount } from "./FieldSchemas.ts"
+import { expires, kept, LockMode, optionalAccount, optionalRunKey } from "./FieldSchemas.ts"
 
 /** A current holder of a lock. The session ID is omitted because it is a credential. */
 export const Holder = Schema.Struct({
@@ -20,6 +20,7 @@ export const Holder = Schema.Struct({
   kept,
   /** Milliseconds since the holder last renewed its session. Present only in searches and `explain`. */
   renewedMs: Schema.optionalKey(Schema.Natural),
-  account: optionalAccount
+  account: optionalAccount,
+  runKey: optionalRunKey
 }).annotate({ identifier: "Holder" })
 export type Holder = typeof Holder.Type

@@ -1,17 +1,18 @@
 /**
- * The HTTP endpoints for locks: acquire, release, force-release, check and read.
+ * The HTTP endpoints for locks: acquire, release, force-release, forget, check and read.
  *
  * An acquire either names an existing session in `session`, or omits `session` to open an implicit session. Fields that
  * have a default are always present after decoding.
  */
 import { Schema, Struct } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
-import { newerParamNames } from "../lock/AcquireParams.ts"
+import { type AcquireInput, newerParamNames } from "../lock/AcquireParams.ts"
 import { Explanation, History, waitingOn } from "./ExplainAndHistorySchemas.ts"
-import { type Fields, LockMode, orElse, SessionId } from "./FieldSchemas.ts"
+import { completed, type Fields, LockMode, orElse, SessionId } from "./FieldSchemas.ts"
 import { makeSearchOptions } from "./LockListQuery.ts"
 import { lockCursor } from "./Pagination.ts"
 import {
+  AlreadyDone,
   bodyErrors,
   Deadlock,
   Holder,
@@ -46,12 +47,14 @@ const acquireFields = (fields: Fields) => ({
   ...sequenceFields(fields)
 })
 
-// Shared holders do not exclude each other, so a number of permits would be meaningless.
 export const hasValidPermits = Schema.makeFilter(
-  (
-    { mode, permits = 1, take = 1 }: { readonly mode?: LockMode; readonly permits?: number; readonly take?: number }
-  ) => {
+  ({ mode, permits = 1, runKey, take = 1 }: Pick<AcquireInput, "mode" | "permits" | "runKey" | "take">) => {
+    // Shared holders do not exclude each other, so a number of permits would be meaningless.
     if (mode === "shared" && permits > 1) return { path: ["permits"], issue: "must be 1 for a shared lock" }
+    // Two holders could run the same key at once.
+    if (runKey !== undefined && (mode === "shared" || permits > 1)) {
+      return { path: ["runKey"], issue: "requires an exclusive lock with one permit" }
+    }
     return take > permits ? { path: ["take"], issue: "must be at most `permits`" } : undefined
   }
 )
@@ -105,6 +108,7 @@ const releaseFields = (fields: Fields) => ({
   session: fields.session,
   owner: Schema.optionalKey(fields.owner),
   token: fields.token,
+  complete: Schema.optionalKey(fields.complete),
   ...sequenceFields(fields)
 })
 
@@ -133,6 +137,17 @@ const Freed = Schema.Struct({
   alsoEnds: Schema.Array(Schema.NullOr(Schema.String))
 }).annotate({ identifier: "Freed" })
 export type Freed = typeof Freed.Type
+
+const forgetFields = (fields: Fields) => ({
+  runKey: Schema.optionalKey(fields.runKey),
+  byPrefix: Schema.optionalKey(fields.byPrefix)
+})
+
+const makeForget = (fields: Fields) => Schema.Struct(forgetFields(fields)).annotate({ identifier: "Forget" })
+export type Forget = ReturnType<typeof makeForget>["Type"]
+
+export const Forgotten = Schema.Struct({ forgotten: Schema.Natural }).annotate({ identifier: "Forgotten" })
+export type Forgotten = typeof Forgotten.Type
 
 export const Grant = Schema.Struct({
   name: Schema.String,
@@ -185,7 +200,7 @@ export const LockPage = Schema.Struct({
 }).annotate({ identifier: "LockPage" })
 export type LockPage = typeof LockPage.Type
 
-const Released = Schema.Struct({ released: Schema.Literal(true) }).annotate({ identifier: "Released" })
+const Released = Schema.Struct({ released: Schema.Literal(true), completed }).annotate({ identifier: "Released" })
 const Checked = Schema.Struct({ valid: Schema.Boolean }).annotate({ identifier: "Checked" })
 
 const acquireErrors = [
@@ -194,14 +209,16 @@ const acquireErrors = [
   WaitTimeout,
   SessionExpired,
   ModeConflict,
+  AlreadyDone,
   Deadlock,
   NodeTooOld,
   RequestStale,
   ...unavailable,
   ...bodyErrors
 ] as const
-const releaseErrors = [NotHolder, RequestStale, ...unavailable, ...bodyErrors] as const
+const releaseErrors = [NotHolder, NodeTooOld, RequestStale, ...unavailable, ...bodyErrors] as const
 const freeErrors = [NotHolder, NodeTooOld, ...unavailable, ...bodyErrors] as const
+const forgetErrors = [NodeTooOld, ...unavailable, ...bodyErrors] as const
 const checkErrors = [...unreadable, ...bodyErrors] as const
 const readErrors = [...unreadable, InvalidRequest] as const
 
@@ -215,7 +232,7 @@ export const makeLocksGroup = (fields: Fields) =>
       ...namedReads(fields)
     )
 
-/** The POST endpoints that have the lock name in the path: acquire, release, force-release and token check. */
+/** The POST endpoints that have the lock name in the path: acquire, release, force-release, forget and check. */
 const operations = (fields: Fields) => {
   const params = { name: fields.name }
   return [
@@ -237,6 +254,12 @@ const operations = (fields: Fields) => {
       success: Freed,
       error: freeErrors
     }).annotate(OpenApi.Summary, "Force-release a lock"),
+    HttpApiEndpoint.post("forget", "/v1/locks/:name/forget", {
+      params,
+      payload: makeForget(fields),
+      success: Forgotten,
+      error: forgetErrors
+    }).annotate(OpenApi.Summary, "Forget completed run keys"),
     HttpApiEndpoint.post("check", "/v1/locks/:name/check", {
       params,
       payload: Schema.Struct({ token: fields.token }).annotate({ identifier: "Check" }),
@@ -290,6 +313,11 @@ const namedOperations = (fields: Fields) => {
       success: Freed,
       error: freeErrors
     }).annotate(OpenApi.Summary, "Force-release a lock, with its name in the body"),
+    HttpApiEndpoint.post("forgetNamed", "/v1/locks/forget", {
+      payload: Schema.Struct({ name, ...forgetFields(fields) }).annotate({ identifier: "ForgetNamed" }),
+      success: Forgotten,
+      error: forgetErrors
+    }).annotate(OpenApi.Summary, "Forget completed run keys, with the lock's name in the body"),
     HttpApiEndpoint.post("checkNamed", "/v1/locks/check", {
       payload: Schema.Struct({ name, token: fields.token }).annotate({ identifier: "CheckNamed" }),
       success: Checked,

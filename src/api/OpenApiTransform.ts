@@ -159,8 +159,9 @@ const mapEntries = <A, B>(
  * - Without `expiresInMs`, a key never expires.
  * - Without `to`, any node may become leader.
  * - Without `now`, a revoked account keeps its locks.
+ * - Without `runKey`, a job runs again, and `forget` deletes every key.
  */
-export const neverUnset: ReadonlySet<string> = new Set(["token", "expiresInMs", "to", "now"])
+export const neverUnset: ReadonlySet<string> = new Set(["token", "expiresInMs", "to", "now", "runKey"])
 
 const relax = (description: Description): Description => {
   const { components, paths } = description

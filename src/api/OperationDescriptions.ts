@@ -13,6 +13,7 @@ export interface Entry {
 }
 
 const name = "nightly-report"
+const runKey = "2026-03-14"
 
 /** The session ID in examples: a placeholder that the user replaces with the ID from an earlier response. */
 const session = "the-session-of-the-grant"
@@ -25,6 +26,7 @@ const release = "Send the `session` and `token` of the grant. Retrying a release
 const free =
   "For a holder that hangs or was killed. It gets a revocation notice, and has `withinMs` to release the lock. If " +
   "its client does not support notices, its whole session is revoked: `alsoEnds` lists the other locks that end."
+const forget = "Deletes the record of `runKey`, or else all records of the lock, so that those keys can run again."
 const check = "For a resource that validates each holder here. A token can become invalid right after the check. " +
   "A resource that tracks the highest token so far does not need this check."
 const get = "A lock without holders and waiters is free. A lock that was never used returns the same response."
@@ -50,6 +52,7 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
   "locks.acquire": { about: acquire, example: { ttlMs: 60_000, label: "somebody" } },
   "locks.release": { about: release, example: { session, token: 1 } },
   "locks.free": { about: free, example: { withinMs: 30_000, label: "somebody" } },
+  "locks.forget": { about: forget, example: { runKey } },
   "locks.check": { about: check, example: { token: 1 } },
   "locks.get": { about: get },
   "locks.explain": { about: explain },
@@ -58,6 +61,7 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
   "locks.acquireNamed": { about: acquire, example: { name, ttlMs: 60_000, label: "somebody" } },
   "locks.releaseNamed": { about: release, example: { name, session, token: 1 } },
   "locks.freeNamed": { about: free, example: { name, withinMs: 30_000, label: "somebody" } },
+  "locks.forgetNamed": { about: forget, example: { name, runKey } },
   "locks.checkNamed": { about: check, example: { name, token: 1 } },
   "locks.getNamed": { about: get },
   "locks.explainNamed": { about: explain },

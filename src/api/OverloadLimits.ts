@@ -7,6 +7,7 @@ export const overloadLimits = {
   load: "the cluster has too much work, or its memory for locks is full",
   memory: "the node's memory for clients",
   account: "a limit of the account",
+  "run-keys": "the memory for completed run keys, which only `forget` frees",
   session: "the session's unacknowledged outcomes",
   connection: "the operations in flight on this connection",
   connections: "the node's `connectionsMax`",

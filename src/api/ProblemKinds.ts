@@ -11,6 +11,7 @@ export const problems = {
   "lock-held": { status: 409, title: "The lock is held" },
   "wait-timeout": { status: 409, title: "The wait is over" },
   "mode-conflict": { status: 409, title: "The lock is used in another way" },
+  "already-done": { status: 409, title: "The run key is already complete" },
   "deadlock": { status: 409, title: "Deadlock" },
   "node-too-old": { status: 409, title: "A node runs an older release" },
   "not-holder": { status: 409, title: "Not the holder" },

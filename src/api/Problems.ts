@@ -78,11 +78,24 @@ export class WaitTimeout extends HttpApiError.Problem<WaitTimeout>()("WaitTimeou
  * ```
  */
 export class ModeConflict extends HttpApiError.Problem<ModeConflict>()("ModeConflict", kind("mode-conflict"), {
-  detail: detail("The lock has a different number of permits, or this owner holds or waits for it in another mode."),
+  detail: detail(
+    "The lock has a different number of permits, or this owner holds or waits for it in another mode or with " +
+      "another run key."
+  ),
   /** The current mode. */
   mode: LockMode,
   /** The maximum number of concurrent holders. */
   permits: Schema.Natural
+}) {}
+
+/** The lock has completed the acquire's run key. The fields describe the run that completed it. */
+export class AlreadyDone extends HttpApiError.Problem<AlreadyDone>()("AlreadyDone", kind("already-done"), {
+  detail: detail("The lock has completed this run key, so it was not granted. The request is not in the queue."),
+  runKey: Schema.String,
+  token: Schema.Natural,
+  label: Schema.String,
+  /** The time of the completion on the leader's clock, in Unix milliseconds. */
+  completedAtMs: Schema.Natural
 }) {}
 
 /**
@@ -167,9 +180,7 @@ export class Overloaded extends HttpApiError.Problem<Overloaded>()("Overloaded",
   detail: detail("There is more to do than the limits allow. Nothing was done."),
   /** The suggested delay before a retry, in milliseconds. */
   retryAfterMs: Schema.Natural.pipe(Schema.withConstructorDefault(Effect.succeed(1000))),
-  /**
-   * The limit that was reached, such as `load` or `account`. Later releases may add values. Nodes before 0.8.0 omit it.
-   */
+  /** The limit that was reached, such as `load` or `account`. Later releases may add values. */
   limit: Schema.optionalKey(Schema.String)
 }) {}
 

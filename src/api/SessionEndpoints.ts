@@ -16,8 +16,7 @@ import {
   Overloaded,
   SessionExpired,
   unavailable,
-  unreadable,
-  writeErrors
+  unreadable
 } from "./Problems.ts"
 
 const makeOpenSession = (fields: Fields) =>
@@ -95,8 +94,7 @@ const makeRenewal = (fields: Fields) =>
 export type Renewal = ReturnType<typeof makeRenewal>["Type"]
 
 export const makeSessionsGroup = (fields: Fields) => {
-  const params = { session: fields.session }
-  const payload = Schema.Struct(params).annotate({ identifier: "Session" })
+  const payload = Schema.Struct({ session: fields.session }).annotate({ identifier: "Session" })
   return HttpApiGroup.make("sessions")
     .annotate(OpenApi.Description, "Client leases. A session's locks end with it.")
     .add(
@@ -120,17 +118,6 @@ export const makeSessionsGroup = (fields: Fields) => {
         success: HttpApiSchema.NoContent,
         error: [...unavailable, ...bodyErrors]
       }).annotate(OpenApi.Summary, "End a session, which releases its locks and cancels its waits"),
-      // Proxies log URLs, so these two routes are undocumented. They serve the programs of release 0.8.0.
-      HttpApiEndpoint.post("renew", "/v1/sessions/:session/renew", {
-        params,
-        success: SessionRenewed,
-        error: [SessionExpired, ...unavailable, ...writeErrors]
-      }).annotate(OpenApi.Exclude, true),
-      HttpApiEndpoint.delete("end", "/v1/sessions/:session", {
-        params,
-        success: HttpApiSchema.NoContent,
-        error: [...unavailable, ...writeErrors]
-      }).annotate(OpenApi.Exclude, true),
       HttpApiEndpoint.get("list", "/v1/sessions", {
         query: makeSessionPageOptions(fields),
         success: SessionPage,

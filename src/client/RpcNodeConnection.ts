@@ -9,7 +9,7 @@ import { Socket } from "effect/socket"
 import { formatAddress, type HostAndPort } from "../api/Address.ts"
 import type { Status } from "../api/ClusterEndpoints.ts"
 import { isNotAllowed } from "../api/Problems.ts"
-import { NodeRpcs, RpcAuthentication } from "../api/rpc/NodeRpcs.ts"
+import { NodeRpcs } from "../api/rpc/NodeRpcs.ts"
 import { layerSerialization, preamble } from "../api/rpc/Wire.ts"
 import { isUnsupportedVersion, runsUnsupportedRelease } from "../api/SupportedReleases.ts"
 import { resolveHost } from "../net/HostNames.ts"
@@ -40,7 +40,6 @@ export const connect = Effect.fnUntraced(function*(address: HostAndPort) {
   )
   const protocol = yield* Layer.build(protocolTo(address))
   const rpc = yield* RpcClient.make(NodeRpcs, { disableTracing: true }).pipe(
-    Effect.provide(RpcAuthentication.layerClient),
     Effect.provide(protocol)
   )
   const status = yield* rpc.status().pipe(

@@ -108,7 +108,7 @@ export const releases = [
     peerProtocol: 8,
     httpApi: 6
   },
-  { name: "0.10.0", commit: null, lockSnapshot: 6, entries: [9], peerProtocol: 9, httpApi: 7 }
+  { name: "0.10.0", commit: null, lockSnapshot: 7, entries: [10], peerProtocol: 9, httpApi: 7 }
 ] as const satisfies ReadonlyArray<Release>
 
 export const currentRelease: Release = releases[releases.length - 1]!

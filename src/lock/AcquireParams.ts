@@ -36,6 +36,8 @@ export const later = {
   resize: Schema.optionalKey(Schema.Boolean),
   /** If set, the acquire force-releases the lock. The value is the grace period that the current holders get. */
   takeBackMs: Schema.optionalKey(Ms),
+  /** Identifies one run of a job. The lock is not granted for a key that it has completed (see `RunKeyRules`). */
+  runKey: Schema.optionalKey(Schema.String),
   holding: Schema.optionalKey(Schema.Array(HeldLockRef))
 }
 
@@ -43,7 +45,7 @@ export const later = {
  * The format that introduced each newer acquire parameter. An older node silently skips an unknown field, so a new
  * field needs a format that no release has used.
  */
-export const paramFormats = { take: 3, resize: 3, takeBackMs: 3, holding: 3 } as const satisfies Record<
+export const paramFormats = { take: 3, resize: 3, takeBackMs: 3, holding: 3, runKey: 7 } as const satisfies Record<
   keyof typeof later,
   LockSnapshotFormat
 >
@@ -76,7 +78,8 @@ const defaultFlagsOf = (input: AcquireInput): DefaultFlags => ({
   take: (input.take ?? 1) === 1,
   resize: input.resize !== true,
   takeBackMs: input.takeBackMs === undefined,
-  holding: (input.holding?.length ?? 0) === 0
+  holding: (input.holding?.length ?? 0) === 0,
+  runKey: input.runKey === undefined
 })
 
 const isPlain = (flags: DefaultFlags): boolean => {

@@ -18,6 +18,7 @@ import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { bytesOfParams } from "./RecordList.ts"
 import { expiredReply, grantedReply, lockHeldReply, ttlOf } from "./ReplyBuilders.ts"
+import { alreadyDoneReply, completedRunOf } from "./RunKeyRules.ts"
 import type { Session } from "./Session.ts"
 import type { AcquireOutcome, Outcome } from "./SessionDedup.ts"
 
@@ -34,7 +35,9 @@ export const acquire = (state: LockState, command: Acquire): void => {
     ? usableSession(state, command)
     : openImplicitSession(state, command, command.implicitSession)
   if (session === undefined || session.hasClientLeft || session.isOver(state.time)) {
-    return state.reply(command.request, expiredReply(state, command.session))
+    // A completion ends the implicit session of a waiter, whose client may be between two long-poll requests.
+    const run = completedRunOf(state, command)
+    return state.reply(command.request, run ? alreadyDoneReply(run) : expiredReply(state, command.session))
   }
   acquireIn(state, session, command)
   // An implicit session without a grant or a waiter is useless: its client never learns the ID.
@@ -72,6 +75,11 @@ const acquireIn = (state: LockState, session: Session, command: Acquire): void =
   const current = state.locks.get(lock)
   const claim = current?.find(session, owner)
   if (recalled !== undefined && !(recalled instanceof Claim)) return replay(state, session, command, recalled, claim)
+  const run = completedRunOf(state, command)
+  if (run !== undefined) {
+    if (recalled === undefined) state.note(session, seq, { kind: "AlreadyDone", lock, owner, run })
+    return state.reply(command.request, alreadyDoneReply(run))
+  }
   const limit = limitFor(current, claim, command)
   const conflict = conflictOf(current, claim, command, limit)
   if (conflict !== undefined) {
@@ -131,6 +139,8 @@ const replyOf = (state: LockState, session: Session, outcome: AcquireOutcome): L
       return { _tag: "Deadlock", circle: outcome.circle }
     case "ModeConflict":
       return { _tag: "ModeConflict", mode: outcome.mode, permits: outcome.permits }
+    case "AlreadyDone":
+      return alreadyDoneReply(outcome.run)
   }
 }
 
@@ -204,10 +214,10 @@ const limitFor = (lock: Lock | undefined, claim: Claim | undefined, command: Acq
 const conflictOf = (
   lock: Lock | undefined,
   claim: Claim | undefined,
-  { params: { mode, take = 1 } }: Acquire,
+  { params: { mode, runKey, take = 1 } }: Acquire,
   limit: number | undefined
 ): Conflict | undefined => {
-  const isSame = claim === undefined || (claim.mode === mode && claim.take === take)
+  const isSame = claim === undefined || (claim.mode === mode && claim.take === take && claim.params.runKey === runKey)
   if (limit !== undefined && take <= limit && isSame) return undefined
   return { mode: claim?.mode ?? lock?.first!.mode ?? mode, permits: lock?.permits ?? limit! }
 }

@@ -14,6 +14,7 @@ import type { Settled } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { transact, transactBatch } from "./MultiLockTransactions.ts"
 import { abandon, release, setValue } from "./ReleaseRules.ts"
+import { forget } from "./RunKeyRules.ts"
 import { endSession, openSession, renewSession } from "./SessionRules.ts"
 import { grantAfterRestoreDelay } from "./StateAfterRestore.ts"
 
@@ -101,6 +102,8 @@ const applyCommand = (state: LockState, command: LockCommand): void => {
       return abandon(state, command)
     case "Free":
       return free(state, command)
+    case "Forget":
+      return forget(state, command)
     case "Transact":
       return transact(state, command)
     case "TransactBatch":

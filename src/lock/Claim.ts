@@ -14,6 +14,7 @@ import type { AcquireParams } from "./AcquireParams.ts"
 import type { FencingToken, LockMode, Owner, RequestId } from "./Identifiers.ts"
 import type { ClaimKey } from "./keys/LocksAsEtcdKeys.ts"
 import type { Lock } from "./Lock.ts"
+import type { TableRecord } from "./RecordList.ts"
 import type { Session } from "./Session.ts"
 
 export type Phase = "waiting" | "held" | "delayed"
@@ -51,7 +52,7 @@ class RareFields {
 /** The default values of the rarely used fields. Most claims share this object, so it must never be mutated. */
 const defaultRareFields: Readonly<RareFields> = new RareFields()
 
-export class Claim implements Due, Created<Session | Lock | Claim> {
+export class Claim implements Due, Created<TableRecord> {
   readonly lock: Lock
   readonly session: Session
   readonly owner: Owner
@@ -83,8 +84,8 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   next: Claim | undefined = undefined
   previousOfSession: Claim | undefined = undefined
   nextOfSession: Claim | undefined = undefined
-  older: Session | Lock | Claim | undefined = undefined
-  newer: Session | Lock | Claim | undefined = undefined
+  older: TableRecord | undefined = undefined
+  newer: TableRecord | undefined = undefined
 
   constructor(lock: Lock, session: Session, acquire: ClaimRequest, order: number, time: number) {
     this.lock = lock

@@ -2,6 +2,7 @@
  * The reasons why a grant or a wait ends, as reported by events, the history, metrics and the dashboard.
  * - `withdrawn`: the client disconnected, or retried without a wait.
  * - `timeout`: the requested wait elapsed.
+ * - `already-done`: another holder completed the waiter's run key.
  * - `freed`: the lock was force-released. Clients that do not support `freed` receive `max-hold` instead.
  */
 
@@ -12,7 +13,7 @@ export const losses = ["session-expired", "max-hold", "freed"] as const
 export const returns = ["released", "session-ended", "withdrawn"] as const
 
 /** The reasons why a wait can end without a grant. */
-export const departures = ["timeout", "withdrawn", "session-ended", "session-expired"] as const
+export const departures = ["timeout", "withdrawn", "session-ended", "session-expired", "already-done"] as const
 
 export type Loss = (typeof losses)[number]
 export type EndReason = Loss | (typeof returns)[number] | (typeof departures)[number]
@@ -27,5 +28,6 @@ export const endReasons = [
   "max-hold",
   "withdrawn",
   "timeout",
-  "freed"
+  "freed",
+  "already-done"
 ] as const satisfies ReadonlyArray<EndReason>

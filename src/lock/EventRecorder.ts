@@ -7,8 +7,8 @@
 import type { Claim, Notice } from "./Claim.ts"
 import { type EndReason, losses } from "./EndReason.ts"
 import type { LockEvent } from "./LockEvent.ts"
-import { LockHistory } from "./LockHistory.ts"
-import { accountField, minimumHoldField } from "./ReplyBuilders.ts"
+import { LockHistory, type PastHold } from "./LockHistory.ts"
+import { accountField, minimumHoldField, runKeyField } from "./ReplyBuilders.ts"
 
 /** Metadata that the leader adds to a log entry for events and history. It never affects who holds a lock. */
 export interface Note {
@@ -69,12 +69,19 @@ export class EventRecorder {
     if (this.history.max > 0) this.#addToHistory(claim, reason, millis)
   }
 
+  /** Records a release that completes the grant's run key. */
+  completed(claim: Claim, time: number): void {
+    const [millis, outcome] = [time - claim.since, { completed: true } as const]
+    this.#emit("released", claim, "released", millis, outcome)
+    if (this.history.max > 0) this.#addToHistory(claim, "released", millis, outcome)
+  }
+
   #emit(
     kind: LockEvent["kind"],
     claim: Claim,
     reason: EndReason | null,
     millis: number,
-    more?: Pick<LockEvent, "kept" | "notice">
+    more?: Pick<LockEvent, "completed" | "kept" | "notice">
   ): void {
     const { lock, mode, owner, session, token = null } = claim
     // This counts an acquire that revokes a grant even before its own `queued` event, as released entries always have.
@@ -83,16 +90,17 @@ export class EventRecorder {
     const { label } = session
     const event = { kind, lock: lock.name, label, owner, mode, token, reason, millis, queueLength, wallMillis }
     // Copying the object costs more than everything else here, so the common case avoids it.
-    const isComplete = session.account === undefined && more === undefined
-    this.#events.push(isComplete ? event : { ...event, ...accountField(session), ...more })
+    const isComplete = session.account === undefined && more === undefined && claim.params.runKey === undefined
+    this.#events.push(isComplete ? event : { ...event, ...accountField(session), ...runKeyField(claim), ...more })
   }
 
-  #addToHistory(claim: Claim, reason: EndReason, heldMs: number): void {
+  #addToHistory(claim: Claim, reason: EndReason, heldMs: number, more?: Pick<PastHold, "completed">): void {
     const { grantedWall, lock, mode, owner, session } = claim
     const token = claim.token!
     const endedWall = this.wallMillis
     const hold = { token, label: session.label, owner, mode, grantedWall, endedWall, heldMs, reason }
-    this.history.add(lock.name, session.account === undefined ? hold : { ...hold, ...accountField(session) })
+    const isPlain = session.account === undefined && claim.params.runKey === undefined
+    this.history.add(lock.name, isPlain ? hold : { ...hold, ...accountField(session), ...runKeyField(claim), ...more })
   }
 }
 

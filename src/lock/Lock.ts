@@ -9,6 +9,7 @@
 import type { Created } from "../data/IntrusiveList.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
+import type { TableRecord } from "./RecordList.ts"
 import type { Session } from "./Session.ts"
 import { WaitersByDemand } from "./WaitersByDemand.ts"
 
@@ -32,7 +33,7 @@ class RareFields {
 /** The default values of the rarely used fields. Most locks share this object, so it must never be mutated. */
 const defaultRareFields: Readonly<RareFields> = new RareFields()
 
-export class Lock implements Created<Session | Lock | Claim> {
+export class Lock implements Created<TableRecord> {
   readonly name: LockName
   /** The total number of permits available to exclusive claims. */
   permits: number
@@ -44,8 +45,8 @@ export class Lock implements Created<Session | Lock | Claim> {
   taken = 0
   waiting = 0
   lastToken: FencingToken | undefined = undefined
-  older: Session | Lock | Claim | undefined = undefined
-  newer: Session | Lock | Claim | undefined = undefined
+  older: TableRecord | undefined = undefined
+  newer: TableRecord | undefined = undefined
   #rare: Readonly<RareFields> = defaultRareFields
 
   constructor(name: LockName, permits: number, order: number) {

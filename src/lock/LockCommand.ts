@@ -136,7 +136,9 @@ export const FlatCommand = Schema.TaggedUnion({
     owner: Schema.optionalKey(Owner),
     token: FencingToken,
     seq: Schema.optionalKey(Seq),
-    seqDone: Schema.optionalKey(Seq)
+    seqDone: Schema.optionalKey(Seq),
+    /** Records the grant's run key as complete. */
+    complete: Schema.optionalKey(Schema.Literal(true))
   },
   /** Changes the value stored with a grant. Only the session that holds the grant may change it. */
   SetValue: { request: RequestId, lock: LockName, session: SessionHash, token: FencingToken, value: Schema.String },
@@ -166,6 +168,17 @@ export const FlatCommand = Schema.TaggedUnion({
     mayEnd,
     repeatsNotice
   },
+  /**
+   * Deletes the record of a completed run key, or all records of the lock. With `byPrefix`, `lock` is a prefix, and the
+   * command covers one batch of the locks whose names sort after `after`.
+   */
+  Forget: {
+    request: RequestId,
+    lock: LockName,
+    runKey: Schema.optionalKey(Schema.String),
+    byPrefix: Schema.optionalKey(Schema.Literal(true)),
+    after: Schema.optionalKey(LockName)
+  },
   /** Atomically changes several distinct locks if all preconditions hold (see `TransactRules`). */
   Transact: { request: RequestId, expect: Schema.Array(Expectation), changes: Schema.Array(LockChange) },
   /** Runs transactions in order, and stops before the first one that fails. The earlier ones keep their effect. */
@@ -188,6 +201,7 @@ export type EndSession = typeof FlatCommand.cases.EndSession.Type
 export type Release = typeof FlatCommand.cases.Release.Type
 export type Abandon = typeof FlatCommand.cases.Abandon.Type
 export type Free = typeof FlatCommand.cases.Free.Type
+export type Forget = typeof FlatCommand.cases.Forget.Type
 export type SetValue = typeof FlatCommand.cases.SetValue.Type
 export type Transact = typeof FlatCommand.cases.Transact.Type
 export type TransactBatch = typeof FlatCommand.cases.TransactBatch.Type
@@ -227,9 +241,12 @@ export const formatFor = (command: LockCommand): FormatVersion => {
       return 5
     case "TransactBatch":
       return 6
+    case "Release":
+      return command.complete === undefined ? 2 : 7
+    case "Forget":
+      return 7
     case "OpenSession":
     case "EndSession":
-    case "Release":
     case "Abandon":
     case "Tick":
       return 2

@@ -37,4 +37,7 @@ export interface LockEvent {
   readonly kept?: true
   /** The client's authenticated account, if any. */
   readonly account?: string
+  readonly runKey?: string
+  /** Marks a release that completed the run key. */
+  readonly completed?: true
 }

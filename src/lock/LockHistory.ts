@@ -26,6 +26,9 @@ export interface PastHold {
   readonly reason: EndReason
   /** The client's authenticated account, if any. */
   readonly account?: string
+  readonly runKey?: string
+  /** Marks a grant whose release completed the run key. */
+  readonly completed?: true
 }
 
 const none: ReadonlyArray<PastHold> = []

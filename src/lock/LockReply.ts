@@ -24,6 +24,18 @@ export const expires = Schema.optionalKey(Schema.Literal("never"))
  */
 export const kept = Schema.optionalKey(Schema.Literal(true))
 
+/** The run key of a grant or waiter, if its acquire had one. */
+export const runKey = Schema.optionalKey(Schema.String)
+
+/** The grant that completed a run key. The time is the leader's wall clock in Unix milliseconds, for display only. */
+export const CompletedRun = Schema.Struct({
+  runKey: Schema.String,
+  token: FencingToken,
+  label: Schema.String,
+  completedAtMs: Schema.Number
+})
+export type CompletedRun = typeof CompletedRun.Type
+
 /** A current grant, as visible to other clients. */
 export const Holder = Schema.Struct({
   label: Schema.String,
@@ -42,7 +54,8 @@ export const Holder = Schema.Struct({
   /** The time since the session was last renewed. Present only in detailed lock views. */
   renewedMs: Schema.optionalKey(Ms),
   kept,
-  account
+  account,
+  runKey
 })
 export type Holder = typeof Holder.Type
 
@@ -105,6 +118,8 @@ export const LockReply = Schema.TaggedUnion({
     lockDelayLeftMs: msWithWireName("lockDelayLeftMillis")
   },
   WaitTimedOut: {},
+  /** The lock has completed the acquire's run key. The acquire is not in the queue, and has no token. */
+  AlreadyDone: { run: CompletedRun },
   /**
    * The acquire conflicts with the lock's current mode or permit limit, or with an earlier acquire by the same session
    * and owner. The reply contains the mode and limit that are in effect.
@@ -114,9 +129,12 @@ export const LockReply = Schema.TaggedUnion({
   Superseded: {},
   /**
    * The lock is released. The `ended` field is true if this request ended the grant, and false if an earlier request
-   * did. The field is absent in the reply to a duplicate.
+   * did. The field is absent in the reply to a duplicate. The reply to a completion has `completed`, which is true if
+   * the lock has a record with the request's token.
    */
-  Released: { ended: Schema.optionalKey(Schema.Boolean) },
+  Released: { ended: Schema.optionalKey(Schema.Boolean), completed: Schema.optionalKey(Schema.Boolean) },
+  /** `count` records were deleted. Unless `cursor` is null, the prefix has more locks after that name. */
+  Forgotten: { count: Count, cursor: Schema.NullOr(LockName) },
   ValueSet: {},
   /** The transaction succeeded. `tokens` has the fencing token of each `Take` change, in order. */
   Transacted: { tokens: Schema.Array(Schema.Number) },
@@ -153,6 +171,8 @@ export const LockReply = Schema.TaggedUnion({
   Deadlock: { circle: Schema.Array(CycleStep) },
   /** The account has reached a limit. Nothing was changed. */
   LimitReached: { account: Schema.String, limit: Schema.Literals(["sessions", "locks", "waiters"]), max: Count },
+  /** The records of run keys have used up their share of the memory, or that of `account`. Nothing was changed. */
+  RunKeysFull: { account },
   /**
    * The named member runs a release that is too old to apply the command. With `versionUnknown`, the member's
    * release is unknown and is assumed to be too old. Nothing was changed.

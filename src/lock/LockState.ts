@@ -16,6 +16,7 @@ import { compareUtf8 } from "../data/Utf8Order.ts"
 import { AccountUsageTable } from "./AccountUsage.ts"
 import { acquireParamsOf } from "./AcquireParams.ts"
 import { Claim } from "./Claim.ts"
+import { Completions } from "./Completions.ts"
 import type { EndReason } from "./EndReason.ts"
 import { EventRecorder, hasQueuedEvent } from "./EventRecorder.ts"
 import { FirstWaiterIndex } from "./FirstWaiterIndex.ts"
@@ -26,7 +27,7 @@ import type { Acquire, SessionSettings } from "./LockCommand.ts"
 import type { LockReply, Settled } from "./LockReply.ts"
 import { recordLoss } from "./LossNotifications.ts"
 import { PendingRevocations } from "./PendingRevocations.ts"
-import { bytesOfParams, RecordList } from "./RecordList.ts"
+import { bytesOfParams, RecordList, type TableRecord } from "./RecordList.ts"
 import { departureOutcome, grantedReply, grantOutcome } from "./ReplyBuilders.ts"
 import { RevokedSessions } from "./RevokedSessions.ts"
 import { Session } from "./Session.ts"
@@ -36,11 +37,16 @@ import type { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
 import { addClaim, addLock, addSession } from "./TableInsertion.ts"
 import { WaitForIndex } from "./WaitForIndex.ts"
 
+const departureReasons: Partial<Record<Departure["kind"], EndReason>> = {
+  WaitTimedOut: "timeout",
+  AlreadyDone: "already-done"
+}
+
 export class LockState {
   /** The timestamp of the entry being applied. */
   time = 0
   lastToken = 0
-  /** The number of sessions, locks and claims created so far. A new record takes its `order` from this counter. */
+  /** The number of records created so far. A new record takes its `order` from this counter. */
   created = 0
   /** No lock is granted before this time: after a restore, holders of the old cluster may still rely on their locks. */
   grantsAfter = 0
@@ -56,6 +62,7 @@ export class LockState {
   readonly lockOrder = new OrderedIndex<string, Lock>((lock) => lock.name, compareUtf8)
   /** The locks whose first waiter is blocked only by the delay after a restore (`grantsAfter`). */
   readonly heldBack = new OrderedIndex<number, Lock>((lock) => lock.order, (left, right) => left - right)
+  readonly completions = new Completions()
   readonly deadlines = new DeadlineHeap<Session | Claim>()
   readonly recorder = new EventRecorder()
   readonly revisions: Revisions = new Revisions(this)
@@ -88,7 +95,7 @@ export class LockState {
   }
 
   /** Must be called before mutating a record, so that a snapshot in progress can copy the record's current content. */
-  changing<R extends Session | Lock | Claim>(record: R): R {
+  changing<R extends TableRecord>(record: R): R {
     for (const snapshot of this.snapshots) snapshot.keep(record)
     return record
   }
@@ -191,7 +198,7 @@ export class LockState {
   /** Removes a waiter that did not get the lock, and stores that outcome for the deduplication of its requests. */
   leave(claim: Claim, departure: Departure): void {
     this.#settleSeqs(claim, departureOutcome(departure, claim))
-    this.#withdraw(claim, departure.kind === "WaitTimedOut" ? "timeout" : "withdrawn")
+    this.#withdraw(claim, departureReasons[departure.kind] ?? "withdrawn")
   }
 
   /**
@@ -306,6 +313,7 @@ export class LockState {
     this.count(claim.session, claim.phase === "waiting" ? "waiting" : "held", -1)
     if (claim.phase === "waiting") this.waitFor.remove(claim)
     else if (claim.notice !== undefined) this.noticed.remove(claim)
+    if (claim.params.runKey !== undefined) this.completions.unreserve(claim)
     claim.session.detach(claim)
     // Such a session exists only for its locks, and no client would close it.
     if ((claim.session.isEndless || claim.session.hasClientLeft) && claim.session.firstClaim === undefined) {

@@ -36,6 +36,23 @@ export const summaries = (state: LockState, after: LockName | undefined, now: nu
   return chunk
 }
 
+/** The latest completion of a run key on one lock. */
+export interface LastCompletion {
+  readonly name: LockName
+  readonly account: string | undefined
+  readonly completedAtMs: number
+}
+
+/** The next locks with completed run keys, like `summaries`. */
+export const lastCompletions = (state: LockState, after: LockName | undefined): ReadonlyArray<LastCompletion> => {
+  const chunk: Array<LastCompletion> = []
+  for (const { completions, name } of state.completions.from(after ?? "")) {
+    const { account, run: { completedAtMs } } = completions.at(-1)!
+    if (name !== after && chunk.push({ name, account, completedAtMs }) === chunkLength) break
+  }
+  return chunk
+}
+
 const summaryOf = (lock: Lock, now: number): LockSummary => {
   const holder = oldestHolder(lock)
   return {

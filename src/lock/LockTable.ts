@@ -10,6 +10,7 @@ import type { LimitsOf } from "./AccountUsage.ts"
 import { applyEntry, nextDeadline } from "./ApplyEntry.ts"
 import type { Notice } from "./Claim.ts"
 import { prepareForLog } from "./CommandRewriting.ts"
+import type { CompletionUsage } from "./Completions.ts"
 import type { Note } from "./EventRecorder.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import { isSmallRange } from "./keys/EtcdRangeScan.ts"
@@ -25,7 +26,7 @@ import type { Settled } from "./LockReply.ts"
 import type { SearchQuery, SearchResult } from "./LockSearch.ts"
 import * as LockSearch from "./LockSearch.ts"
 import { LockState } from "./LockState.ts"
-import { type LockSummary, summaries } from "./LockSummaryForMetrics.ts"
+import { type LastCompletion, lastCompletions, type LockSummary, summaries } from "./LockSummaryForMetrics.ts"
 import type {
   HolderWithSession,
   LockKeys,
@@ -39,7 +40,7 @@ import type {
   SessionPageOptions,
   Totals
 } from "./LockView.ts"
-import { checkQuota, type QuotaExceeded } from "./MemoryQuota.ts"
+import { bytesOfState, checkQuota, type QuotaExceeded } from "./MemoryQuota.ts"
 import { lockKeys } from "./MultiLockTransactions.ts"
 import type { LockExplanation, LockHolds } from "./QueueAndHistoryViews.ts"
 import * as QueueAndHistoryViews from "./QueueAndHistoryViews.ts"
@@ -68,10 +69,11 @@ export interface TableReads {
   /** Returns the number of locks, sessions, grants and waiters. */
   readonly totals: () => Totals
   /**
-   * Returns the estimated memory of sessions, grants and waiters in bytes. The history is excluded, because it has its
-   * own limit.
+   * Returns the estimated memory of sessions, grants, waiters and completions in bytes. The history is excluded,
+   * because it has its own limit.
    */
   readonly bytes: () => number
+  readonly completionUsage: () => CompletionUsage
   /**
    * Checks the memory quota: whether the command would grow the state beyond `bytesMax`, or grow its account's usage
    * beyond the account's share. `inFlight` is the number of bytes that all in-flight commands will add, including this
@@ -88,6 +90,8 @@ export interface TableReads {
   readonly search: (query: SearchQuery, now: number) => SearchResult
   /** Returns the next chunk of locks for the metrics (see `LockSummary`). */
   readonly summaries: (after: LockName | undefined, now: number) => ReadonlyArray<LockSummary>
+  /** Returns the next chunk of locks with completed run keys, for the metrics. */
+  readonly lastCompletions: (after: LockName | undefined) => ReadonlyArray<LastCompletion>
   /** Returns a page of sessions, in creation order. */
   readonly sessions: (options: SessionPageOptions, now: number) => SessionPage
   /** The lock with its queue and wait estimates. */
@@ -131,7 +135,7 @@ export interface LockTable extends TableReads {
    * Next, if the entry revoked an account's keys, that account's waiters are removed. Then the commands run in order.
    *
    * A deadline equal to `time` may not have fully elapsed, so it expires with a later entry. Time never decreases: an
-   * older timestamp is replaced by the latest timestamp seen. The `note` argument affects only the history.
+   * older timestamp is replaced by the latest timestamp seen. `note` supplies only times for display.
    *
    * Returns the replies to all requests that this entry completes, including waiting acquires from earlier entries. An
    * acquire gets no reply while it waits.
@@ -240,8 +244,9 @@ const tableOf = (initial: LockState): LockTable => {
       waiting: state.waiting,
       ...state.queueHeads.waitingSince()
     }),
-    bytes: () => state.records.bytes,
-    checkQuota: (command, inFlight, bytesMax) => checkQuota(state, command, state.records.bytes + inFlight, bytesMax),
+    bytes: () => bytesOfState(state),
+    completionUsage: () => state.completions.usage(),
+    checkQuota: (command, inFlight, bytesMax) => checkQuota(state, command, inFlight, bytesMax),
     nextDeadline: () => nextDeadline(state),
     ...readsOf(() => state),
     digest: () => [...StateTextDump.lines(state)].join("\n"),
@@ -270,6 +275,7 @@ const readsOf = (state: () => LockState) =>
     locks: (options, now) => LockReader.locks(state(), options, now),
     search: (query, now) => LockSearch.search(state(), query, now),
     summaries: (after, now) => summaries(state(), after, now),
+    lastCompletions: (after) => lastCompletions(state(), after),
     sessions: (options, now) => LockReader.sessions(state(), options, now),
     explain: (name, now) => QueueAndHistoryViews.explain(state(), name, now),
     history: (name, now) => QueueAndHistoryViews.history(state(), name, now),

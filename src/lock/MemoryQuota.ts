@@ -6,19 +6,24 @@
  *
  * The quota can reject only commands that set a value or create a session, grant or waiter. Other commands and
  * duplicate requests use no additional memory, and are never rejected.
+ *
+ * The records of run keys never expire, so they have a share of the quota. An acquire reserves the memory for its
+ * record, and a completion is therefore never rejected.
  */
 import { plain } from "./AcquireParams.ts"
+import { bytesOfCompletion, completionsPerLockMax } from "./Completions.ts"
 import type { KeyOperation } from "./keys/EtcdTxnSchemas.ts"
-import type { LockChange, LockCommand, Transact, TransactBatch } from "./LockCommand.ts"
+import type { Acquire, LockChange, LockCommand, Transact, TransactBatch } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { bytesOfClaim, bytesOfKey, bytesOfParams, bytesOfSession } from "./RecordList.ts"
+import { completedRunOf } from "./RunKeyRules.ts"
 
 /**
- * The result of a failed quota check: `full` if the whole quota is exhausted, or a `LimitReached` reply if only the
- * account's share is exhausted.
+ * The result of a failed quota check: `full` if the whole quota is exhausted, or a reply if only the share of an
+ * account or of the run keys is exhausted.
  */
-export type QuotaExceeded = "full" | Extract<LockReply, { readonly _tag: "LimitReached" }>
+export type QuotaExceeded = "full" | Extract<LockReply, { readonly _tag: "LimitReached" | "RunKeysFull" }>
 
 /** An upper bound on the bytes that the command adds. */
 export const bytesAddedBy = (command: LockCommand): number => {
@@ -27,8 +32,9 @@ export const bytesAddedBy = (command: LockCommand): number => {
   if (isTransaction(command)) return changesOf(command).reduce((bytes, change) => bytes + bytesOfChange(change), 0)
   if (command._tag === "KeyTxn") return Math.max(0, ...[...command.txn.success, ...command.txn.failure].map(bytesOfPut))
   if (command._tag !== "Acquire") return 0
-  const { lock, implicitSession } = command
-  return bytesOfClaim(lock, command) + (implicitSession === undefined ? 0 : bytesOfSession(implicitSession.label))
+  const { lock, implicitSession, params: { runKey } } = command
+  return bytesOfClaim(lock, command) + (implicitSession === undefined ? 0 : bytesOfSession(implicitSession.label)) +
+    (runKey === undefined ? 0 : bytesOfCompletion(lock, runKey, ""))
 }
 
 const isTransaction = (command: LockCommand): command is Transact | TransactBatch =>
@@ -51,15 +57,21 @@ const bytesOfPut = (operation: KeyOperation): number => {
 }
 
 /**
- * Checks a command against the memory quota, and returns undefined if it fits. `bytes` is the size of the state plus
- * all in-flight commands, including this command.
+ * Checks a command against the memory quota, and returns undefined if it fits. `inFlight` is the size of all
+ * in-flight commands, including this command.
  */
 export const checkQuota = (
   state: LockState,
   command: LockCommand,
-  bytes: number,
+  inFlight: number,
   bytesMax: number
 ): QuotaExceeded | undefined => {
+  if (command._tag === "Acquire" && command.params.runKey !== undefined) {
+    if (completedRunOf(state, command) !== undefined) return undefined
+    const rejection = checkRunKeyShare(state, command, inFlight, bytesMax * shareOfRunKeys)
+    if (rejection !== undefined) return rejection
+  }
+  const bytes = bytesOfState(state) + inFlight
   const share = bytesMax * shareOfAccount
   // If the total is within one share, no account can exceed its share.
   if (bytes <= share || !isNew(state, command)) return undefined
@@ -111,4 +123,30 @@ const checkShare = (state: LockState, account: string | undefined, share: number
     : { _tag: "LimitReached", account: use.name, limit: "sessions", max: use.sessions }
 }
 
+/**
+ * Checks whether the record that an acquire may add fits the share of the run keys, and its account's part of that
+ * share. `inFlight` includes commands without a run key, so the check errs on the safe side.
+ */
+const checkRunKeyShare = (
+  state: LockState,
+  command: Acquire,
+  inFlight: number,
+  share: number
+): QuotaExceeded | undefined => {
+  if (!isNew(state, command) || !addsRecord(state, command)) return undefined
+  const { accounts, completions } = state
+  if (completions.bytes + inFlight > share) return { _tag: "RunKeysFull" }
+  const account = accountOf(state, command)
+  if (account === undefined || accounts.limitsOf(account) === undefined) return undefined
+  const isFull = completions.bytesOfAccount(account) + inFlight > share * shareOfAccount
+  return isFull ? { _tag: "RunKeysFull", account } : undefined
+}
+
+/** A lock with all its records replaces the oldest one, and claims with the same key share one record. */
+const addsRecord = ({ completions, locks }: LockState, { lock, params }: Acquire): boolean =>
+  completions.of(lock).length < completionsPerLockMax && locks.get(lock)?.first?.params.runKey !== params.runKey
+
+export const bytesOfState = ({ completions, records }: LockState): number => records.bytes + completions.bytes
+
 const shareOfAccount = 0.5
+export const shareOfRunKeys = 0.25

@@ -12,10 +12,10 @@ import { noticesForLock } from "./ForceReleaseRules.ts"
 import { Count, FencingToken, LockMode, type LockName, Ms, msWithWireName, Owner } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import * as LockReader from "./LockReader.ts"
-import { account, CycleStep, Notice } from "./LockReply.ts"
+import { account, CompletedRun, CycleStep, Notice, runKey } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { LockView } from "./LockView.ts"
-import { accountField, lockDelayLeft, withRenewals } from "./ReplyBuilders.ts"
+import { accountField, lockDelayLeft, runKeyField, withRenewals } from "./ReplyBuilders.ts"
 import { lengthsOf, maximumHold, medianOf, schedule, typicalHold } from "./WaitEstimate.ts"
 import { waitingOn, WaitingStep } from "./WaitForChain.ts"
 
@@ -28,8 +28,12 @@ const Waiter = Schema.Struct({
   waitEndsInMs: msWithWireName("waitEndsInMillis"),
   /** The estimated time until the waiter is granted the lock, or null if there is no estimate. */
   estimatedWaitMs: Schema.NullOr(Ms).pipe(withWireName("estimateMillis")),
-  account
+  account,
+  runKey
 })
+
+/** The lock's completed run keys, newest first; absent if there are none. */
+const completions = Schema.optionalKey(Schema.Array(Schema.Struct({ ...CompletedRun.fields, account })))
 
 export const LockExplanation = Schema.Struct({
   view: LockView,
@@ -46,7 +50,8 @@ export const LockExplanation = Schema.Struct({
   /** The wait-for cycle, if part of the queue is deadlocked and can only time out. */
   circle: Schema.optionalKey(Schema.Array(CycleStep)),
   /** The chain of locks that this lock's holder is waiting for, if any (see `waitingOn`). */
-  waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
+  waitingOn: Schema.optionalKey(Schema.Array(WaitingStep)),
+  completions
 })
 export type LockExplanation = typeof LockExplanation.Type
 
@@ -57,7 +62,8 @@ const PresentHold = Schema.Struct({
   mode: LockMode,
   grantedWall: Schema.Number,
   heldMs: msWithWireName("heldMillis"),
-  account
+  account,
+  runKey
 })
 
 const PastHold = Schema.Struct({
@@ -69,14 +75,17 @@ const PastHold = Schema.Struct({
   endedWall: Schema.Number,
   heldMs: msWithWireName("heldMillis"),
   reason: Schema.Literals(endReasons),
-  account
+  account,
+  runKey,
+  completed: Schema.optionalKey(Schema.Literal(true))
 })
 
 export const LockHolds = Schema.Struct({
   /** The first 100 holders, in grant order. */
   present: Schema.Array(PresentHold),
   /** The lock's past grants, most recently ended first. */
-  past: Schema.Array(PastHold)
+  past: Schema.Array(PastHold),
+  completions
 })
 export type LockHolds = typeof LockHolds.Type
 
@@ -84,7 +93,7 @@ export const explain = (state: LockState, name: LockName, now: number): LockExpl
   const view = LockReader.lock(state, name, now)
   const lock = state.locks.get(name)
   const lengths = lengthsOf(state.recorder.history.of(name))
-  const common = { view, typicalHoldMs: medianOf(lengths), holdsSeen: lengths.length }
+  const common = { view, typicalHoldMs: medianOf(lengths), holdsSeen: lengths.length, ...completionsOf(state, name) }
   const earliest = lockDelayLeft(state, undefined, now)
   if (lock === undefined) return { ...common, queue: [], waitMs: earliest, atMostMs: earliest }
   const likely = schedule(lock, typicalHold(lengths, now), now, earliest, queueListedMax)
@@ -97,6 +106,11 @@ export const explain = (state: LockState, name: LockName, now: number): LockExpl
     atMostMs: known(longest.newcomer),
     ...diagnosticsOf(state, lock, now)
   }
+}
+
+const completionsOf = (state: LockState, name: LockName): Pick<LockHolds, "completions"> => {
+  const runs = state.completions.of(name).map(({ account, run }) => ({ ...run, ...account && { account } }))
+  return runs.length === 0 ? {} : { completions: runs.toReversed() }
 }
 
 const diagnosticsOf = (
@@ -126,7 +140,8 @@ const queueOf = (lock: Lock, estimates: ReadonlyArray<number>, now: number) => {
       waitedMs: Math.max(0, now - claim.since),
       waitEndsInMs: Math.max(0, claim.deadline - now),
       estimatedWaitMs: known(estimates[queue.length]),
-      ...accountField(claim.session)
+      ...accountField(claim.session),
+      ...runKeyField(claim)
     })
   }
   return queue
@@ -141,10 +156,10 @@ export const history = (state: LockState, name: LockName, now: number): LockHold
   for (; claim !== lock?.firstWaiting && present.length < presentListedMax; claim = claim?.next) {
     if (claim?.phase !== "held") continue
     const { grantedWall, mode, owner, session, since, token } = claim
-    const identity = { label: session.label, owner, ...accountField(session) }
+    const identity = { label: session.label, owner, ...accountField(session), ...runKeyField(claim) }
     present.push({ token: token!, ...identity, mode, grantedWall, heldMs: Math.max(0, now - since) })
   }
-  return { present, past: state.recorder.history.of(name).toReversed() }
+  return { present, past: state.recorder.history.of(name).toReversed(), ...completionsOf(state, name) }
 }
 
 export const queueListedMax = 1_000

@@ -21,8 +21,10 @@ export const readSize = (state: LockState, query: LockQuery): number => {
       return holdersSize(state.locks.get(query.lock))
     case "Explain": {
       const lock = state.locks.get(query.lock)
-      return holdersSize(lock) + Math.min(lock?.waiting ?? 0, queueListedMax)
+      return holdersSize(lock) + Math.min(lock?.waiting ?? 0, queueListedMax) + state.completions.of(query.lock).length
     }
+    case "History":
+      return 1 + state.completions.of(query.lock).length
     case "Locks": {
       const { locks } = pageOf(state, { ...query, cursor: query.cursor ?? undefined })
       return locks.reduce((sum, lock) => sum + Math.max(1, holdersSize(lock)), 0)

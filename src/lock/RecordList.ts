@@ -1,6 +1,6 @@
 /**
- * The list of all sessions, locks and claims (holders and waiters) in creation order, with an estimate of their memory
- * use.
+ * The list of all sessions, locks, claims (holders and waiters) and completions in creation order, with an estimate of
+ * their memory use. `Completions` estimates the memory of the completions.
  *
  * The estimate is a running sum, so it never requires a scan. Most locks have one claim, so the cost of a lock is
  * counted in each claim. This overestimates locks with long queues. Only the leader uses the estimate, before logging a
@@ -10,20 +10,23 @@ import { IntrusiveList } from "../data/IntrusiveList.ts"
 import { bytesOf } from "../data/StringMemorySize.ts"
 import { type AcquireParams, plain } from "./AcquireParams.ts"
 import { Claim } from "./Claim.ts"
+import type { Completion } from "./Completions.ts"
 import type { ClaimKey } from "./keys/LocksAsEtcdKeys.ts"
 import type { Lock } from "./Lock.ts"
 import { Session } from "./Session.ts"
 
-export class RecordList extends IntrusiveList<Session | Lock | Claim> {
+export type TableRecord = Session | Lock | Claim | Completion
+
+export class RecordList extends IntrusiveList<TableRecord> {
   bytes = 0
 
-  override add(record: Session | Lock | Claim): void {
+  override add(record: TableRecord): void {
     super.add(record)
     if (record instanceof Claim) this.growClaim(record, bytesOfClaim(record.lock.name, record) + bytesOfKey(record.key))
     else if (record instanceof Session) this.growSession(record, bytesOfSession(record.label))
   }
 
-  override remove(record: Session | Lock | Claim): void {
+  override remove(record: TableRecord): void {
     super.remove(record)
     if (record instanceof Claim) this.growClaim(record, -record.bytes)
     else if (record instanceof Session) this.growSession(record, -record.bytes)
@@ -53,8 +56,9 @@ export const bytesOfClaim = (
 
 export const bytesOfParams = (params: AcquireParams): number => {
   if (params === plain) return 0
-  const { holding = nothing, value = "" } = params
-  return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), paramsBytes + bytesOf(value))
+  const { holding = nothing, runKey = "", value = "" } = params
+  const ownBytes = paramsBytes + bytesOf(value) + bytesOf(runKey)
+  return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), ownBytes)
 }
 
 export const bytesOfKey = (key: ClaimKey | undefined): number =>

@@ -12,19 +12,32 @@ import type { Abandon, Release, SetValue } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { acknowledgeLoss } from "./LossNotifications.ts"
+import { complete } from "./RunKeyRules.ts"
 import type { Session } from "./Session.ts"
 import type { Outcome, ReleaseOutcome } from "./SessionDedup.ts"
 
 export const release = (state: LockState, command: Release): void => {
+  const reply = releaseOnce(state, command)
+  state.reply(command.request, command.complete === true ? completionReply(state, command, reply) : reply)
+}
+
+/** The record decides the outcome of a completion, because it outlives the session and its deduplication state. */
+const completionReply = (state: LockState, { lock, token }: Release, reply: LockReply): LockReply => {
+  const completed = state.completions.hasToken(lock, token)
+  if (reply._tag === "Released") return { ...reply, completed }
+  return completed ? { _tag: "Released", completed } : reply
+}
+
+const releaseOnce = (state: LockState, command: Release): LockReply => {
   const session = state.sessions.get(command.session)
   // All grants of a session end with it, so the lock is not held.
-  if (session === undefined) return state.reply(command.request, notHeldReply(command))
+  if (session === undefined) return notHeldReply(command)
   const recalled = state.recall(session, command)
-  if (recalled === "Full") return state.reply(command.request, { _tag: "TooManyOutcomes" })
+  if (recalled === "Full") return { _tag: "TooManyOutcomes" }
   if (recalled === "Stale" || (recalled !== undefined && !isSameRelease(recalled, command))) {
-    return state.reply(command.request, { _tag: "RequestStale" })
+    return { _tag: "RequestStale" }
   }
-  state.reply(command.request, recalled === undefined ? releaseIn(state, session, command) : { _tag: recalled.kind })
+  return recalled === undefined ? releaseIn(state, session, command) : { _tag: recalled.kind }
 }
 
 const releaseIn = (state: LockState, session: Session, command: Release): LockReply => {
@@ -37,7 +50,9 @@ const releaseIn = (state: LockState, session: Session, command: Release): LockRe
   acknowledgeLoss(state, session, lock, token)
   if (isOwnGrant) {
     state.noteRelease(session, outcome)
-    state.end(holder, "released")
+    const { runKey } = holder.params
+    if (command.complete === true && runKey !== undefined) complete(state, holder, runKey)
+    else state.end(holder, "released")
   }
   return kind === "Released" ? { _tag: kind, ended: isOwnGrant } : notHeldReply(command)
 }

@@ -21,6 +21,9 @@ export const accountField = ({ use }: Session): { readonly account?: string } | 
 export const minimumHoldField = ({ hasClientLeft }: Session): { readonly kept?: true } | undefined =>
   hasClientLeft ? { kept: true } : undefined
 
+export const runKeyField = ({ params: { runKey } }: Claim): { readonly runKey?: string } | undefined =>
+  runKey === undefined ? undefined : { runKey }
+
 /** Represents "no expiry" where a number is required: the longest delay of a JavaScript timer. */
 const endlessMs = 2 ** 31 - 1
 
@@ -118,7 +121,8 @@ const holderOf = (claim: Claim, now: number): Holder => ({
   ...(claim.params.value === undefined ? undefined : { value: claim.params.value }),
   ...(claim.take === 1 ? undefined : { take: claim.take }),
   ...minimumHoldField(claim.session),
-  ...accountField(claim.session)
+  ...accountField(claim.session),
+  ...runKeyField(claim)
 })
 
 // Without a `maxHold` the hold has no deadline of its own.

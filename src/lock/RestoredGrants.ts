@@ -5,18 +5,22 @@
  *   forever.
  * - A lock in its minimum hold stays taken for the remaining time. No client is using it, so it does not delay the
  *   granting of other locks.
+ *
+ * The records of completed run keys survive too.
  */
 import { Claim } from "./Claim.ts"
+import { Completion } from "./Completions.ts"
 import { Lock } from "./Lock.ts"
 import type { LockState } from "./LockState.ts"
 import { Session } from "./Session.ts"
-import { addClaim, addLock, addSession } from "./TableInsertion.ts"
+import { addClaim, addCompletion, addLock, addSession } from "./TableInsertion.ts"
 
-/** Copies the sessions, locks and grants that survive a restore to the new state, in creation order. */
+/** Copies the sessions, locks, grants and completions that survive a restore to the new state, in creation order. */
 export const copySurvivingGrants = (from: LockState, to: LockState): void => {
   for (let record = from.records.first; record !== undefined; record = record.newer) {
     if (record instanceof Claim) keepClaim(to, record)
     else if (record instanceof Lock) keepLock(to, record)
+    else if (record instanceof Completion) keepCompletion(to, record)
     else if (survivesRestore(record) && record.holds > 0) keepSession(to, record)
   }
 }
@@ -25,6 +29,9 @@ export const copySurvivingGrants = (from: LockState, to: LockState): void => {
 export const survivesRestore = ({ isEndless, hasClientLeft }: Session): boolean => isEndless || hasClientLeft
 
 const isKept = ({ phase, session }: Claim): boolean => phase === "held" && survivesRestore(session)
+
+const keepCompletion = (to: LockState, { account, lock, order, run }: Completion): void =>
+  addCompletion(to, new Completion(lock, run, account, order))
 
 const keepSession = (to: LockState, session: Session): void => {
   const {

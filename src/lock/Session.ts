@@ -12,8 +12,8 @@ import type { AccountUsage } from "./AccountUsage.ts"
 import type { Claim, Notice } from "./Claim.ts"
 import type { Loss } from "./EndReason.ts"
 import type { LockName, RequestId, SessionHash } from "./Identifiers.ts"
-import type { Lock } from "./Lock.ts"
 import type { Lost } from "./LossNotifications.ts"
+import type { TableRecord } from "./RecordList.ts"
 import { type DedupResult, type Numbered, type Outcome, type ReleaseOutcome, SessionDedup } from "./SessionDedup.ts"
 
 /**
@@ -32,7 +32,7 @@ export interface SessionOrigin {
   readonly request: RequestId
 }
 
-export class Session implements Due, Created<Session | Lock | Claim> {
+export class Session implements Due, Created<TableRecord> {
   /** The hash of the session ID. Only a transaction can change it (see `newSession`). */
   hash: SessionHash
   /**
@@ -64,8 +64,8 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   /** The estimated memory in bytes of the session itself, and of its grants and waiters (see `RecordList`). */
   bytes = 0
   claimBytes = 0
-  older: Session | Lock | Claim | undefined = undefined
-  newer: Session | Lock | Claim | undefined = undefined
+  older: TableRecord | undefined = undefined
+  newer: TableRecord | undefined = undefined
   #memory: SessionDedup | undefined = undefined
 
   constructor(hash: SessionHash, ttlMs: number, label: string, order: number, origin: SessionOrigin | undefined) {

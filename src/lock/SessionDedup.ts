@@ -10,7 +10,7 @@ import { ShortLivedMap } from "../data/ShortLivedMap.ts"
 import { bytesOf } from "../data/StringMemorySize.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
-import type { Deadlock } from "./LockReply.ts"
+import type { CompletedRun, Deadlock } from "./LockReply.ts"
 
 export const outcomesMax = 4_096
 export const releasesMax = 128
@@ -36,6 +36,7 @@ export type AcquireOutcome =
     readonly owner: Owner
     readonly circle: Deadlock["circle"]
   }
+  | { readonly kind: "AlreadyDone"; readonly lock: LockName; readonly owner: Owner; readonly run: CompletedRun }
   | { readonly kind: "LockHeld" | "WaitTimedOut"; readonly lock: LockName; readonly owner: Owner }
 
 type WithoutGrant<O> = O extends { readonly kind: "Granted" } ? never : Omit<O, "lock" | "owner">
@@ -163,9 +164,10 @@ export class SessionDedup {
 
 const bytesOfOutcome = (outcome: Outcome): number => {
   const circle = outcome.kind === "Deadlock" ? outcome.circle : noCycle
+  const runBytes = outcome.kind === "AlreadyDone" ? outcomeBytes + bytesOf(outcome.run.runKey + outcome.run.label) : 0
   return circle.reduce(
     (bytes, { label, name }) => bytes + outcomeBytes + bytesOf(label) + bytesOf(name),
-    outcomeBytes + bytesOf(outcome.lock) + bytesOf(outcome.owner ?? "")
+    outcomeBytes + bytesOf(outcome.lock) + bytesOf(outcome.owner ?? "") + runBytes
   )
 }
 

@@ -32,6 +32,8 @@ export interface AfterRestore {
   readonly locksFreed: number
   /** The number of locks that survive the restore: those held without expiry, and those in their minimum hold. */
   readonly locksKept: number
+  /** The number of completed run keys in the backup, all of which survive. Later completions are forgotten. */
+  readonly completionsKept: number
   readonly tokensBefore: number
   /** The token counter of the new cluster. The first grant gets the next higher token. */
   readonly tokensFrom: number
@@ -55,6 +57,7 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
     sessionsEnded: backup.sessions.size - state.sessions.size,
     locksFreed: backup.locks.size - state.locks.size,
     locksKept: state.locks.size,
+    completionsKept: state.completions.count,
     tokensBefore: backup.lastToken,
     tokensFrom: state.lastToken,
     grantsAfterMillis

@@ -21,6 +21,9 @@ export function* lines(state: LockState): Generator<string> {
     yield line("lock", lockFields(lock))
     for (let claim = lock.first; claim !== undefined; claim = claim.next) yield line("claim", claimFields(claim))
   }
+  for (const { completions } of state.completions.from("")) {
+    for (const { account, lock, order, run } of completions) yield line("completion", { order, lock, account, ...run })
+  }
   for (const past of history.contents()) yield line("past", past)
 }
 

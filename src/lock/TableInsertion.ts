@@ -2,6 +2,7 @@
  * Inserts a record, either new or read from a snapshot, into the tables of the lock state.
  */
 import type { Claim } from "./Claim.ts"
+import type { Completion } from "./Completions.ts"
 import type { Lock } from "./Lock.ts"
 import type { LockState } from "./LockState.ts"
 import type { Session } from "./Session.ts"
@@ -27,7 +28,13 @@ export const addClaim = (state: LockState, claim: Claim): void => {
   claim.lock.append(claim)
   if (claim.phase === "delayed") return
   claim.session.attach(claim)
+  if (claim.params.runKey !== undefined) state.completions.reserve(claim, claim.params.runKey)
   if (claim.phase === "waiting") state.waitFor.add(claim)
   else if (claim.notice !== undefined) state.noticed.add(claim)
   state.count(claim.session, claim.phase === "waiting" ? "waiting" : "held", 1)
+}
+
+export const addCompletion = (state: LockState, completion: Completion): void => {
+  state.records.add(completion)
+  state.completions.add(completion)
 }

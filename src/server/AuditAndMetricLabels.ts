@@ -24,6 +24,7 @@ export const operationNames = {
   keys: "keys",
   readKeys: "readKeys",
   free: "free",
+  forget: "forget",
   check: "check",
   get: "get",
   holders: "holders",
@@ -93,6 +94,7 @@ export type ProblemTag = TagsOfClasses<typeof Problems>
  */
 export const problemNames = {
   AccessRefused: "AccessRefused",
+  AlreadyDone: "AlreadyDone",
   ChangeInProgress: "ChangeInProgress",
   ChangeRefused: "ChangeRefused",
   Deadlock: "Deadlock",

@@ -5,12 +5,13 @@
  * granted is removed again.
  */
 import { checkClaimLimits, checkSessionLimit } from "./Accounts.ts"
-import type { Acquire, Deadlock, ModeConflict } from "./Commands.ts"
+import type { Acquire, AlreadyDone, Deadlock, ModeConflict } from "./Commands.ts"
 import { findCycle } from "./Deadlocks.ts"
 import { endSession, leave } from "./Expiry.ts"
 import { forceReleaseBlockers } from "./ForceRelease.ts"
 import { enqueue, grant, wake } from "./Grants.ts"
 import { lookUpRequest, recordRequest } from "./RequestDedup.ts"
+import { alreadyDone } from "./RunKeys.ts"
 import { hasGraceElapsed, openSession, rejectAsExpired } from "./Sessions.ts"
 import {
   type Claim,
@@ -32,6 +33,8 @@ export const acquire = (state: State, command: Acquire): void => {
   if (rejection !== undefined) return settle(state, command.request, rejection)
   const session = sessionFor(state, command)
   if (session === undefined || session.hasClientLeft || hasGraceElapsed(state, session)) {
+    const done = alreadyDone(state, command)
+    if (done !== undefined) return settle(state, command.request, done)
     return rejectAsExpired(state, command.request, state.sessions.get(command.session))
   }
   acquireIn(state, session, command)
@@ -57,10 +60,10 @@ const acquireIn = (state: State, session: Session, command: Acquire): void => {
   if (known?.outcome !== undefined) return replayOutcome(state, known, command)
   const claim = claimOf(session, command.lock, command.owner)
   const limit = limitFor(state, claim, command)
-  const conflict = conflictOf(state, claim, command, limit)
-  if (conflict !== undefined) {
-    if (known === undefined) recordRequest(session, { command, claim: undefined, outcome: conflict })
-    return settle(state, command.request, conflict)
+  const outcome = alreadyDone(state, command) ?? conflictOf(state, claim, command, limit)
+  if (outcome !== undefined) {
+    if (known === undefined) recordRequest(session, { command, claim: undefined, outcome })
+    return settle(state, command.request, outcome)
   }
   const rejection = claim === undefined ? checkClaimLimits(state, session, command) : undefined
   if (rejection !== undefined) return settle(state, command.request, rejection)
@@ -83,7 +86,7 @@ const replayOutcome = (state: State, { claim, outcome }: RequestRecord, command:
   if (outcome === "Granted") return settle(state, command.request, expiredGrantReply(claim!))
   if (outcome === "LockHeld") return settle(state, command.request, lockHeldReply(state, command.lock))
   if (outcome === "WaitTimedOut") return settlePlain(state, command.request, "WaitTimedOut")
-  settle(state, command.request, outcome as Deadlock | ModeConflict)
+  settle(state, command.request, outcome as AlreadyDone | Deadlock | ModeConflict)
 }
 
 /**
@@ -106,7 +109,8 @@ const limitFor = (state: State, claim: Claim | undefined, command: Acquire): num
 
 /**
  * Checks whether an acquire conflicts with the lock. It conflicts in three cases: its permit limit is incompatible with
- * the lock's, it takes more permits than the limit, or the same session and owner already use the lock in another mode.
+ * the lock's, it takes more permits than the limit, or the same session and owner already use the lock in another mode
+ * or with another run key.
  */
 const conflictOf = (
   state: State,
@@ -114,8 +118,9 @@ const conflictOf = (
   command: Acquire,
   limit: number | undefined
 ): ModeConflict | undefined => {
-  const { mode, take = 1 } = command.params
-  const isSame = claim === undefined || (claim.command.params.mode === mode && permitsOf(claim) === take)
+  const { mode, runKey, take = 1 } = command.params
+  const isSame = claim === undefined ||
+    (claim.command.params.mode === mode && permitsOf(claim) === take && claim.command.params.runKey === runKey)
   if (limit !== undefined && take <= limit && isSame) return undefined
   const lock = state.locks.get(command.lock)
   const current = claim ?? lock?.claims[0] ?? { command }

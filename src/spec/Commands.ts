@@ -48,6 +48,7 @@ export interface AcquireParams {
   readonly take?: number
   readonly resize?: boolean
   readonly takeBackMs?: number
+  readonly runKey?: string
   readonly holding?: ReadonlyArray<{ readonly name: string; readonly token: number }>
 }
 
@@ -83,6 +84,18 @@ export interface Release {
   readonly token: number
   readonly seq?: number
   readonly seqDone?: number
+  /** Records the grant's run key as complete. */
+  readonly complete?: true
+}
+
+/** Deletes the record of one run key, or all records. With `byPrefix`, `lock` is a prefix and `after` a cursor. */
+export interface Forget {
+  readonly _tag: "Forget"
+  readonly request: string
+  readonly lock: string
+  readonly runKey?: string
+  readonly byPrefix?: true
+  readonly after?: string
 }
 
 /** Changes the value of a grant. */
@@ -214,6 +227,7 @@ export type Command =
   | SetValue
   | Abandon
   | Free
+  | Forget
   | Transact
   | TransactBatch
   | KeyTxn
@@ -250,6 +264,20 @@ export interface Holder {
   readonly take?: number
   /** Set if the client has finished with the lock, which stays taken only for its minimum hold. */
   readonly kept?: true
+  readonly runKey?: string
+}
+
+/** The record of a completed run key. */
+export interface CompletedRun {
+  readonly runKey: string
+  readonly token: number
+  readonly label: string
+  readonly completedAtMs: number
+}
+
+export interface AlreadyDone {
+  readonly _tag: "AlreadyDone"
+  readonly run: CompletedRun
 }
 
 export interface Granted {
@@ -323,6 +351,8 @@ export interface LimitReached {
 export interface Released {
   readonly _tag: "Released"
   readonly ended?: boolean
+  /** In the reply to a completion: whether the lock has a record with the request's token. */
+  readonly completed?: boolean
 }
 
 /** A reply without further fields. */
@@ -345,6 +375,8 @@ export type Reply =
   | SessionRenewed
   | { readonly _tag: "Freed"; readonly endsInMs: number; readonly alsoEnds: ReadonlyArray<string> }
   | { readonly _tag: "TokenNeeded"; readonly holders: number }
+  | { readonly _tag: "Forgotten"; readonly count: number; readonly cursor: string | null }
+  | AlreadyDone
   | Deadlock
   | Granted
   | LimitReached

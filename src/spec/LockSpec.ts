@@ -6,12 +6,13 @@
  */
 import { revoke } from "./Accounts.ts"
 import { acquire } from "./Acquire.ts"
-import type { Command, Limits, LockView, Revoked, SessionView, Settled } from "./Commands.ts"
+import type { Command, CompletedRun, Limits, LockView, Revoked, SessionView, Settled } from "./Commands.ts"
 import { keyTxn } from "./EtcdTransactions.ts"
 import { expireOverdue, sessionsAndClaims } from "./Expiry.ts"
 import { free } from "./ForceRelease.ts"
 import { grantAfterRestore, locksAwaitingGrant, wake } from "./Grants.ts"
 import { abandon, release, setValue } from "./Release.ts"
+import { completionsOf, forget } from "./RunKeys.ts"
 import { end, open, renew } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import { transact, transactBatch } from "./Transactions.ts"
@@ -23,6 +24,8 @@ export interface Restored {
   readonly lastToken: number
   /** No lock is granted before this time: holders of the old cluster may still rely on their locks. */
   readonly grantsAfter: number
+  /** The completed run keys of each lock, oldest first. */
+  readonly completions?: ReadonlyMap<string, ReadonlyArray<CompletedRun>>
 }
 
 export class LockSpec {
@@ -30,11 +33,11 @@ export class LockSpec {
 
   /** Creates an empty state for a new or restored cluster. `limitsOf` returns the limits of an account. */
   constructor(
-    { grantsAfter, lastToken, time }: Restored = { time: 0, lastToken: 0, grantsAfter: 0 },
+    { completions, grantsAfter, lastToken, time }: Restored = { time: 0, lastToken: 0, grantsAfter: 0 },
     limitsOf: (account: string) => Limits = () => ({})
   ) {
     const empty = { createdCount: 0, sessions: new Map(), locks: new Map(), left: [], settled: [] }
-    this.#state = { time, lastToken, grantsAfter, limitsOf, ...empty }
+    this.#state = { time, wallMillis: 0, lastToken, grantsAfter, limitsOf, completions: new Map(completions), ...empty }
   }
 
   /**
@@ -44,8 +47,14 @@ export class LockSpec {
    * Next, the waiters of revoked accounts are removed. Finally the commands run in order, and free locks are granted
    * after each command.
    */
-  apply(time: number, commands: ReadonlyArray<Command>, revoked: ReadonlyArray<Revoked> = []): ReadonlyArray<Settled> {
+  apply(
+    time: number,
+    commands: ReadonlyArray<Command>,
+    revoked: ReadonlyArray<Revoked> = [],
+    wallMillis = this.#state.wallMillis
+  ): ReadonlyArray<Settled> {
     const state = this.#state
+    state.wallMillis = wallMillis
     const revisionBefore = state.lastToken
     state.settled = []
     state.deletion = undefined
@@ -98,6 +107,11 @@ export class LockSpec {
     return viewSessions(this.#state, now)
   }
 
+  /** The run keys that the lock remembers as complete, oldest first. */
+  completions(name: string): ReadonlyArray<CompletedRun> {
+    return completionsOf(this.#state, name)
+  }
+
   check(name: string, token: number): boolean {
     return checkToken(this.#state, name, token)
   }
@@ -122,6 +136,8 @@ const perform = (state: State, command: Command): void => {
       return abandon(state, command)
     case "Free":
       return free(state, command)
+    case "Forget":
+      return forget(state, command)
     case "Transact":
       return transact(state, command)
     case "TransactBatch":

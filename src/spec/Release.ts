@@ -9,18 +9,24 @@ import { free, withdrawAttempt } from "./Expiry.ts"
 import { acknowledgeLoss } from "./LossNotifications.ts"
 import { hasReleased, lookUpRequest, recordRelease, recordRequest } from "./RequestDedup.ts"
 import { consumeChangeRevision } from "./Revisions.ts"
+import { complete, completionsOf } from "./RunKeys.ts"
 import { claimOf, type Session, settle, settlePlain, type State } from "./State.ts"
 
 export const release = (state: State, command: Release): void => {
+  const reply = releaseOnce(state, command)
+  if (command.complete !== true) return settle(state, command.request, reply)
+  // The record alone decides the outcome of a completion, whatever has happened to the session.
+  const completed = completionsOf(state, command.lock).some(({ token }) => token === command.token)
+  const released = reply._tag === "Released" ? reply : completed ? { _tag: "Released" as const } : undefined
+  settle(state, command.request, released === undefined ? reply : { ...released, completed })
+}
+
+const releaseOnce = (state: State, command: Release): Reply => {
   const session = state.sessions.get(command.session)
-  if (session === undefined) return settle(state, command.request, noMatchReply(command))
+  if (session === undefined) return noMatchReply(command)
   const known = lookUpRequest(session, command)
-  if (typeof known === "string") return settlePlain(state, command.request, known)
-  settle(
-    state,
-    command.request,
-    known === undefined ? releaseIn(state, session, command) : { _tag: outcomeOf(known.outcome) }
-  )
+  if (typeof known === "string") return { _tag: known }
+  return known === undefined ? releaseIn(state, session, command) : { _tag: outcomeOf(known.outcome) }
 }
 
 const releaseIn = (state: State, session: Session, command: Release): Reply => {
@@ -34,6 +40,7 @@ const releaseIn = (state: State, session: Session, command: Release): Reply => {
   if (held !== undefined) {
     recordRelease(session, held)
     free(state, held)
+    if (command.complete === true) complete(state, held)
   }
   return outcome === "Released" ? { _tag: outcome, ended: held !== undefined } : noMatchReply(command)
 }

@@ -7,6 +7,8 @@
 import type {
   Acquire,
   AcquireParams,
+  AlreadyDone,
+  CompletedRun,
   Deadlock,
   Limits,
   ModeConflict,
@@ -66,7 +68,15 @@ export interface RequestRecord {
   outcome: Outcome | undefined
 }
 
-export type Outcome = "Granted" | "LockHeld" | "WaitTimedOut" | "Released" | "NotHolder" | ModeConflict | Deadlock
+export type Outcome =
+  | "Granted"
+  | "LockHeld"
+  | "WaitTimedOut"
+  | "Released"
+  | "NotHolder"
+  | AlreadyDone
+  | ModeConflict
+  | Deadlock
 
 /** A lock that is in use. Free locks are not stored. */
 export interface Lock {
@@ -122,6 +132,8 @@ export interface Claim {
 export interface State {
   /** The timestamp of the latest entry. */
   time: number
+  /** The leader's wall clock at the latest entry. It only dates completions. */
+  wallMillis: number
   /** The last fencing token issued. All locks share this counter. */
   lastToken: number
   /** No lock is granted before this time: after a restore, holders of the old cluster may still rely on their locks. */
@@ -132,6 +144,8 @@ export interface State {
   createdCount: number
   sessions: Map<string, Session>
   readonly locks: Map<string, Lock>
+  /** The completed run keys of each lock that has any, oldest first. */
+  readonly completions: Map<string, ReadonlyArray<CompletedRun>>
   readonly limitsOf: (account: string) => Limits
   /** The locks that have lost a holder or waiter since the last call of `wake`. */
   left: Array<Lock>

@@ -80,7 +80,8 @@ const holderOf = (claim: Claim, now: number): Holder => ({
   ...holdOf(claim, now),
   ...(claim.value !== undefined && { value: claim.value }),
   ...(permitsOf(claim) > 1 && { take: permitsOf(claim) }),
-  ...minimumHoldFields(claim.session)
+  ...minimumHoldFields(claim.session),
+  ...(claim.command.params.runKey !== undefined && { runKey: claim.command.params.runKey })
 })
 
 /** The time until the lock can be granted again after a lock-delay, or after the cluster-wide delay of a restore. */

@@ -160,11 +160,26 @@ const commandCases: { readonly [Tag in LockCommand["_tag"]]: Array.NonEmptyReado
       reply: "Granted"
     }
   ],
-  Release: [{
-    title: "before many readers",
-    state: waitingReaders,
-    command: () => release("x", "one", 1),
-    reply: "Granted"
+  Release: [
+    { title: "before many readers", state: waitingReaders, command: () => release("x", "one", 1), reply: "Granted" },
+    {
+      title: "that completes the run key of many waiters",
+      state: (size) => each(size, (at) => [session(`s${at}`), queue(`w${at}`, `s${at}`, { runKey: "k" })]),
+      command: () => Command.complete("x", "s0", 1),
+      reply: "AlreadyDone"
+    }
+  ],
+  Forget: [{
+    title: "of many locks",
+    state: (size) => [
+      session("one"),
+      ...each(size, (at) => [
+        acquire(`a${at}`, "one", { lock: `l/${at}`, runKey: "k" }),
+        Command.complete(`c${at}`, "one", at + 1, { lock: `l/${at}` })
+      ])
+    ],
+    command: () => Command.forget("x", "l/", { byPrefix: true }),
+    reply: "Forgotten"
   }],
   SetValue: [{
     title: "among many readers",

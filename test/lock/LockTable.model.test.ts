@@ -122,7 +122,7 @@ describe("The lock table and its specification, over random histories", () => {
   )
 })
 
-// These histories have no accounts, and hence no limits or permissions. Transactions have their own histories.
+// These histories have no accounts, and hence no limits or permissions. Transactions and run keys have their own.
 const unreachable = new Set([
   "EndsOthers",
   "LimitReached",
@@ -131,7 +131,10 @@ const unreachable = new Set([
   "Transacted",
   "BatchTransacted",
   "Conflict",
-  "KeyTxnDone"
+  "KeyTxnDone",
+  "AlreadyDone",
+  "Forgotten",
+  "RunKeysFull"
 ])
 
 const repliesTo = (history: ReadonlyArray<Entry>) => {

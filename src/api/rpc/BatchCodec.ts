@@ -9,7 +9,7 @@ import { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema, kindBySchema, type Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { newerParamNames } from "../../lock/AcquireParams.ts"
 import { fromBytes, type Layout } from "../../net/SchemaValidatedCodec.ts"
-import { type Acquire, type EncodedGroup, Group, Operation, Outcome } from "./StreamProtocol.ts"
+import { type Acquire, type EncodedGroup, Group, Operation, Outcome, type Release } from "./StreamProtocol.ts"
 
 /** Parses a batch without validating it. Throws if the bytes do not match the layout. */
 export const parseBatch = (bytes: Uint8Array): ReadonlyArray<EncodedGroup> => readAll(bytes, readGroup)
@@ -48,13 +48,19 @@ export const outcomes: Layout<ReadonlyArray<Outcome>> = {
  *     Acquire    1, id, flags, seq, lock, owner, waitMs,
  *                [mode: 1 is shared], [permits], [lockDelayMs], [maxHoldMs], [value]
  *     Release    2, id, seq, lock, owner, token
+ *     with key   5, runKey, the Acquire without its key
+ *     complete   6, as Release
  *     others     3 RenewSession, 4 Ping: id; 0: length, `SchemaBinary` bytes
  *
  *     outcomes   count, outcomes
  *     Granted    1, id, flags, token, expiresInMs, [holdEndsInMs]
  *     others     2 Released, 3 SessionRenewed, 4 Pong: id; 0: length, `SchemaBinary` bytes
+ *
+ * A run key is never a field of `SchemaBinary`, which an older node would skip before it grants the lock. Such a node
+ * rejects a batch with an unknown kind.
  */
-const kinds = { acquire: 1, release: 2, renew: 3, ping: 4, granted: 1, released: 2, renewed: 3, pong: 4 }
+const operationKinds = { acquire: 1, release: 2, renew: 3, ping: 4, withRunKey: 5, complete: 6 }
+const kinds = { ...operationKinds, granted: 1, released: 2, renewed: 3, pong: 4 }
 
 const operationBySchema = bySchema(Operation)
 const outcomeBySchema = bySchema(Outcome)
@@ -97,9 +103,10 @@ const readGroup = (from: ByteReader): EncodedGroup => {
 const writeOperation = (to: ByteWriter, operation: Operation): void => {
   switch (operation._tag) {
     case "Acquire":
+      if (operation.runKey !== undefined) return writeWithRunKey(to, operation)
       return fitsLayout(operation) ? writeAcquire(to, operation) : operationBySchema.write(to, operation)
     case "Release":
-      to.byte(kinds.release)
+      to.byte(operation.complete === true ? kinds.complete : kinds.release)
       to.number(operation.id)
       to.number(operation.seq)
       to.text(operation.lock)
@@ -120,21 +127,40 @@ const writeOperation = (to: ByteWriter, operation: Operation): void => {
   }
 }
 
-const readOperation = (from: ByteReader): Operation => {
-  switch (from.byte()) {
+const writeWithRunKey = (to: ByteWriter, { runKey, ...acquire }: Acquire): void => {
+  to.byte(kinds.withRunKey)
+  to.text(runKey!)
+  writeOperation(to, acquire)
+}
+
+const readWithRunKey = (from: ByteReader): Acquire => {
+  const [runKey, kind] = [from.text(), from.byte()]
+  const acquire = kind === kinds.withRunKey ? undefined : readOperation(from, kind)
+  if (acquire?._tag !== "Acquire") throw new Error("a run key precedes an operation that is not an acquire")
+  return { ...acquire, runKey }
+}
+
+const readRelease = (from: ByteReader): Release => ({
+  _tag: "Release",
+  id: from.count(),
+  seq: from.count(),
+  lock: from.text(),
+  owner: from.text(),
+  token: from.count()
+})
+
+const readOperation = (from: ByteReader, kind = from.byte()): Operation => {
+  switch (kind) {
     case kindBySchema:
       return operationBySchema.read(from)
     case kinds.acquire:
       return readAcquire(from)
     case kinds.release:
-      return {
-        _tag: "Release",
-        id: from.count(),
-        seq: from.count(),
-        lock: from.text(),
-        owner: from.text(),
-        token: from.count()
-      }
+      return readRelease(from)
+    case kinds.withRunKey:
+      return readWithRunKey(from)
+    case kinds.complete:
+      return { ...readRelease(from), complete: true }
     case kinds.renew:
       return { _tag: "RenewSession", id: from.count() }
     case kinds.ping:
@@ -205,6 +231,7 @@ const writeOutcome = (to: ByteWriter, outcome: Outcome): void => {
       if (outcome.holdEndsInMs !== undefined) to.number(outcome.holdEndsInMs)
       return
     case "Released":
+      if (outcome.completed !== undefined) return outcomeBySchema.write(to, outcome)
       to.byte(kinds.released)
       return to.number(outcome.id)
     case "SessionRenewed":

@@ -3,7 +3,6 @@
  * responses and errors as its HTTP counterpart. Lock operations use the stream protocol instead.
  */
 import { Schema } from "effect"
-import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Address } from "../Address.ts"
 import { ClientFilter, ClientPage, Losses } from "../ClientEndpoints.ts"
@@ -11,11 +10,13 @@ import { Leadership, Members, SnapshotTaken, Status } from "../ClusterEndpoints.
 import { WatchEvent } from "../Events.ts"
 import { Explanation, History } from "../ExplainAndHistorySchemas.ts"
 import { Consistency, EventId, NodeId } from "../FieldSchemas.ts"
-import { LockPage } from "../LockEndpoints.ts"
+import { Forgotten, LockPage } from "../LockEndpoints.ts"
 import {
   ChangeInProgress,
   ChangeRefused,
   Forbidden,
+  InvalidRequest,
+  NodeTooOld,
   NoLeader,
   NotFound,
   OutcomeUnknown,
@@ -72,6 +73,15 @@ export class AdminRpcs extends RpcGroup.make(
     success: Leadership,
     error: Schema.Union([NotFound, ...changeErrors])
   }),
+  Rpc.make("forget", {
+    payload: {
+      name: Schema.String,
+      runKey: Schema.optionalKey(Schema.String),
+      byPrefix: Schema.optionalKey(Schema.Boolean)
+    },
+    success: Forgotten,
+    error: Schema.Union([InvalidRequest, NodeTooOld, NoLeader, OutcomeUnknown, Overloaded])
+  }),
   Rpc.make("takeSnapshot", { success: SnapshotTaken, error: SnapshotFailed }),
   // Takes a snapshot and streams its file.
   Rpc.make("downloadSnapshot", { success: Schema.Uint8Array, error: SnapshotFailed, stream: true })
@@ -115,17 +125,9 @@ export class WatchRpcs extends RpcGroup.make(
   })
 ) {}
 
-/** A node of 0.8.0 withholds events and errors from a client that lacks this header. Later nodes ignore it. */
-export const requestHeaders = { words: "2" } as const
-
 /** Middleware that authenticates each RPC request, so any request can fail with `Unauthenticated` or `Forbidden`. */
 export class RpcAuthentication extends RpcMiddleware.Service<RpcAuthentication>()("api/rpc/RpcAuthentication", {
   error: Schema.Union([Unauthenticated, Forbidden])
-}) {
-  static readonly layerClient = RpcMiddleware.layerClient(
-    RpcAuthentication,
-    ({ next, request }) => next({ ...request, headers: { ...Headers.fromInput(requestHeaders), ...request.headers } })
-  )
-}
+}) {}
 
 export const NodeRpcs = AdminRpcs.merge(ReadRpcs, WatchRpcs).middleware(RpcAuthentication)

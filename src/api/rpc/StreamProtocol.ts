@@ -11,6 +11,7 @@ import { LockMode, SessionId } from "../FieldSchemas.ts"
 import { LockView } from "../LockEndpoints.ts"
 import { LossReport } from "../LossReport.ts"
 import {
+  AlreadyDone,
   Deadlock,
   Forbidden,
   InvalidRequest,
@@ -81,7 +82,15 @@ export const Operation = Schema.TaggedUnion({
     /** The W3C Trace Context of the client's span, if the client has tracing enabled. */
     traceparent: Schema.optionalKey(Schema.String)
   },
-  Release: { id, seq: Schema.Natural, lock: Schema.String, owner: Schema.String, token: Schema.Natural },
+  /** Releases a lock. `complete` records the grant's run key as complete. */
+  Release: {
+    id,
+    seq: Schema.Natural,
+    lock: Schema.String,
+    owner: Schema.String,
+    token: Schema.Natural,
+    complete: Schema.optionalKey(Schema.Literal(true))
+  },
   /** A linearizable read of a lock. */
   Look: { id, lock: Schema.String },
   /** Checks whether the token belongs to a current holder. */
@@ -132,7 +141,8 @@ export const Problem = Schema.Union([
   Deadlock,
   NodeTooOld,
   Unauthenticated,
-  Forbidden
+  Forbidden,
+  AlreadyDone
 ])
 export type Problem = typeof Problem.Type
 
@@ -166,7 +176,8 @@ export const Outcome = Schema.TaggedUnion({
     expiresInMs: Schema.Natural,
     holdEndsInMs: Schema.optionalKey(Schema.Natural)
   },
-  Released: { id },
+  /** The response to a completion has `completed`, which is true if the lock has a record with the token. */
+  Released: { id, completed: Schema.optionalKey(Schema.Boolean) },
   Seen: { id, lock: LockView },
   Checked: { id, valid: Schema.Boolean },
   Freed: { id, endsInMs: Schema.Natural, alsoEnds: Schema.Array(Schema.NullOr(Schema.String)) },
@@ -177,7 +188,9 @@ export const Outcome = Schema.TaggedUnion({
     isDraining: Schema.optionalKey(Schema.Literal(true)),
     clusterId: Schema.optionalKey(Schema.String),
     /** The node accepts a `BacklogReport` in a ping. */
-    backlogReports: Schema.optionalKey(Schema.Literal(true))
+    backlogReports: Schema.optionalKey(Schema.Literal(true)),
+    /** The node's API version, as in the `Holdfast-Api` header. A node that omits it does not support run keys. */
+    api: Schema.optionalKey(Schema.Natural)
   },
   /** Unsolicited: the next renewal will return a revocation notice, so the client should renew now. */
   RenewNow: {}

@@ -64,6 +64,8 @@ export interface Holder {
   readonly take?: number
   /** The holder's account, if its client has authenticated. */
   readonly account?: string
+  /** The key that the holder passed to `once`. */
+  readonly runKey?: string
 }
 
 /**
@@ -104,6 +106,8 @@ interface EventData {
   readonly at?: string
   /** The account of the holder or waiter, if its client has authenticated. */
   readonly account?: string
+  /** The key that the holder or waiter passed to `once`. */
+  readonly runKey?: string
   readonly queueLength: number
 }
 
@@ -153,4 +157,10 @@ export type LockEvent =
   }
   | { readonly id: string; readonly event: "gap"; readonly data: { readonly after: string; readonly reason: string } }
 
-type GrantEndData = EventData & { readonly token: number; readonly heldMs: number; readonly reason: string }
+type GrantEndData = EventData & {
+  readonly token: number
+  readonly heldMs: number
+  readonly reason: string
+  /** Whether the grant completed its run key. Absent if it had none. */
+  readonly completed?: boolean
+}

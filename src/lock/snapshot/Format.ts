@@ -29,7 +29,8 @@ import type { Outcome } from "../SessionDedup.ts"
  * - Format 3 supports the features added after the first release.
  * - Format 4 adds changeable TTLs, grants without expiry, and sessions in their minimum hold.
  * - Format 5 adds etcd revisions and keys.
- * - Later formats have the layout of format 5, and mark the use of a newer entry format.
+ * - Format 6 has the layout of format 5, and marks the use of a newer entry format.
+ * - Format 7 adds run keys and their completions.
  */
 export type FormatVersion = LockSnapshotFormat
 export const formatVersions: ReadonlyArray<FormatVersion> = [
@@ -113,7 +114,7 @@ export const readHeader = (from: ByteReader): SnapshotHeader => ({
   historyMax: from.count()
 })
 
-export const recordKinds = { session: 1, lock: 2, claim: 3 } as const
+export const recordKinds = { session: 1, lock: 2, claim: 3, completion: 4 } as const
 
 const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
 const repeatsNotice = Schema.optionalKey(Schema.Boolean.pipe(withWireName("tells")))
@@ -151,7 +152,7 @@ export const claimFlags = { shared: 4, deadline: 8, value: 16, maxHold: 32, seq:
 
 /** The lowest bits of a past grant's flags are its end reason, as an index of `endReasons`. */
 export const endReasonMask = 7
-export const pastFlags = { shared: 8, account: 16 } as const
+export const pastFlags = { shared: 8, account: 16, runKey: 32, completed: 64 } as const
 
 /**
  * The flag bits of a session record. The `supportsNotices` flag is ignored and dropped by the first release. The
@@ -167,7 +168,8 @@ export const outcomeKinds: ReadonlyArray<Outcome["kind"]> = [
   "WaitTimedOut",
   "Released",
   "NotHolder",
-  "Deadlock"
+  "Deadlock",
+  "AlreadyDone"
 ]
 export const outcomeMask = 7
 export const outcomeFlags = { shared: 8, owner: 16 } as const

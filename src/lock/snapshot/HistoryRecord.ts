@@ -27,8 +27,9 @@ export const readHistory = (from: ByteReader, moment: SnapshotHeader): Past => {
 }
 
 const writeHold = (to: ByteWriter, hold: PastHold, moment: SnapshotHeader): void => {
-  const { account, mode, reason } = hold
-  const flags = (mode === "shared" ? pastFlags.shared : 0) | (account === undefined ? 0 : pastFlags.account)
+  const { account, completed, mode, reason, runKey } = hold
+  const flags = (mode === "shared" ? pastFlags.shared : 0) | (account === undefined ? 0 : pastFlags.account) |
+    (runKey === undefined ? 0 : pastFlags.runKey) | (completed ? pastFlags.completed : 0)
   to.byte(endReasons.indexOf(reason) | flags)
   to.number(moment.lastToken - hold.token)
   to.text(hold.label)
@@ -37,6 +38,7 @@ const writeHold = (to: ByteWriter, hold: PastHold, moment: SnapshotHeader): void
   to.number(hold.endedWall - hold.grantedWall)
   to.number(hold.heldMs)
   if (account !== undefined) to.text(account)
+  if (runKey !== undefined) to.text(runKey)
 }
 
 const readHold = (from: ByteReader, { lastToken, wallMillis }: SnapshotHeader): PastHold => {
@@ -50,5 +52,7 @@ const readHold = (from: ByteReader, { lastToken, wallMillis }: SnapshotHeader): 
   const endedWall = wallMillis - from.number()
   const grantedWall = endedWall - from.number()
   const hold = { token, label, owner, mode, grantedWall, endedWall, heldMs: from.number(), reason } as const
-  return flags & pastFlags.account ? { ...hold, account: from.text() } : hold
+  const owned = flags & pastFlags.account ? { ...hold, account: from.text() } : hold
+  const keyed = flags & pastFlags.runKey ? { ...owned, runKey: from.text() } : owned
+  return flags & pastFlags.completed ? { ...keyed, completed: true } : keyed
 }

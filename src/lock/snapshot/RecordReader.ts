@@ -8,13 +8,14 @@ import type { ByteReader } from "../../data/ByteReader.ts"
 import { kindBySchema } from "../../data/EmbeddedSchemaCodec.ts"
 import { type AcquireParams, acquireParamsOf } from "../AcquireParams.ts"
 import { Claim, type Phase } from "../Claim.ts"
+import { Completion, completionsPerLockMax } from "../Completions.ts"
 import type { FencingToken, LockMode, LockName, RequestId, SessionHash } from "../Identifiers.ts"
 import { Lock } from "../Lock.ts"
-import type { CycleStep, Deadlock } from "../LockReply.ts"
+import type { CompletedRun, CycleStep, Deadlock } from "../LockReply.ts"
 import type { LockState } from "../LockState.ts"
 import { Session } from "../Session.ts"
 import type { Outcome, ReleaseOutcome } from "../SessionDedup.ts"
-import { addClaim, addLock, addSession } from "../TableInsertion.ts"
+import { addClaim, addCompletion, addLock, addSession } from "../TableInsertion.ts"
 import {
   claimFlags,
   extensionCodec,
@@ -51,6 +52,7 @@ export class RecordReader {
     if (kind === recordKinds.claim) this.#readClaim(from, order, more)
     else if (kind === recordKinds.lock) this.#readLock(from, order, more)
     else if (kind === recordKinds.session) this.#readSession(from, order, more)
+    else if (kind === recordKinds.completion) this.#readCompletion(from, order)
     else throw new MalformedSnapshot(`unknown record kind ${kind}`)
   }
 
@@ -70,6 +72,15 @@ export class RecordReader {
     this.#locks.push(lock)
     if (this.#state.locks.size < this.#locks.length) throw new MalformedSnapshot("duplicate lock")
     this.#idle++
+  }
+
+  #readCompletion(from: ByteReader, order: number): void {
+    const [name, run] = [from.text() as LockName, readRun(from)]
+    const earlier = this.#state.completions.of(name)
+    const isInOrder = run.token > (earlier.at(-1)?.run.token ?? 0) && run.token <= this.#moment.lastToken
+    if (!isInOrder || earlier.length >= completionsPerLockMax) throw new MalformedSnapshot("misplaced completion")
+    const account = from.byte() === 0 ? undefined : from.text()
+    addCompletion(this.#state, new Completion(name, run, account, order))
   }
 
   #readSession(from: ByteReader, order: number, { lost = [], revocation }: Extensions): void {
@@ -237,9 +248,17 @@ const readOutcome = (from: ByteReader): Outcome => {
   if (kind === undefined || owner === undefined) throw new MalformedSnapshot("an outcome lacks a valid kind or owner")
   if (kind === "Granted") return { kind, lock, owner, mode, token: from.count() as FencingToken }
   if (kind === "Deadlock") return { kind, lock, owner, circle: readCircle(from) }
+  if (kind === "AlreadyDone") return { kind, lock, owner, run: readRun(from) }
   if (kind === "ModeConflict") return { kind, lock, owner, mode, permits: from.count() }
   return { kind, lock, owner }
 }
+
+const readRun = (from: ByteReader): CompletedRun => ({
+  runKey: from.text(),
+  token: from.count() as FencingToken,
+  label: from.text(),
+  completedAtMs: from.number()
+})
 
 const readCircle = (from: ByteReader): Deadlock["circle"] => {
   const circle: Array<CycleStep> = []

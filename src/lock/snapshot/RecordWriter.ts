@@ -1,5 +1,5 @@
 /**
- * Encodes one session, lock or claim (holder or waiter) for a snapshot. `RecordReader` decodes it.
+ * Encodes one session, lock, claim (holder or waiter) or completion for a snapshot. `RecordReader` decodes it.
  *
  * The encoding does not depend on when the record is written: creation numbers, tokens and times are relative to the
  * snapshot header, which also keeps them short. Derived data (lists, counts, indexes, and the mapping from sequence
@@ -8,8 +8,10 @@
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { fitsCompactEncoding } from "../AcquireParams.ts"
 import { Claim } from "../Claim.ts"
+import { Completion } from "../Completions.ts"
 import { Lock } from "../Lock.ts"
-import type { Deadlock } from "../LockReply.ts"
+import type { CompletedRun, Deadlock } from "../LockReply.ts"
+import type { TableRecord } from "../RecordList.ts"
 import { Session } from "../Session.ts"
 import type { Outcome, SessionDedup } from "../SessionDedup.ts"
 import {
@@ -24,7 +26,8 @@ import {
   type SnapshotHeader
 } from "./Format.ts"
 
-export const writeRecord = (to: ByteWriter, record: Session | Lock | Claim, moment: SnapshotHeader): void => {
+export const writeRecord = (to: ByteWriter, record: TableRecord, moment: SnapshotHeader): void => {
+  if (record instanceof Completion) return writeCompletion(to, record)
   const more = extensionsOf(record, moment)
   if (more !== undefined) extensionCodec.write(to, more)
   if (record instanceof Claim) writeClaim(to, record, moment)
@@ -60,6 +63,21 @@ const writeLock = (to: ByteWriter, { lastToken, name, permits }: Lock, moment: S
   to.text(name)
   to.number(permits)
   to.number(lastToken === undefined ? 0 : moment.lastToken - lastToken + 1)
+}
+
+const writeCompletion = (to: ByteWriter, { account, lock, run }: Completion): void => {
+  to.byte(recordKinds.completion)
+  to.text(lock)
+  writeRun(to, run)
+  to.byte(account === undefined ? 0 : 1)
+  if (account !== undefined) to.text(account)
+}
+
+const writeRun = (to: ByteWriter, { completedAtMs, label, runKey, token }: CompletedRun): void => {
+  to.text(runKey)
+  to.number(token)
+  to.text(label)
+  to.number(completedAtMs)
 }
 
 const writeClaim = (to: ByteWriter, claim: Claim, moment: SnapshotHeader): void => {
@@ -148,6 +166,7 @@ const writeOutcome = (to: ByteWriter, outcome: Outcome): void => {
   if ("token" in outcome) to.number(outcome.token)
   if ("permits" in outcome) to.number(outcome.permits)
   if ("circle" in outcome) writeCircle(to, outcome.circle)
+  if ("run" in outcome) writeRun(to, outcome.run)
 }
 
 const writeCircle = (to: ByteWriter, circle: Deadlock["circle"]): void => {

@@ -8,9 +8,7 @@
 import { ByteWriter } from "../../data/ByteWriter.ts"
 import { crc32 } from "../../data/Checksum.ts"
 import { OrderedIndex } from "../../data/OrderedIndex.ts"
-import type { Claim } from "../Claim.ts"
-import type { Lock } from "../Lock.ts"
-import type { Session } from "../Session.ts"
+import type { TableRecord } from "../RecordList.ts"
 import {
   blockLengthBytes,
   checksumBytes,
@@ -25,8 +23,6 @@ import {
 import { type Past, writeHistory } from "./HistoryRecord.ts"
 import { writeRecord } from "./RecordWriter.ts"
 
-type Record = Session | Lock | Claim
-
 /** The encoded copy of a record, made before the record changed. */
 interface Copy {
   readonly order: number
@@ -40,7 +36,7 @@ export interface SnapshotInput {
   readonly format: FormatVersion
   readonly hasRevisions: boolean
   readonly parts: ReadonlyArray<Part>
-  readonly first: Record | undefined
+  readonly first: TableRecord | undefined
   readonly pasts: ReadonlyArray<Past>
   readonly blockBytes: number
 }
@@ -59,7 +55,7 @@ export class SnapshotEncoder {
   #arena = new Uint8Array(0)
   #arenaUsed = 0
   /** The oldest live record that has not been written to the snapshot yet. */
-  #next: Record | undefined
+  #next: TableRecord | undefined
   /** The creation sequence number of the last record written to the snapshot. */
   #read = 0
   #count = 0
@@ -85,7 +81,7 @@ export class SnapshotEncoder {
   /**
    * Copies a record if the snapshot still needs its current content. Call it before the record is changed or removed.
    */
-  keep(record: Record): void {
+  keep(record: TableRecord): void {
     if (record.order > this.#moment.created || record.order <= this.#read) return
     // The record may be removed, so advance `#next` past it.
     if (record === this.#next) this.#next = record.newer
@@ -138,7 +134,7 @@ export class SnapshotEncoder {
   }
 
   /** The next live record, excluding those created after the snapshot began. */
-  #nextLive(): Record | undefined {
+  #nextLive(): TableRecord | undefined {
     return this.#next !== undefined && this.#next.order <= this.#moment.created ? this.#next : undefined
   }
 
@@ -156,7 +152,7 @@ export class SnapshotEncoder {
   }
 
   // Very many records may end at once, so their copies are packed tightly.
-  #bytesOf(record: Record): Uint8Array {
+  #bytesOf(record: TableRecord): Uint8Array {
     this.#copyWriter.length = 0
     writeRecord(this.#copyWriter, record, this.#moment)
     const bytes = this.#copyWriter.since(0)

@@ -84,7 +84,7 @@ const writeReply = (reply: Outcome): boolean => {
     writer.byte(kinds.renewed)
     writer.number(reply.ttlMs)
     writer.number(reply.expiresInMs)
-  } else if (reply._tag === "Released" && reply.ended !== undefined) {
+  } else if (reply._tag === "Released" && reply.ended !== undefined && reply.completed === undefined) {
     writer.byte(kinds.released)
     writer.byte(Number(reply.ended))
   } else return false

@@ -26,8 +26,14 @@ const pages: Record<Slug, Page> = {
   },
   "mode-conflict": {
     meaning: "While a lock is in use, its number of permits can be changed only with `resize`, and an owner can " +
-      "request it in only one mode. `mode` and `permits` show the lock's current values. Nothing was done.",
+      "request it in only one mode and with only one `runKey`. " +
+      "`mode` and `permits` show the lock's current values. Nothing was done.",
     remedy: "Use the same `mode` and `permits` as the other clients of this lock, or use another owner."
+  },
+  "already-done": {
+    meaning: "The lock has completed this `runKey`, so it was not granted, and the request is not in the queue. " +
+      "`token`, `label` and `completedAtMs` describe the run that completed the key.",
+    remedy: "Skip the work. To run the key again, delete its record with `holdfast forget NAME KEY`."
   },
   "deadlock": {
     meaning:

@@ -14,6 +14,9 @@ export const outcomeOf = (operation: StreamOperation, result: StreamResult): Out
     case "SessionRenewed":
       return renewedOf(operation, result)
     case "Released":
+      return result.completed === undefined
+        ? { _tag: "Released", id }
+        : { _tag: "Released", id, completed: result.completed }
     case "SessionEnded":
       return { _tag: result._tag, id }
     case "SessionOpened":

@@ -6,8 +6,10 @@
  */
 import { Effect, Layer, Schema, Stream } from "effect"
 import { RpcServer } from "effect/rpc"
-import { makeFields } from "../../api/FieldSchemas.ts"
+import { describeConstraints, makeFields } from "../../api/FieldSchemas.ts"
 import { Limits } from "../../api/Limits.ts"
+import type { Forget } from "../../api/LockEndpoints.ts"
+import { InvalidRequest } from "../../api/Problems.ts"
 import { AdminRpcs, NodeRpcs, ReadRpcs, RpcAuthentication, WatchRpcs } from "../../api/rpc/NodeRpcs.ts"
 import { layerSerialization } from "../../api/rpc/Wire.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
@@ -56,7 +58,9 @@ const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
   const admin = yield* ClusterAdmin
   const { downgradeTarget, status } = yield* ClusterStatus
   const hints = yield* StatusHints
+  const forget = forgetWithin(yield* Limits, yield* Locks)
   return AdminRpcs.of({
+    forget,
     status: () => Effect.zipWith(status, hints.read, (common, extra) => ({ ...common, ...extra })),
     goesBackTo: () => downgradeTarget,
     members: () => admin.members,
@@ -68,6 +72,18 @@ const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
     downloadSnapshot: () => Stream.unwrap(admin.downloadSnapshot)
   })
 }))
+
+const forgetWithin = (limits: Limits, locks: Locks["Service"]) => {
+  const [fields, constraints] = [makeFields(limits), describeConstraints(limits)]
+  const [isName, isRunKey] = [Schema.is(fields.name), Schema.is(fields.runKey)]
+  const invalid = (field: "name" | "runKey") =>
+    new InvalidRequest({ field, detail: `\`${field}\` must be ${constraints[field]}.` })
+  return Effect.fnUntraced(function*({ name, ...request }: Forget & { readonly name: string }) {
+    if (!isName(name)) return yield* invalid("name")
+    if (request.runKey !== undefined && !isRunKey(request.runKey)) return yield* invalid("runKey")
+    return yield* locks.forget(name, request)
+  })
+}
 
 const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
   const locks = yield* BudgetedLocks.make

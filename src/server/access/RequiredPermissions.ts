@@ -36,6 +36,7 @@ export const required = {
   readKeys: "known",
   // An acquire that force-releases the lock also needs this permission.
   free: "free",
+  forget: "free",
   check: "look",
   get: "look",
   holders: "look",

@@ -75,19 +75,19 @@ export const toWatchEvent = ({ payload, position }: PositionedEvent): WatchEvent
 }
 
 const dataOf = (event: LockEvent) => {
-  const { account, label, lock: name, mode, owner, queueLength, wallMillis } = event
+  const { account, label, lock: name, mode, owner, queueLength, runKey, wallMillis } = event
   const at = wallTime(wallMillis)
   const common = { name, mode, label, owner, ...(at === null ? {} : { at }), ...(account && { account }) }
-  return { ...common, ...detailsOf(event), queueLength }
+  return { ...common, ...(runKey !== undefined && { runKey }), ...detailsOf(event), queueLength }
 }
 
-const detailsOf = ({ kind, millis, notice, reason, token }: LockEvent) => {
+const detailsOf = ({ completed, kind, millis, notice, reason, runKey, token }: LockEvent) => {
   switch (kind) {
     case "granted":
       return { token, waitedMs: millis }
     case "released":
     case "expired":
-      return { token, heldMs: millis, reason }
+      return { token, heldMs: millis, reason, ...(runKey !== undefined && { completed: completed === true }) }
     case "notice":
       return { token, endsInMs: millis, by: notice?.by, ...(notice?.reason && { reason: notice.reason }) }
     case "queued":

@@ -76,6 +76,13 @@ export const nodeTooOld = (
       : `${node} runs a release that does not support this: upgrade it first. Nothing was done.`
   })
 
+const runKeysFull = ({ account }: { readonly account?: string }) =>
+  overloaded(
+    "run-keys",
+    `The completed run keys ${account === undefined ? "" : `of ${account} `}have used up their share of the memory. ` +
+      "Delete those of unused locks with: holdfast forget NAME. Nothing was done."
+  )
+
 const liveSessionDetails = {
   "for-another-lock": "This session was opened implicitly by an acquire, and is valid only for that lock. It is " +
     "still alive and keeps that lock. Nothing was done.",
@@ -91,6 +98,10 @@ export const problemOf = (reply: LockReply): Problem | NotAllowed | null => {
     }
     case "ModeConflict":
       return new Problems.ModeConflict({ mode: reply.mode, permits: reply.permits })
+    case "AlreadyDone":
+      return new Problems.AlreadyDone(reply.run)
+    case "RunKeysFull":
+      return runKeysFull(reply)
     case "Deadlock":
       return new Problems.Deadlock({ circle: reply.circle })
     case "NodeTooOld":

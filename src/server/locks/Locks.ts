@@ -13,7 +13,17 @@
 import { Context, Effect } from "effect"
 import type { Explanation, History } from "../../api/ExplainAndHistorySchemas.ts"
 import type { Consistency } from "../../api/FieldSchemas.ts"
-import type { Acquire, Free, Freed, Grant, LockPage, LockView, Waiting } from "../../api/LockEndpoints.ts"
+import type {
+  Acquire,
+  Forget,
+  Forgotten,
+  Free,
+  Freed,
+  Grant,
+  LockPage,
+  LockView,
+  Waiting
+} from "../../api/LockEndpoints.ts"
 import type { LockPageOptions, SearchOptions } from "../../api/LockListQuery.ts"
 import type { InvalidRequest, NodeTooOld, NotHolder, Unavailable, Unreadable } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
@@ -52,6 +62,8 @@ export interface LockPrimitives extends AcquirePrimitives {
     name: string,
     request: Free & MayEnd
   ) => Effect.Effect<Freed, NotHolder | InvalidRequest | NodeTooOld | Unavailable>
+  /** Deletes records of completed run keys. With a prefix, each batch of locks takes one log entry. */
+  readonly forget: (name: string, request: Forget) => Effect.Effect<Forgotten, NodeTooOld | Unavailable>
   /**
    * Returns a lock's holders with their session hashes. Used by the Redis and etcd ports, whose clients have no session
    * IDs. A hash is enough to renew or release a lock, so it must never be sent to a client.

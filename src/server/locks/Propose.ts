@@ -27,6 +27,7 @@ interface Successes {
   readonly Acquire: "Granted"
   readonly Release: "Released"
   readonly Free: "Freed"
+  readonly Forget: "Forgotten"
   readonly SetValue: "ValueSet"
   readonly Transact: "Transacted" | "Conflict"
   readonly TransactBatch: "BatchTransacted"

@@ -46,9 +46,14 @@ export const renewMany = (locks: Service, sessions: ReadonlyArray<{ readonly ses
 export const end = (locks: Service, session: SessionId) => Effect.asVoid(run(locks, { _tag: "EndSession" }, session))
 
 export const release = (locks: Service, lock: string, { seqDone, session, ...release }: Release) =>
-  Effect.as(
-    run<"Release", NotHolder | RequestStale>(locks, { _tag: "Release", lock, ...release }, session, seqDone),
-    { released: true as const }
+  Effect.map(
+    run<"Release", NodeTooOld | NotHolder | RequestStale>(
+      locks,
+      { _tag: "Release", lock, ...release },
+      session,
+      seqDone
+    ),
+    ({ completed }) => ({ released: true as const, ...(completed === undefined ? undefined : { completed }) })
   )
 
 const renewWith = <E extends Problem = SessionExpired>(

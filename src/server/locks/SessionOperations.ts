@@ -68,6 +68,7 @@ interface ReleaseOperation {
   readonly owner?: string
   readonly token: number
   readonly seq?: number
+  readonly complete?: boolean
 }
 
 export type SessionOperation =
@@ -326,7 +327,7 @@ const acquireOf = (
 const releaseOf = (
   request: RequestId,
   session: SessionHash,
-  { lock, owner, seq, token }: ReleaseOperation,
+  { complete, lock, owner, seq, token }: ReleaseOperation,
   seqDone: number | undefined
 ): Release => {
   const release: Mutable<Release> = {
@@ -339,5 +340,6 @@ const releaseOf = (
   if (owner !== undefined) release.owner = owner
   if (seq !== undefined) release.seq = seq
   if (seqDone !== undefined) release.seqDone = seqDone
+  if (complete === true) release.complete = true
   return release
 }

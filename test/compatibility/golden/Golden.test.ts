@@ -6,7 +6,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Predicate } from "effect"
 import { type Derivation, derivedNames, type Encoding, fixtureFiles, readFixtures, toJson } from "./Fixture.ts"
-import { derivations, renamedProperties, subjects } from "./subjects.ts"
+import { derivations, renamedProperties, retiredDerivations, subjects } from "./subjects.ts"
 
 /** Reduces `actual` to the properties of `released`. Later code may add properties with default values. */
 const releasedPart = (actual: unknown, released: unknown): unknown => {
@@ -47,9 +47,13 @@ describe.each(files.filter(({ subject }) => subject !== derivedNames))("$subject
 })
 
 describe.each(files.filter(({ subject }) => subject === derivedNames))("derived names of $release", ({ release }) => {
-  it.each(readFixtures<Derivation>(release, derivedNames))("$name of $input is unchanged", (fixture) => {
-    assert.strictEqual(derivations[fixture.name]!(...fixture.input), fixture.output)
-  })
+  const fixtures = readFixtures<Derivation>(release, derivedNames)
+  it.each(fixtures.filter(({ name }) => !retiredDerivations.includes(name)))(
+    "$name of $input is unchanged",
+    (fixture) => {
+      assert.strictEqual(derivations[fixture.name]!(...fixture.input), fixture.output)
+    }
+  )
 })
 
 describe("the fixtures", () => {
@@ -58,6 +62,6 @@ describe("the fixtures", () => {
     const names = files.flatMap(({ release }) =>
       readFixtures<Derivation>(release, derivedNames).map(({ name }) => name)
     )
-    assert.sameMembers([...new Set(names)], Object.keys(derivations))
+    assert.sameMembers([...new Set(names)], [...Object.keys(derivations), ...retiredDerivations])
   })
 })

@@ -5,7 +5,7 @@
 import { Effect, Redacted, Result } from "effect"
 import * as AccessKeyFormat from "../../../src/access/AccessKeyFormat.ts"
 import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
-import { NodeRpcs, requestHeaders } from "../../../src/api/rpc/NodeRpcs.ts"
+import { NodeRpcs } from "../../../src/api/rpc/NodeRpcs.ts"
 import { encodeKey, framed, layerSerialization, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
@@ -88,6 +88,9 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 const redisLockName = (database: string, key: string): string =>
   new Keyspace(new TransactionView(new Map()), Number(database)).lockBehind(key)
 
+/** Names that only a release before the oldest supported one reads. None of them is stored. */
+export const retiredDerivations: ReadonlyArray<string> = ["rpc headers"]
+
 /** The functions that compute derived names. An empty account stands for a client without an access key. */
 export const derivations: Readonly<Record<string, (...input: Array<string>) => string>> = {
   "session hash": (id, account) => SessionIds.hashOf(Redacted.make(id), account || null),
@@ -104,7 +107,6 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "peer version agreed": (bytes) =>
     String(agree(ourVersions, Result.getOrThrow(decodePreamble(Buffer.from(bytes, "hex"))))),
   "rpc preamble": () => hex(preamble),
-  "rpc headers": () => JSON.stringify(requestHeaders),
   "client preamble": (version) => hex(streamPreamble(Number(version))),
   "client key preamble": (key) => hex(encodeKey(key)),
   "client frame": (body) => hex(framed(Buffer.from(body, "hex")))

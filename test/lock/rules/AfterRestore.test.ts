@@ -35,6 +35,7 @@ describe("A restore from a backup", () => {
       sessionsEnded: 2,
       locksFreed: 1,
       locksKept: 0,
+      completionsKept: 0,
       tokensBefore: 1,
       tokensFrom: counter,
       grantsAfterMillis: ttl

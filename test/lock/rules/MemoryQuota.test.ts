@@ -18,7 +18,8 @@ const tableOfTwo = (): LockTable => {
 
 const verdict = (table: LockTable, command: LockCommand, bytesMax = table.bytes()): string => {
   const refusal = table.checkQuota(command, 1, bytesMax)
-  return refusal === undefined ? "accepted" : refusal === "full" ? refusal : `${refusal.limit} of ${refusal.account}`
+  if (refusal === undefined || refusal === "full") return refusal ?? "accepted"
+  return `${refusal._tag === "RunKeysFull" ? "run keys" : refusal.limit} of ${refusal.account ?? "all"}`
 }
 
 describe("An exhausted memory quota", () => {

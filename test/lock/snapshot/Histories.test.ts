@@ -11,6 +11,7 @@ import { type LockTable, makeLockTable, type SnapshotReader } from "../../../src
 import { Rng } from "../../../src/sim/Rng.ts"
 import { open } from "../support/commands.ts"
 import { type Entry, History, Player } from "../support/History.ts"
+import { withRunKeys } from "../support/runKeys.ts"
 import { bytesOf, restored, snapshotChunksOf } from "../support/snapshots.ts"
 import { randomTransaction } from "../support/transactions.ts"
 
@@ -69,6 +70,7 @@ type Generator = (
 ) => ReadonlyArray<LockCommand>
 
 const moves: Generator = ({ entry, player }) => player.commands(entry)
+const runKeys: Generator = (turn) => turn.rng.chance(0.5) ? withRunKeys(moves(turn)) : []
 const transactions: Generator = ({ rng, table }) => [randomTransaction(table, `t${rng.next()}`, () => rng.next())]
 const ticks: Generator = ({ rng }) => rng.chance(0.1) ? [{ _tag: "Tick" }] : []
 
@@ -82,6 +84,7 @@ const generators: Readonly<Record<LockCommand["_tag"], Generator>> = {
   SetValue: moves,
   Abandon: moves,
   Free: moves,
+  Forget: runKeys,
   Transact: transactions,
   TransactBatch: transactions,
   KeyTxn: transactions,

@@ -44,7 +44,12 @@ const formatReply = (reply: LockReply): string => {
     case "Abandoned":
       return reply.withdrawn ? "withdrawn" : "not withdrawn"
     case "Released":
+      if (reply.completed !== undefined) return reply.completed ? "completed" : "released without completion"
       return reply.ended === false ? "was over" : "Released"
+    case "AlreadyDone":
+      return `${reply.run.runKey} done by ${reply.run.label}#${reply.run.token}`
+    case "Forgotten":
+      return `forgot ${reply.count}${reply.cursor === null ? "" : `, up to ${reply.cursor}`}`
     default:
       return reply._tag
   }

@@ -6,6 +6,7 @@ import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/loc
 import {
   type Abandon,
   type Acquire,
+  type Forget,
   type Free,
   type LockCommand,
   type Release,
@@ -80,7 +81,7 @@ export const queue = (request: string, session: string, options: AcquireOptions 
 export const acquireImplicit = (request: string, session: string, options: AcquireOptions = {}): Acquire =>
   acquire(request, session, { implicitSession: { ttlMs: 1_000, label: session }, ...options })
 
-type ReleaseOptions = Partial<Pick<Release, "owner" | "seq" | "seqDone">> & { readonly lock?: string }
+type ReleaseOptions = Partial<Pick<Release, "complete" | "owner" | "seq" | "seqDone">> & { readonly lock?: string }
 
 export const release = (request: string, session: string, tokenOf: number, options: ReleaseOptions = {}): Release => ({
   _tag: "Release",
@@ -115,6 +116,15 @@ export const free = (request: string, lock = "l", { token: of, ...options }: Fre
   ...options,
   ...(of === undefined ? undefined : { token: token(of) })
 })
+
+export const complete = (request: string, session: string, tokenOf: number, options: ReleaseOptions = {}): Release =>
+  release(request, session, tokenOf, { ...options, complete: true })
+
+export const forget = (
+  request: string,
+  lock = "l",
+  options: Pick<Forget, "after" | "byPrefix" | "runKey"> = {}
+): Forget => ({ _tag: "Forget", request: RequestId.make(request), lock: name(lock), ...options })
 
 export const abandon = (request: string, attempt: Acquire): Abandon => ({
   _tag: "Abandon",

@@ -18,6 +18,7 @@ const samples: { readonly [Field in keyof AcquireParams]-?: readonly [AcquirePar
   take: [2, 3],
   resize: [true, 3],
   takeBackMs: [5_000, 3],
+  runKey: ["2026-03-14", 7],
   holding: [[{ name: "other", token: 1 }], 3]
 }
 

@@ -63,7 +63,8 @@ describe("the response to a forwarded command", () => {
     { ...granted, expires: "never" },
     { _tag: "SessionRenewed", ttlMs: 1, expiresInMs: 1, expires: "never" },
     { _tag: "SessionRenewed", ttlMs: 1, expiresInMs: 1, notices: [{ lock, token, endsInMs: 1, by: "ops" }] },
-    { _tag: "Released" }
+    { _tag: "Released" },
+    { _tag: "Released", ended: true, completed: true }
   ])("a $_tag that the compact layout cannot represent is schema-encoded", (reply) => {
     assert.deepStrictEqual(Forwarded.encodeOutcome(reply), Codec.outcome.encode(reply))
   })
@@ -73,7 +74,7 @@ describe("the response to a forwarded command", () => {
     assert.deepStrictEqual([Granted, SessionRenewed, Released].map(({ fields }) => Object.keys(fields).join(" ")), [
       "_tag mode owner token ttlMs expiresInMs expires holdEndsInMs",
       "_tag ttlMs expiresInMs expires notices",
-      "_tag ended"
+      "_tag ended completed"
     ])
   })
 

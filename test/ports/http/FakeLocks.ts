@@ -209,6 +209,7 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
           Effect.andThen(outcomeOf(name)),
           Effect.as({ freed: true, endsInMs: request.withinMs, alsoEnds: ["b"] })
         ),
+      forget: (name, request) => Effect.as(record("forget", name, request), { forgotten: 1 }),
       newSession: () => ({ id: knownId, hashes: { session: newSessionHash } }),
       isWaiting: () => Effect.succeed(false),
       queuePosition: () =>

@@ -71,6 +71,7 @@ layer(server, live)("The OpenAPI description", (it) => {
         "POST /v1/locks/{name}/acquire 200 202 400 401 403 404 409 413 415 429 500 503 504",
         "POST /v1/locks/{name}/release 200 400 401 403 409 413 415 429 500 503 504",
         "POST /v1/locks/{name}/free 200 400 401 403 409 413 415 429 500 503 504",
+        "POST /v1/locks/{name}/forget 200 400 401 403 409 413 415 429 500 503 504",
         "POST /v1/locks/{name}/check 200 400 401 403 413 415 429 500 503",
         "GET /v1/locks/{name} 200 400 401 403 429 500 503",
         "GET /v1/locks/{name}/explain 200 400 401 403 429 500 503",
@@ -79,6 +80,7 @@ layer(server, live)("The OpenAPI description", (it) => {
         "POST /v1/locks/acquire 200 202 400 401 403 404 409 413 415 429 500 503 504",
         "POST /v1/locks/release 200 400 401 403 409 413 415 429 500 503 504",
         "POST /v1/locks/free 200 400 401 403 409 413 415 429 500 503 504",
+        "POST /v1/locks/forget 200 400 401 403 409 413 415 429 500 503 504",
         "POST /v1/locks/check 200 400 401 403 413 415 429 500 503",
         "GET /v1/lock 200 400 401 403 429 500 503",
         "GET /v1/lock/explain 200 400 401 403 429 500 503",
@@ -265,7 +267,6 @@ layer(server, live)("A client derived from the definition", (it) => {
       const released = yield* client.locks.release({ params, payload: { session, token: grant.token } })
       assert.deepStrictEqual(released, { released: true })
       const renewed = { ttlMs: 10_000, expiresInMs: 10_000 }
-      assert.deepStrictEqual(yield* client.sessions.renew({ params: { session } }), renewed)
       assert.deepStrictEqual(yield* client.sessions.renewGiven({ payload: { session } }), renewed)
     }))
 

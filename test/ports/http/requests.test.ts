@@ -125,7 +125,7 @@ const queries: ReadonlyArray<InvalidCase> = [
   ["a misspelled parameter", { target: "/v1/locks/a?consistancy=stale" }, "consistancy"],
   ["a field of another list", { target: "/v1/sessions?prefix=a" }, "prefix"],
   ["a field of the body in the query", post("/v1/locks/a/acquire?waitMs=5000", { ttlMs: 5000 }), "waitMs"],
-  ["a session deletion with a query", { method: "DELETE", target: `/v1/sessions/${session}?force` }, "force"],
+  ["a deletion with a query", { method: "DELETE", target: "/cluster/members/node2?force" }, "force"],
   ["a query field without a name", { target: "/v1/locks?=1" }, ""]
 ]
 
@@ -249,10 +249,10 @@ layer(server, live)("Accepted variations", (it) => {
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const id of ["unknown", "%ff", "%00", "..", "", "x".repeat(9000)]) {
-        const renewed = yield* send(port, { method: "POST", target: `/v1/sessions/${id}/renew` })
+        const renewed = yield* send(port, post("/v1/sessions/renew", { session: id }))
         assert.strictEqual(renewed.status, 404, id)
         assert.strictEqual(json(renewed)["type"], "/problems/session-expired", id)
-        const ended = yield* send(port, { method: "DELETE", target: `/v1/sessions/${id}` })
+        const ended = yield* send(port, post("/v1/sessions/end", { session: id }))
         assert.strictEqual(ended.status, 204, id)
         assert.strictEqual(ended.body, "", id)
       }

@@ -5,7 +5,6 @@ import { defaults } from "../../../src/api/Limits.ts"
 import { problems, type Slug } from "../../../src/api/Problems.ts"
 import { currentRelease } from "../../../src/data/Releases.ts"
 import { OwnOrigins } from "../../../src/ports/http/CrossOriginCheck.ts"
-import { knownSession } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { encode, exchange, json, parse, post, type Request, send } from "./RawHttp.ts"
 
@@ -76,7 +75,7 @@ const bodies: ReadonlyArray<Row> = [
   ["no type", { method: "POST", target: acquireAt, body: JSON.stringify(good) }, 200],
   ["the longest body", post(acquireAt, padded(defaults.bodyBytesMax)), 200],
   ["one byte more", post(acquireAt, padded(defaults.bodyBytesMax + 1)), "too-large"],
-  ["a body on a route that reads none", { ...post(`/v1/sessions/${knownSession}/renew`, "garbage") }, 200]
+  ["a body on a route that reads none", post("/cluster/snapshot", "garbage"), 200]
 ]
 
 const server = HttpTestServer.layer()
@@ -136,7 +135,7 @@ layer(server, live)("Methods", (it) => {
       const port = yield* HttpTestServer.port
       const allowed = [
         ["/v1/sessions", "GET, HEAD, OPTIONS, POST"],
-        ["/v1/sessions/x", "DELETE, OPTIONS"],
+        ["/cluster/members/node2", "DELETE, OPTIONS"],
         ["/v1/locks/a/release", "OPTIONS, POST"],
         ["/v1/locks/release", "GET, HEAD, OPTIONS, POST"],
         ["/openapi.json", "GET, HEAD, OPTIONS"]

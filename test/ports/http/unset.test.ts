@@ -33,7 +33,11 @@ const rejection = [
   "DELETE /access/accounts/{account}/keys/{key} now",
   "POST /access/keys expiresInMs",
   "POST /cluster/leader/transfer to",
+  "POST /v1/locks/acquire runKey",
+  "POST /v1/locks/forget runKey",
   "POST /v1/locks/free token",
+  "POST /v1/locks/{name}/acquire runKey",
+  "POST /v1/locks/{name}/forget runKey",
   "POST /v1/locks/{name}/free token"
 ]
 

@@ -85,9 +85,8 @@ const useByScript = Effect.fnUntraced(function*({ call, clusterKey, nodes }: Fix
   const { session, token } = JSON.parse(yield* call(worker, "acquire", "by-script", "--ttl=1m", "--json"))
   const inSession = { ...worker, HOLDFAST_SESSION: session, HOLDFAST_TOKEN: `${token}` }
   yield* call(inSession, "renew")
-  // Clients of release 0.1.0 put the ID in the URL.
   for (const { httpPort } of nodes) {
-    yield* request("POST", `http://127.0.0.1:${httpPort}/v1/sessions/${session}/renew`, {}, clusterKey)
+    yield* request("POST", `http://127.0.0.1:${httpPort}/v1/sessions/renew`, { session }, clusterKey)
   }
   return { session: String(session), release: call(inSession, "release", "by-script") }
 })

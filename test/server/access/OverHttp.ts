@@ -26,8 +26,6 @@ const endpointsWith = (session: string): Readonly<Record<Endpoint, Case>> => ({
   "sessions.renewGiven": ["RenewSession", { session }],
   "sessions.renewMany": ["RenewSession", { sessions: [{ session }] }],
   "sessions.endGiven": ["EndSession", { session }],
-  "sessions.renew": ["RenewSession"],
-  "sessions.end": ["EndSession"],
   "sessions.list": ["sessions"],
   "locks.acquire": ["Acquire", alone],
   "locks.acquireNamed": ["Acquire", { name, ...alone }],
@@ -35,6 +33,8 @@ const endpointsWith = (session: string): Readonly<Record<Endpoint, Case>> => ({
   "locks.releaseNamed": ["Release", { name, session, token: 1 }],
   "locks.free": ["free", { dryRun: true }],
   "locks.freeNamed": ["free", { name, dryRun: true }],
+  "locks.forget": ["forget", {}],
+  "locks.forgetNamed": ["forget", { name }],
   "locks.check": ["check", { token: 1 }],
   "locks.checkNamed": ["check", { name, token: 1 }],
   "locks.get": ["get"],
@@ -96,7 +96,7 @@ export const overHttp = ({ at, session }: SecuredNode["Service"]): Probes => {
   })
   return Object.fromEntries(all.map(([endpoint, { method, path }, [does, sent = {}]]) => {
     const query = typeof sent === "string" ? sent : ""
-    const url = `http://${at.http}${path.replaceAll(/:(\w+)/g, (_, of: string) => parameters[of] ?? session)}${query}`
+    const url = `http://${at.http}${path.replaceAll(/:(\w+)/g, (_, of: string) => parameters[of]!)}${query}`
     const body = method === "GET" ? {} : { body: JSON.stringify(sent) }
     const ask = async (key: string | null) => {
       const authorization = key === null ? undefined : { authorization: `Bearer ${key}` }

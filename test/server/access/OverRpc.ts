@@ -1,7 +1,7 @@
 /** A request for each client RPC. A missing RPC is a type error. */
 import { Cause, Effect, Exit, Stream } from "effect"
 import { RpcClient, type RpcGroup } from "effect/rpc"
-import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
+import { NodeRpcs } from "../../../src/api/rpc/NodeRpcs.ts"
 import { protocolTo, type RpcNode } from "../../../src/client/RpcNodeConnection.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { type Probes, proofsBy, type SecuredNode, toResult } from "./SecuredNode.ts"
@@ -22,6 +22,7 @@ const calls: Readonly<Record<Call, Case>> = {
   addMember: ["addMember", (node) => node.addMember({ nodeId: "solo" as never, raft: "127.0.0.1:1" as never })],
   removeMember: ["removeMember", (node) => node.removeMember(absent)],
   transferLeadership: ["transferLeadership", (node) => node.transferLeadership({ to: "absent" as never })],
+  forget: ["forget", (node) => node.forget({ name: lock.name })],
   takeSnapshot: ["takeSnapshot", (node) => node.takeSnapshot()],
   downloadSnapshot: ["downloadSnapshot", (node) => Stream.runDrain(node.downloadSnapshot())],
   explainLock: ["explain", (node) => node.explainLock(lock)],
@@ -40,7 +41,7 @@ export const overRpc = (node: SecuredNode["Service"]): Probes =>
       const asked = Effect.gen(function*() {
         const client = yield* RpcClient.make(NodeRpcs, { disableTracing: true })
         return yield* ask(client)
-      }).pipe(Effect.provide([RpcAuthentication.layerClient, protocolTo(node.rpc)]), Effect.scoped, Effect.exit)
+      }).pipe(Effect.provide(protocolTo(node.rpc)), Effect.scoped, Effect.exit)
       const answer = Effect.map(asked, (exit) => {
         const said = Exit.isSuccess(exit) ? exit.value : Cause.squash(exit.cause)
         return toResult([Object(said)._tag, JSON.stringify(said) ?? ""])

@@ -2,6 +2,7 @@
  * Sends the `node` event of the streaming API to each connection: once at the start, and again after every change.
  */
 import { Effect, type Scope } from "effect"
+import { currentRelease } from "../../../data/Releases.ts"
 import type { Caller } from "../../../server/access/Caller.ts"
 import { LocalNode } from "../../../server/LocalNodeState.ts"
 import { ClientDrain } from "../../../server/streams/ClientDrain.ts"
@@ -28,7 +29,7 @@ export const make = Effect.fnUntraced(function*(limits: Readonly<Record<string, 
       const version = `${clusterId} ${leaderId} ${ready} ${sessions}`
       if (version === sent) return
       sent = version
-      const state = { nodeId, clusterId, leaderId, ready }
+      const state = { nodeId, clusterId, leaderId, ready, api: currentRelease.httpApi }
       send(JSON.stringify({ event: "node", ...state, backlogReports: true, limits: { ...limits, sessions } }))
     })
   }

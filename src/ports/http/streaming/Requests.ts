@@ -128,7 +128,7 @@ const requestDecoders = (limits: Limits) => {
       }
     ),
     release: decoder(
-      request({ ...onLock, token }),
+      request({ ...onLock, token, ...optional("complete") }),
       (release) => Object.assign(release, { _tag: "Release", lock: release.name } as const)
     ),
     get: decoder(request({ name }), (get) => ({ ...get, _tag: "Look", lock: get.name })),

@@ -24,7 +24,7 @@ const responseOf = (id: number, result: StreamResult): object => {
     case "Granted":
       return { id, status, token: result.token, expiresInMs: result.expiresInMs, holdEndsInMs: result.holdEndsInMs }
     case "Released":
-      return { id, status, released: true }
+      return { id, status, released: true, completed: result.completed }
     case "SessionRenewed":
       return { id, status, ttlMs: result.ttlMs, expiresInMs: result.expiresInMs, notices: result.notices }
     case "SessionOpened": {

@@ -33,7 +33,6 @@ const names: Readonly<Record<string, string>> = {
   claimKey: "queueKey",
   conversationPreamble: "streamPreamble",
   hashPrefix: "sessionPrefix",
-  latestWords: "requestHeaders",
   mint: "newClusterIdOf",
   textFor: "encodeValue"
 }
