@@ -10,6 +10,7 @@ import {
   identitiesMax,
   IdentityMapping
 } from "../access/AccessState.ts"
+import { permissionsMax } from "../access/Permissions.ts"
 import type { Fields } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
 import {
@@ -87,7 +88,8 @@ const makeApplyAccounts = (fields: Fields) =>
   Schema.Struct({
     accounts: Schema.Array(Schema.Struct({
       account: fields.account,
-      may: fields.may,
+      // An account without permissions keeps its keys, unlike a removed one.
+      may: Schema.Array(fields.may.value).check(Schema.isMaxLength(permissionsMax)),
       limits: Schema.optionalKey(fields.limits),
       identities: Schema.optionalKey(
         Schema.Array(makeDeclaredIdentity(fields)).check(Schema.isMaxLength(identitiesMax))

@@ -107,3 +107,21 @@ it.live("apply requires the admin permission, and never removes it from the call
     assert.include((yield* ann.apply(annWith("see"))).stderr, "would remove your own admin access")
     assert.include((yield* ann.apply(annWith("admin, see"), "--prune")).stdout, "1 created, 1 changed, 1 removed")
   }))
+
+it.live("an account that is applied without permissions keeps its key, and the command lists its locks", () =>
+  Effect.gen(function*() {
+    const { apply, as, exported, stdoutOf } = yield* start
+    yield* apply(billing)
+    const acquire = as(yield* stdoutOf("key", "new", "billing")).run("acquire", "billing/a", "--ttl=1m")
+    assert.strictEqual((yield* acquire).code, 0)
+
+    const { code, stderr } = yield* apply("accounts: { billing: { permissions: [] } }")
+    assert.strictEqual(code, 0)
+    assert.match(stderr, /billing can no longer acquire .*: billing\/a\. .*holdfast key revoke billing --now/)
+    assert.include(yield* exported, "permissions: []")
+    assert.strictEqual((yield* acquire).code, 77)
+
+    assert.notInclude((yield* apply(billing)).stderr, "no longer")
+    yield* stdoutOf("free", "billing/a", "--now")
+    assert.strictEqual((yield* acquire).code, 0)
+  }))

@@ -126,8 +126,9 @@ const readAccount = (account: string, value: unknown, report: Report): DeclaredA
   if (!Schema.is(fields.account)(account)) report(path, `${JSON.stringify(account)} must be ${sentences.account}`)
   const known = ["permissions", "limits", "identities"]
   const { identities, limits, permissions, ...unknown } = readMap(value, path, known, report)
-  // A misspelled `permissions` has been reported, and is not also reported as missing.
-  const min = Object.keys(unknown).some((name) => nearestOf(name, known) === "permissions") ? 0 : 1
+  // Only an explicit `[]` declares no permissions. A misspelled field has been reported, and is not also missing.
+  const isMisspelled = Object.keys(unknown).some((name) => nearestOf(name, known) === "permissions")
+  const min = isMisspelled || Array.isArray(permissions) ? 0 : 1
   return {
     account,
     may: readList(permissions, [...path, "permissions"], [min, permissionsMax], report, readPermission),

@@ -18,7 +18,7 @@ import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { show, warn } from "../output/Print.ts"
 import { styleFor } from "../output/Style.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
-import { accessRequest } from "../requests/AccessRequests.ts"
+import { accessRequest, warnOfLocksStillHeld } from "../requests/AccessRequests.ts"
 
 const apply = Command.make(
   "apply",
@@ -53,6 +53,10 @@ const apply = Command.make(
           `the issuer ${escapeForTerminal(issuer)} is not in the node's oidcIssuers, so its tokens are rejected`
         )
       }
+      const reduced = applied.changes.flatMap(({ after, before }) =>
+        after !== null && before?.may.some((permission) => !after.may.includes(permission)) ? [after] : []
+      )
+      if (!dryRun) yield* warnOfLocksStillHeld(nodes, reduced)
     })
 ).pipe(Command.withDescription("Create and update accounts from a file, all at once or not at all"))
 

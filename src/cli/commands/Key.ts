@@ -3,8 +3,7 @@
  */
 import { Console, Effect, FileSystem, Option, Result, Schema, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { anonymous } from "../../access/AccessState.ts"
-import { checked, Permissions, words } from "../../access/Permissions.ts"
+import { checked, words } from "../../access/Permissions.ts"
 import type { AccountView, KeyMade, WhoAmI } from "../../api/AccessEndpoints.ts"
 import { describeConstraints, makeFields } from "../../api/FieldSchemas.ts"
 import { defaults } from "../../api/Limits.ts"
@@ -13,11 +12,11 @@ import { durationFlag } from "../flags/DurationFlag.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { limitsSuffix } from "../output/Format.ts"
 import { localTimeOf } from "../output/LocalTime.ts"
-import { show, warn } from "../output/Print.ts"
+import { show } from "../output/Print.ts"
 import { styleFor } from "../output/Style.ts"
 import { table } from "../output/Table.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
-import { accessRequest, locksHeld, requestFromEach, truncatedList } from "../requests/AccessRequests.ts"
+import { accessRequest, requestFromEach, warnOfLocksStillHeld } from "../requests/AccessRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
@@ -167,22 +166,9 @@ const setPermissions = Command.make(
       const payload = { may: permissions, ...limitsOf(limits) }
       const set = yield* accessRequest(nodes, (client) => client.access.setRights({ params: { account }, payload }))
       yield* show(json, set, `Permissions of ${account}: ${set.may.join(" ")}${limitsSuffix(set.limits)}`)
-      const now = new Permissions(set.may)
-      const held = yield* locksHeld(
-        nodes,
-        (name, holder = anonymous) => holder === account && !now.allows("acquire", name)
-      )
-      if (held.length > 0) {
-        yield* warn(stillHeld(account, held))
-      }
+      yield* warnOfLocksStillHeld(nodes, [set])
     })
 ).pipe(Command.withDescription("Replace an account's permissions, effective immediately"))
-
-/** Formats the warning that an account keeps locks it may no longer acquire, since nothing tells a holder to stop. */
-const stillHeld = (account: string, held: ReadonlyArray<string>): string =>
-  `${account} can no longer acquire these locks, but holds them until it releases them: ${truncatedList(held)}. ` +
-  "To force-release one: holdfast free NAME. " +
-  `To revoke the account with all its keys and locks: holdfast key revoke ${account} --now`
 
 const revoke = Command.make(
   "revoke",

@@ -2,11 +2,14 @@
  * HTTP requests used by the `auth`, `key` and `cluster-key` commands.
  */
 import { Effect, type Option } from "effect"
+import { anonymous, type DeclaredAccount } from "../../access/AccessState.ts"
+import { Permissions } from "../../access/Permissions.ts"
 import type { LockPage } from "../../api/LockEndpoints.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { type ApiClient, makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed, notAllowed } from "../ExitCodes.ts"
+import { warn } from "../output/Print.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { withHttpClient } from "./HttpRequests.ts"
 
@@ -57,7 +60,15 @@ export const locksHeld = Effect.fnUntraced(function*(
   nodes: Option.Option<string>,
   matches: (name: string, account: string | undefined) => boolean
 ) {
-  const held: Array<string> = []
+  const held = new Set<string>()
+  yield* forEachHolder(nodes, (name, account) => matches(name, account) && held.add(name))
+  return [...held]
+})
+
+const forEachHolder = Effect.fnUntraced(function*(
+  nodes: Option.Option<string>,
+  visit: (name: string, account: string | undefined) => unknown
+) {
   let cursor: string | null = null
   let limit = 1_000
   // A node rejects a limit above its `pageLengthMax` setting, so the limit is halved until the node accepts it.
@@ -68,11 +79,31 @@ export const locksHeld = Effect.fnUntraced(function*(
   do {
     const page: LockPage = yield* accessRequest(nodes, readPage)
     for (const { holders, name } of page.locks) {
-      if (holders.some(({ account }) => matches(name, account))) held.push(name)
+      for (const { account } of holders) visit(name, account)
     }
     cursor = page.cursor
   } while (cursor !== null)
-  return held
+})
+
+/** Warns of the locks that accounts hold but may no longer acquire, because nothing tells their holders to stop. */
+export const warnOfLocksStillHeld = Effect.fnUntraced(function*(
+  nodes: Option.Option<string>,
+  accounts: ReadonlyArray<Pick<DeclaredAccount, "account" | "may">>
+) {
+  if (accounts.length === 0) return
+  const permissions = new Map(accounts.map(({ account, may }) => [account, new Permissions(may)]))
+  const heldBy = new Map<string, Set<string>>()
+  yield* forEachHolder(nodes, (name, account = anonymous) => {
+    if (permissions.get(account)?.allows("acquire", name) !== false) return
+    heldBy.set(account, (heldBy.get(account) ?? new Set<string>()).add(name))
+  })
+  for (const [account, names] of heldBy) {
+    yield* warn(
+      `${account} can no longer acquire these locks, but holds them until it releases them: ` +
+        `${truncatedList([...names])}. To force-release one: holdfast free NAME. ` +
+        `To revoke the account with all its keys and locks: holdfast key revoke ${account} --now`
+    )
+  }
 })
 
 const rejectsLimit = (error: unknown): boolean => error instanceof InvalidRequest && error.field === "limit"
