@@ -15,27 +15,51 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: "holdfast"
 data:
+  isKeyGenerated: "false"
   init.mjs: |
     /**
-     * Runs `holdfast init`, unless a marker shows that this installation has had a cluster. Its nodes must then wait for a
-     * restore if they lose all volumes, because a new cluster would grant held locks and repeat tokens.
+     * Creates the cluster only if no client can mistake it for an earlier one, which would grant held locks and repeat
+     * tokens. That requires a cluster key that this installation has generated, and no marker of an earlier cluster. With
+     * any other key, the script waits for the operator's `holdfast init` or a restore.
      */
     import { spawnSync } from "node:child_process"
     import { existsSync } from "node:fs"
     import { setTimeout } from "node:timers/promises"
     import { get, record } from "./kubernetes.mjs"
   
-    const { MARKER, RESTORE_JOURNAL } = process.env
+    const { FIRST_POD, IS_KEY_GENERATED, MARKER, POD_NAMESPACE, RESTORE_JOURNAL } = process.env
   
     const keyFile = "/etc/holdfast-key/cluster.pem"
   
-    while (!(await get(`configmaps/${MARKER}`)) && !(await get(`configmaps/${RESTORE_JOURNAL}`))) {
+    /** Returns the JSON output of a command, or null if it has none. */
+    const holdfast = (command, stderr) => {
       const env = { ...process.env, ...existsSync(keyFile) && { HOLDFAST_CLUSTER_KEY_FILE: keyFile } }
-      const { status, stdout } = spawnSync("holdfast", ["init", "--json"], { env, stdio: ["ignore", "pipe", "inherit"] })
-      if (status === 0) {
-        const { clusterId, created } = JSON.parse(stdout)
-        await record(MARKER, { clusterId })
-        console.log(`${created ? "Created" : "Found"} the cluster ${clusterId}.`)
+      const { stdout } = spawnSync("holdfast", [command, "--json"], { env, stdio: ["ignore", "pipe", stderr] })
+      return stdout.length > 0 ? JSON.parse(stdout) : null
+    }
+  
+    const createCluster = () => holdfast("init", "inherit")
+  
+    let hasAdvised = false
+  
+    const findCluster = () => {
+      if (!hasAdvised) {
+        const env = existsSync(keyFile) ? `env HOLDFAST_CLUSTER_KEY_FILE=${keyFile} ` : ""
+        console.log(
+          "This installation has not generated its cluster key, so clients may know an earlier cluster. If there was " +
+            "one, restore a backup. Otherwise, create the cluster:\n" +
+            `  kubectl --namespace ${POD_NAMESPACE} exec ${FIRST_POD} -- ${env}holdfast init --wait 5m`
+        )
+      }
+      hasAdvised = true
+      return holdfast("status", "ignore")?.nodes.find(({ clusterId }) => clusterId !== undefined)
+    }
+  
+    while (!(await get(`configmaps/${MARKER}`)) && !(await get(`configmaps/${RESTORE_JOURNAL}`))) {
+      const cluster = IS_KEY_GENERATED === "true" ? createCluster() : findCluster()
+      if (cluster) {
+        await record(MARKER, { clusterId: cluster.clusterId })
+        console.log(`${cluster.created ? "Created" : "Found"} the cluster ${cluster.clusterId}.`)
         process.exit()
       }
       await setTimeout(5000)
@@ -97,12 +121,12 @@ subjects:
   - kind: ServiceAccount
     name: holdfast-init
 ---
-# Creates the cluster once. It is not a hook, because `helm --wait` runs hooks only after the nodes are ready. The pod
-# template of a Job is immutable, so the name changes with it.
+# Creates the cluster once, or says how to. It is not a hook, because `helm --wait` runs hooks only after the nodes are
+# ready. The pod template of a Job is immutable, so the name changes with it.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: holdfast-init-bc1e62
+  name: holdfast-init-c2f159
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: "holdfast"
@@ -142,6 +166,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: HOLDFAST_NODES, value: "holdfast-0.holdfast.$(POD_NAMESPACE).svc:7081,holdfast-1.holdfast.$(POD_NAMESPACE).svc:7081,holdfast-2.holdfast.$(POD_NAMESPACE).svc:7081" }
             - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+            - { name: FIRST_POD, value: holdfast-0 }
+            - { name: IS_KEY_GENERATED, value: "false" }
             - { name: MARKER, value: holdfast-initialized }
             - { name: RESTORE_JOURNAL, value: holdfast-restore }
           resources:

@@ -8,7 +8,7 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   - network.yaml
-  # Creates the cluster once. Omit it to install for a restore.
+  # Logs the command that creates the cluster, and records that the cluster exists.
   - init.yaml
   # For clusters with the Prometheus Operator.
   # - monitor.yaml

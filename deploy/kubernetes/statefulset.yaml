@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: 356cd06ea7da0e240241f355ed1215320f9dc64072326f65d59e71a448effdc1
+        checksum/script: 5b4e0a55f0014fa076a2bc7c2c02ec4a8a1dd823f3e82233398a0d8a4b33a3d2
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten after it has drained its clients.
       terminationGracePeriodSeconds: 65

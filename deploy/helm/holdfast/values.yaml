@@ -27,10 +27,12 @@ image:
 replicas: 3
 
 init:
-  # Runs a Job that creates the cluster, unless this installation has had one. Disable it to install for a restore.
+  # Runs a Job that creates the cluster, if this installation has generated its key and has had no cluster yet.
+  # With any other key, the Job's log shows the command that creates it.
   enabled: true
 
-# An upgrade fails while a node is not ready, unless it creates this revision of the release. The error has the number.
+# Before Kubernetes 1.37, an upgrade fails while a node is not ready, unless it creates this revision of the release.
+# The error has the number.
 allowUnreadyRevision: 0
 
 # Node settings, by their keys in docs/reference/settings.md, except for the addresses, ports and paths that the chart sets.
@@ -45,6 +47,7 @@ dashboardUrl: http://localhost:8081
 
 clusterKey:
   # A Secret with the key `cluster.pem`, from `holdfast cluster-key new`. If empty, the first install generates a key.
+  # With your own key, the nodes wait for one `holdfast init`.
   # Required with tools that render the chart without access to the cluster, such as Argo CD.
   existingSecret: ""
   # DNS names for the certificate of a generated key, in addition to those of the Services. An upgrade cannot add one.
@@ -58,8 +61,8 @@ workloadIdentity:
   # Additional OIDC issuers, as in the setting `oidcIssuers`.
   extraIssuers: []
 
-# Applied after every install and upgrade, in the format of `holdfast accounts apply`. An account that you delete here is
-# removed, with its access keys. For example:
+# Applied after every install and upgrade, in the format of `holdfast accounts apply`. An account that you delete here
+# loses its permissions and identities, but keeps its access keys. For example:
 #   billing:
 #     permissions: ["acquire:billing/*"]
 #     limits: { locks: 1000 }
@@ -67,7 +70,7 @@ workloadIdentity:
 #       - { issuer: kubernetes, subject: "system:serviceaccount:billing:worker" }
 #       - { issuer: kubernetes, subjectPrefix: "system:serviceaccount:invoices:" }
 accounts: {}
-# Also removes the accounts that `accounts` has never listed, such as those of `holdfast key new`.
+# Removes every account that `accounts` does not list, also those of `holdfast key new`, and revokes its keys.
 pruneAccounts: false
 
 redis:

@@ -2,6 +2,7 @@
 import { describe } from "vitest"
 import { has } from "../../support/Prerequisite.ts"
 import { commitOf, previous } from "../../support/Release.ts"
+import { checkAutomaticInit } from "./automaticInit.ts"
 import { startControlPlane } from "./ControlPlane.ts"
 import { checkKeyProtection } from "./keyProtection.ts"
 import { checkPlainManifests } from "./plainManifests.ts"
@@ -19,6 +20,7 @@ describe.runIf(has("etcd", "helm", "kube-apiserver", "kubectl", commitOf(previou
     checkPlatformValues(step)
     checkPlainManifests(step)
     checkUpgradeCheck(step)
+    checkAutomaticInit(step)
     checkKeyProtection(step)
     checkRestoreTarget(step)
   }

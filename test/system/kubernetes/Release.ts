@@ -132,3 +132,10 @@ export const accountNames = async (cluster: Cluster): Promise<ReadonlyArray<stri
   const { accounts } = await eventually(() => asOperator<Accounts>(cluster, "GET", "/access/accounts"))
   return accounts.map(({ account }) => account).filter((account) => account !== "anonymous").toSorted()
 }
+
+/** An account's permissions, and its numbers of identities and keys. */
+export const accessOf = async (cluster: Cluster, name: string): Promise<object> => {
+  const { accounts } = await eventually(() => asOperator<Accounts>(cluster, "GET", "/access/accounts"))
+  const { identities = [], keys, may } = accounts.find(({ account }) => account === name) ?? assert.fail(name)
+  return { may, identities: identities.length, keys: keys.length }
+}

@@ -9,6 +9,7 @@ import { readPage, shell } from "./Guide.ts"
 import { assertHoldersSurvive, awaitGrants, buildHolders, startHolders } from "./Holders.ts"
 import type { Metadata, ServiceMonitor } from "./Objects.ts"
 import {
+  accessOf,
   accountNames,
   asOperator,
   basicValues,
@@ -75,18 +76,27 @@ export const checkUpgrade = (step: Step<Cluster>): void => {
     async (cluster) => {
       const [key, pods] = [await secret(cluster, "holdfast-cluster-key"), await podUids(cluster)]
       await createAccount(cluster, "ann")
+      await asOperator(cluster, "POST", "/access/keys", { account: "retired" })
       await assertHoldersSurvive(cluster, () => helm("upgrade", fullValues, "--wait", timeout))
       assert.deepEqual(await secret(cluster, "holdfast-cluster-key"), key)
       assert.deepEqual((await podUids(cluster)).filter((uid) => pods.includes(uid)), [])
     }
   )
   step(
-    "the upgrade has removed the account that left the values, and kept one that was never in them",
+    "the account that left the values has kept only its key, and one that was never in them is unchanged",
     async (cluster) => {
-      const expected = ["ann", "billing", "holdfast-backup", "holdfast-metrics", "holdfast-test", "oncall"]
+      const expected = ["ann", "billing", "holdfast-backup", "holdfast-metrics", "holdfast-test", "oncall", "retired"]
       assert.deepEqual(await accountNames(cluster), expected)
+      assert.deepEqual(await accessOf(cluster, "retired"), { may: [], identities: 0, keys: 1 })
+      assert.deepEqual(await accessOf(cluster, "ann"), { may: ["see"], identities: 0, keys: 1 })
+      assert.match(await kubectl("logs", "job/holdfast-setup", "--namespace=locks"), /holdfast key revoke retired$/m)
     }
   )
+  step("a later upgrade removes the permissions of that account again, as it must after a restore", async (cluster) => {
+    await asOperator(cluster, "PUT", "/access/accounts/retired/rights", { may: ["see"] })
+    await helm("upgrade", fullValues, timeout)
+    assert.deepEqual(await accessOf(cluster, "retired"), { may: [], identities: 0, keys: 1 })
+  })
   step("the upgrade has replaced the init Job, which does not run init again", async () => {
     assert.match(await initLog(), /has had a cluster/)
   })

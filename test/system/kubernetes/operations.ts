@@ -9,19 +9,7 @@ import { eventually, kubectl, run } from "./Commands.ts"
 import { codeBlock, shell } from "./Guide.ts"
 import { assertHoldersSurvive, buildHolders, startHolders } from "./Holders.ts"
 import type { Claim, List } from "./Objects.ts"
-import {
-  asOperator,
-  awaitVoters,
-  basicValues,
-  helm,
-  initLog,
-  inPod,
-  killNodes,
-  markedCluster,
-  podUids,
-  scale,
-  timeout
-} from "./Release.ts"
+import { asOperator, awaitVoters, basicValues, helm, initLog, killNodes, podUids, scale, timeout } from "./Release.ts"
 import type { Step } from "./Step.ts"
 
 const claims = async ({ api }: Cluster): Promise<ReadonlyArray<Claim>> => {
@@ -43,10 +31,7 @@ const installPrevious = async (cluster: Cluster): Promise<ExpectIntact> => {
   unpack(previous, cluster.directory, "deploy/helm")
   const source = join(cluster.directory, "deploy/helm/holdfast")
   const flags = ["--namespace=locks", "--values=-", "--wait", timeout]
-  await Promise.all([
-    run("helm", ["install", "holdfast", source, ...flags], JSON.stringify(basicValues)),
-    eventually(() => shell(cluster, `${inPod} holdfast init`))
-  ])
+  await run("helm", ["install", "holdfast", source, ...flags], JSON.stringify(basicValues))
   await eventually(async () => {
     if ((await heldTokens(cluster)).length > 0) return
     await asOperator(cluster, "POST", "/v1/locks/kept/acquire", { ttlMs: 86_400_000, waitMs: 0 })
@@ -117,6 +102,25 @@ const checkVolumes = (step: Step<Cluster>, expectIntact: ExpectIntact): void => 
     await helm("install", { ...values, clusterKey, replicas: 5 }, "--no-hooks")
     await expectIntact(5)
   })
+  step(
+    "with a supplied key, empty nodes wait until the Job's command runs beside a pending install",
+    async (cluster) => {
+      await run("helm", ["uninstall", "holdfast", "--namespace=locks", "--cascade=foreground"])
+      await kubectl("wait", "--for=delete", "statefulset/holdfast", "--namespace=locks", timeout)
+      await kubectl("delete", "pvc", "--selector=app=holdfast", "--namespace=locks", timeout)
+      await kubectl("delete", "configmap/holdfast-initialized", "--namespace=locks")
+      const clusterKey = { existingSecret: "holdfast-cluster-key" }
+      const installed = helm("install", { ...basicValues, clusterKey }, "--wait", timeout)
+      const command = codeBlock("kubernetes.md", "Install with your own key")
+      await eventually(async () => {
+        const [job] = (await kubectl("get", "jobs", "--namespace=locks", "--output=name")).match(/.*-init-.*/)!
+        assert.ok((await kubectl("logs", job, "--namespace=locks")).includes(command.trim()))
+      })
+      assert.match(await eventually(() => shell(cluster, command)), /^Created cluster/)
+      await installed
+      assert.match(await initLog(), /Found the cluster/)
+    }
+  )
 }
 
 export const checkOperations = (step: Step<Cluster>): void => {
@@ -131,7 +135,7 @@ export const checkOperations = (step: Step<Cluster>): void => {
     await assertHoldersSurvive(cluster, () => helm("upgrade", {}, "--reuse-values", "--wait", timeout))
     await expectIntact(3)
     assert.equal(await uid(), before)
-    assert.match(await initLog(), new RegExp(`Found the cluster ${await markedCluster(cluster)}\\.`))
+    assert.match(await initLog(), /has had a cluster/)
   })
   checkScaling(step, (voters) => expectIntact(voters))
   checkVolumes(step, (voters) => expectIntact(voters))

@@ -108,7 +108,7 @@ export const checkRendering = (step: Step<ControlPlane>): void => {
   step("the init Job is omitted only on request", async () => {
     const hasJob = async (init: unknown) =>
       /name: holdfast-init-/.test(await helm("template", { ...basicValues, init }))
-    assert.deepEqual(await Promise.all([{}, null, { enabled: false }].map(hasJob)), [true, true, false])
+    assert.deepEqual(await Promise.all([{}, { enabled: false }].map(hasJob)), [true, false])
   })
   step("with an existing Secret and other values, the output is valid and reproducible", checkOtherValues)
 }

@@ -1,5 +1,6 @@
 # `start` runs this pod's node, and `leave` is its preStop hook. The pod's name determines its role: holdfast-0,
 # holdfast-1 and holdfast-2 bootstrap the cluster, and additional pods are members only while they run.
+# shellcheck shell=sh
 set -u
 service="${HOSTNAME%-*}"
 number="${HOSTNAME##*-}"
@@ -67,7 +68,7 @@ start() {
 # Waits while the link between two other nodes has a diagnosis. Both can be ready because they reach this node, but
 # without this node they may have no quorum.
 await_links() {
-  while holdfast status --json --nodes 127.0.0.1:7081 2>/dev/null | tr -d ' \n' | tr '{}' '\n\n' |
+  while holdfast status --json --nodes 127.0.0.1:7081 2>/dev/null | tr -d ' \n' | tr '{}' '[\n*]' |
     grep -F '"cause":"link"' | grep -F '"peer":' | grep -qvF "\"$HOSTNAME\""; do
     sleep 1 || return 0
   done
@@ -82,6 +83,7 @@ leave() {
     return
   fi
   # A pod cannot know whether it will return, and the cluster must not count on one that does not.
+  # shellcheck disable=SC2016 # The inner shell expands its arguments.
   timeout 20 sh -c 'until holdfast members remove "$0" --nodes "$1"; do sleep 2; done' "$HOSTNAME" "$nodes"
 }
 

@@ -33,25 +33,29 @@ const holdfast = (...args) => run(args)
 
 const holdfastJson = async (...args) => JSON.parse(await holdfast(...args, "--json"))
 
-/** The accounts that an earlier run declared, and this one does not. */
-const findDropped = async (declared) => {
+/** Records every name that was ever declared, because a restore can bring back an account at any time. */
+const recordNames = async (declared) => {
   const earlier = (await get(`configmaps/${ACCOUNTS_CONFIG_MAP}`))?.data.names.split(",") ?? []
-  const names = earlier.filter((name) => !Object.hasOwn(declared, name))
-  if (names.length === 0) return []
-  return (await holdfastJson("key", "list")).accounts.filter(({ account }) => names.includes(account))
+  const names = new Set([...earlier, ...Object.keys(declared)])
+  await record(ACCOUNTS_CONFIG_MAP, { names: [...names].join() })
+  return names
 }
 
+/** An account that has left the values keeps its keys, because Helm easily drops values by mistake. */
 const applyAccounts = async () => {
   const declared = JSON.parse(readFileSync("/etc/holdfast/accounts.json", "utf8"))
-  const [flags, dropped] = PRUNE === "true" ? [["--prune"], []] : [[], await findDropped(declared)]
+  const names = await recordNames(declared)
+  const [flags, existing] = PRUNE === "true" ? [["--prune"], []] : [[], (await holdfastJson("key", "list")).accounts]
+  const dropped = existing.filter(({ account }) => names.has(account) && !Object.hasOwn(declared, account))
   const accounts = { ...declared }
-  // A dropped account loses its identities in the same change, so that a declared one can take them over.
-  for (const { account, identities, limits, may } of dropped) {
-    if (identities?.length > 0) accounts[account] = { permissions: may, limits }
-  }
+  for (const { account, limits } of dropped) accounts[account] = { permissions: [], limits }
   process.stdout.write(await run(["accounts", "apply", "-", ...flags], JSON.stringify({ accounts }, null, 2)))
-  for (const { account } of dropped) process.stdout.write(await holdfast("key", "revoke", account))
-  await record(ACCOUNTS_CONFIG_MAP, { names: Object.keys(declared).join() })
+  for (const { account } of dropped) {
+    console.log(
+      `The account ${account} is no longer in the values, so it has no permissions. Its keys work again if you add ` +
+        `it back. To revoke them: holdfast key revoke ${account}`
+    )
+  }
 }
 
 /**

@@ -1,3 +1,11 @@
+{{/* Whether this installation generates its cluster key. An upgrade after a failed install keeps that install's answer. */}}
+{{- define "holdfast.isKeyGenerated" -}}
+{{- $secret := lookup "v1" "Secret" .Release.Namespace (include "holdfast.keySecret" .) -}}
+{{- $earlier := lookup "v1" "ConfigMap" .Release.Namespace (print (include "holdfast.name" .) "-init") -}}
+{{- $wasGenerated := and .Release.IsUpgrade (eq (dig "data" "isKeyGenerated" "" $earlier) "true") -}}
+{{- and (not .Values.clusterKey.existingSecret) (or (not $secret) $wasGenerated) -}}
+{{- end -}}
+
 {{- define "holdfast.initSpec" -}}
 {{- $name := include "holdfast.name" . -}}
 {{- $nodes := list -}}
@@ -27,6 +35,8 @@ template:
             valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
           - { name: HOLDFAST_NODES, value: {{ join "," $nodes | quote }} }
           - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+          - { name: FIRST_POD, value: {{ $name }}-0 }
+          - { name: IS_KEY_GENERATED, value: {{ include "holdfast.isKeyGenerated" . | quote }} }
           - { name: MARKER, value: {{ $name }}-initialized }
           - { name: RESTORE_JOURNAL, value: {{ $name }}-restore }
         resources:
@@ -42,8 +52,7 @@ template:
           optional: true
 {{- end -}}
 
-{{- /* With `--reuse-values`, an upgrade lacks the defaults of values that are newer than the release. */ -}}
-{{- if dig "enabled" true (.Values.init | default dict) -}}
+{{- if .Values.init.enabled -}}
 {{- $name := include "holdfast.name" . -}}
 {{- $spec := include "holdfast.initSpec" . -}}
 apiVersion: v1
@@ -54,6 +63,7 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 data:
+  isKeyGenerated: {{ include "holdfast.isKeyGenerated" . | quote }}
   {{- (.Files.Glob "files/{init,kubernetes}.mjs").AsConfig | nindent 2 }}
 ---
 apiVersion: v1
@@ -88,8 +98,8 @@ subjects:
     name: {{ $name }}-init
     namespace: {{ $.Release.Namespace | quote }}
 ---
-# Creates the cluster once. It is not a hook, because `helm --wait` runs hooks only after the nodes are ready. The pod
-# template of a Job is immutable, so the name changes with it.
+# Creates the cluster once, or says how to. It is not a hook, because `helm --wait` runs hooks only after the nodes are
+# ready. The pod template of a Job is immutable, so the name changes with it.
 apiVersion: batch/v1
 kind: Job
 metadata:

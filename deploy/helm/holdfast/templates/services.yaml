@@ -1,7 +1,6 @@
 {{- $name := include "holdfast.name" . -}}
 {{- $compatPorts := include "holdfast.compatPorts" . | fromYaml -}}
-{{- /* With `--reuse-values`, an upgrade lacks the defaults of values that are newer than the release. */ -}}
-{{- $service := .Values.service | default dict -}}
+{{- $service := .Values.service -}}
 # Headless: `{{ $name }}` resolves to all nodes, and `{{ $name }}-0.{{ $name }}` to one.
 apiVersion: v1
 kind: Service

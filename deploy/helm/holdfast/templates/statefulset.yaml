@@ -10,8 +10,11 @@
 {{- /* A rolling update ignores the disruption budget, and with `Parallel` also the unready pods with lower ordinals. */ -}}
 {{- $ready := dig "status" "readyReplicas" 0 $installed | int -}}
 {{- $replicas := dig "spec" "replicas" 0 $installed | int -}}
-{{- if and (lt $ready $replicas) (ne (int .Values.allowUnreadyRevision) .Release.Revision) -}}
-  {{- fail (printf "only %d of %d nodes are ready, so restarting another one could cost the cluster its quorum. Wait until all are ready. If this upgrade repairs them, or restarts no node, add --set allowUnreadyRevision=%d" $ready $replicas .Release.Revision) -}}
+{{- /* From 1.37, Kubernetes replaces unready pods first, and stops no ready pod meanwhile. */ -}}
+{{- $needsCheck := semverCompare "<1.37.0-0" .Capabilities.KubeVersion.Version -}}
+{{- if and $needsCheck (lt $ready $replicas) (ne (int .Values.allowUnreadyRevision) .Release.Revision) -}}
+  {{- /* `--set` alone would drop all other values of the release. */ -}}
+  {{- fail (printf "only %d of %d nodes are ready, so restarting another one could cost the cluster its quorum. Wait until all are ready. If this upgrade repairs them, or restarts no node, add --reset-then-reuse-values --set allowUnreadyRevision=%d" $ready $replicas .Release.Revision) -}}
 {{- end -}}
 {{- $affinity := .Values.affinity | default dict -}}
 {{- $extraNames := list -}}

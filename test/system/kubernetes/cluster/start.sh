@@ -29,7 +29,10 @@ create_groups() {
 clean_up() {
   for pid in $(jobs -pr); do kill -KILL "$pid"; done
   for group in "${groups[@]}"; do
-    for _ in {1..50}; do find "$group" -depth -type d -delete 2>/dev/null && break || sleep 0.2; done
+    for _ in {1..50}; do
+      find "$group" -depth -type d -delete 2>/dev/null && break
+      sleep 0.2
+    done
   done
 }
 
