@@ -12,7 +12,7 @@ FROM ${BASE}
 COPY --from=package /holdfast /opt/holdfast
 # A new volume inherits the owner of this directory.
 RUN ln -s /opt/holdfast/bin/holdfast.js /usr/local/bin/holdfast && install -d -o 1000 -g 1000 /var/lib/holdfast
-# Listen on all IPv4 and IPv6 addresses. The node therefore starts only with a cluster key, or HOLDFAST_INSECURE=true.
+# Listen on all IPv4 and IPv6 addresses. The node therefore requires credentials, unless HOLDFAST_INSECURE=true.
 ENV HOLDFAST_HOST=:: HOLDFAST_DATA_DIR=/var/lib/holdfast
 USER 1000:1000
 VOLUME /var/lib/holdfast
