@@ -1,6 +1,7 @@
 #!/bin/sh
 # Coalesces the triggers of a job: `coalesce.sh NAME COMMAND…`. One run is active, one trigger waits in a slot, and
 # further triggers exit with 0 at once, because the waiting run will start after them.
+# shellcheck disable=SC2016 # The inner shells expand the variables.
 set -eu
 lock=$1
 shift
@@ -8,7 +9,7 @@ shift
 # A background process holds the slot until it is killed or this process has ended, and reports its token.
 folder=$(mktemp -d)
 mkfifo "$folder/token"
-holdfast run "$lock/next" --wait 0 --quiet -E 0 -- \
+holdfast run "$lock/next" --wait 0 --quiet -E 0 --signal-group -- \
   sh -c 'echo "$HOLDFAST_TOKEN"; while kill -0 "$0" 2> /dev/null; do sleep 1; done' $$ > "$folder/token" &
 holder=$!
 read -r token < "$folder/token" || token=

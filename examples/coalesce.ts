@@ -10,7 +10,7 @@ const nodes = (process.env["HOLDFAST_NODES"] ?? "127.0.0.1:7081,127.0.0.1:7082,1
 
 const client = await createClient({ nodes })
 const stopping = new AbortController()
-process.once("SIGTERM", () => stopping.abort())
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stopping.abort())
 
 const reindex = async ({ signal, token }: Held) => {
   console.log(`reindexing with token ${token}`)

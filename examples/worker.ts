@@ -11,7 +11,7 @@ const nodes = (process.env["HOLDFAST_NODES"] ?? "127.0.0.1:7081,127.0.0.1:7082,1
 const client = await createClient({ nodes, label: name, ttl: "5 seconds" })
 
 const stop = new AbortController()
-process.once("SIGTERM", () => stop.abort())
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stop.abort())
 
 /**
  * The signal aborts when this worker is no longer the leader or is told to stop. All work started here must then end.

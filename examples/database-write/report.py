@@ -9,7 +9,8 @@ import psycopg
 from holdfast import Client
 
 with Client(["http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1:8083"]) as client:
-    signal.signal(signal.SIGTERM, lambda *_: client.abort())
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, lambda *_: client.abort())
     with client.lock("report", wait=60) as lock:
         body = sys.argv[1]  # Build the report here.
         with psycopg.connect(os.environ["DATABASE_URL"]) as database:  # Commits, unless the block raises.

@@ -30,7 +30,7 @@ func run() error {
 		return err
 	}
 	defer client.Close(context.Background())
-	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 
 	err = client.Lead(stopping, "elections/scheduler", schedule,

@@ -18,6 +18,7 @@ def schedule(lock: Lock) -> None:
 
 
 with Client(["http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1:8083"]) as client:
-    signal.signal(signal.SIGTERM, lambda *_: client.abort())
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, lambda *_: client.abort())
     with suppress(Aborted):
         client.lead("elections/scheduler", schedule, ttl=10, value=sys.argv[1])

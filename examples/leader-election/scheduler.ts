@@ -12,7 +12,7 @@ const schedule = async ({ signal, token }: Held) => {
 
 const client = await createClient({ nodes: ["127.0.0.1:7081", "127.0.0.1:7082", "127.0.0.1:7083"] })
 const stopping = new AbortController()
-process.once("SIGTERM", () => stopping.abort())
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stopping.abort())
 
 try {
   const value = process.argv[2] ?? ""

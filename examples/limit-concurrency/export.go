@@ -32,7 +32,7 @@ func run() error {
 		return err
 	}
 	defer client.Close(context.Background())
-	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 
 	return client.Do(stopping, "exports", export,

@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 
 const client = await createClient({ nodes: ["127.0.0.1:7081", "127.0.0.1:7082", "127.0.0.1:7083"] })
 const stopping = new AbortController()
-process.once("SIGTERM", () => stopping.abort())
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stopping.abort())
 
 try {
   const options = { permits: 2, ttl: "30 seconds", wait: "10 minutes", signal: stopping.signal } as const

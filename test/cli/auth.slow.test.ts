@@ -36,7 +36,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
       Effect.gen(function*() {
         const [account, lock] = ["ann", "jobs/ann"]
         const { stdout: key } = yield* asOperator("key", "new", account, "--allow=admin")
-        assert.strictEqual((yield* anonymously("acquire", lock)).code, 77)
+        assert.strictEqual((yield* anonymously("acquire", lock, "--ttl=1m")).code, 77)
         assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)
         assert.strictEqual((yield* anonymously("auth", "enable", "--now")).code, 77)
         assert.strictEqual((yield* anonymously("acquire", lock, "--ttl=1m")).code, 0)
@@ -50,7 +50,14 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
         const enabled = yield* asOperator("auth", "enable", "--now")
         assert.strictEqual(enabled.code, 0, enabled.stderr)
         for (
-          const command of [["status"], ["locks"], ["history", "a"], ["acquire", account], ["explain", "a"], ["watch"]]
+          const command of [
+            ["status"],
+            ["locks"],
+            ["history", "a"],
+            ["acquire", account, "--ttl=1m"],
+            ["explain", "a"],
+            ["watch"]
+          ]
         ) {
           const { code, stderr } = yield* anonymously(...command)
           assert.deepStrictEqual([code, stderr.slice(0, 30)], [77, "the cluster requires a key: se"], command[0])
@@ -91,7 +98,13 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
       const { stdout: key } = yield* asOperator("key", "new", "nightly", "--allow=backup")
       const nightly = (...args: ReadonlyArray<string>) => call("HOLDFAST_KEY", key, ...args)
       assert.deepInclude(yield* nightly("snapshot", "save", join(folder, "with")), { code: 0, stderr: "" })
-      for (const args of [["locks"], ["members", "list"], ["acquire", "a"], ["key", "list"], ["auth", "disable"]]) {
+      for (const args of [
+        ["locks"],
+        ["members", "list"],
+        ["acquire", "a", "--ttl=1m"],
+        ["key", "list"],
+        ["auth", "disable"]
+      ]) {
         assert.deepStrictEqual([args[0], (yield* nightly(...args)).code], [args[0], 77])
       }
       assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)

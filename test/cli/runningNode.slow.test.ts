@@ -75,7 +75,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
           return lock.token
         })
       const script = Effect.map(
-        holdfast("acquire", "by a script", "--json", `--nodes=${rpc}`),
+        holdfast("acquire", "by a script", "--ttl=15s", "--json", `--nodes=${rpc}`),
         ({ stderr, stdout }) => stderr === "" ? Number(JSON.parse(stdout).token) : stderr
       )
       const asked = [tokenOf(rpc, "by RPC"), tokenOf(`http://${http}`, "over HTTP"), script]

@@ -45,7 +45,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       const { session, token } = yield* json("acquire", "noted", "--ttl=1m")
       yield* json("renew", `--session=${session}`)
       yield* json("release", "noted", `--session=${session}`, `--token=${token}`)
-      yield* call("acquire", "kept", "--wait=0")
+      yield* call("acquire", "kept", "--ttl=1m", "--wait=0")
       assert.isAbove(urls.filter((url) => url.includes("/v1/sessions/renew")).length, 1)
       assert.deepStrictEqual(urls.filter((url) => url.includes(session)), [])
     }))
@@ -55,7 +55,6 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       const { http } = yield* RealNode.RealNode
       const later = (yield* Clock.currentTimeMillis) + 3_600_000
       const { session } = yield* json("acquire", "far", "--ttl=1m")
-      // The first release derived `seq` from the clock, here one that is an hour ahead.
       const old = { session, owner: "old", seq: later * 1000, seqDone: (later - 600_000) * 1000 }
       const { body: { token } } = yield* request("POST", `http://${http}/v1/locks/near/acquire`, old)
       assert.isNumber(token)
@@ -78,11 +77,21 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       yield* json("acquire", "evaluated", "--ttl=1m")
       const cases = [[75, "--wait=0"], [74, "--session=unknown"], [64, "--no-such-flag"]] as const
       for (const [code, flag] of cases) {
-        const { stdout } = yield* call("acquire", "evaluated", "--shell", flag)
+        const { stdout } = yield* call("acquire", "evaluated", "--ttl=1m", "--shell", flag)
         const script = `HOLDFAST_LOCK=old; HOLDFAST_TOKEN=1; HOLDFAST_SESSION=old; eval "$1"
           echo "$?\${HOLDFAST_LOCK-}\${HOLDFAST_TOKEN-}\${HOLDFAST_SESSION-}"`
         assert.strictEqual(outputSync("/bin/sh", ["-c", script, "sh", stdout]), `${code}\n`)
       }
+    }))
+
+  it.effect("acquire requires --ttl for a new session, and acquires nothing without it", () =>
+    Effect.gen(function*() {
+      assert.deepInclude(yield* call("acquire", "no-ttl"), {
+        code: 64,
+        stderr:
+          "a new session needs --ttl, such as --ttl 10m: nothing renews the lock, so the TTL must outlast the work"
+      })
+      assert.isEmpty((yield* json("history", "no-ttl")).history)
     }))
 
   it.effect("a missing session or token is a usage error", () =>
@@ -138,9 +147,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
   it.effect("each kind of failure has its own exit code", () =>
     Effect.gen(function*() {
       const { session, token } = yield* json("acquire", "taken", "--ttl=1m", "--label=the other", "--owner=")
-      const now = yield* call("acquire", "taken", "--wait=0")
+      const now = yield* call("acquire", "taken", "--ttl=1m", "--wait=0")
       assert.deepStrictEqual([now.code, now.stderr], [75, `"taken" is held by the other (token ${token})`])
-      const late = yield* call("acquire", "taken", "--wait=100ms")
+      const late = yield* call("acquire", "taken", "--ttl=1m", "--wait=100ms")
       const who = `holdfast: "taken" is held by the other (token ${token})`
       assert.deepStrictEqual([late.code, late.stderr], [75, `${who}\n"taken" was not granted in time`])
       assert.strictEqual(yield* codeOf("acquire", "taken", "--wait=0", "--session=unknown"), 74)
@@ -150,7 +159,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.strictEqual(yield* codeOf("renew", "--session=unknown"), 74)
       for (
         const invalid of [
-          ["acquire", ""],
+          ["acquire", "", "--ttl=1m"],
           ["acquire", "a", "--ttl=1ms"],
           ["acquire", "a", "--ttl=15"],
           ["check", "a", "x"]
@@ -170,7 +179,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       // An invalid request is rejected immediately, not reported as an unknown outcome.
       const rejectionOf = (...args: ReadonlyArray<string>) =>
         Effect.map(call(...args), ({ code, stderr }) => [code, stderr.split(" must be ")[0]])
-      assert.deepStrictEqual(yield* rejectionOf("acquire", "a", "--permits=10001"), [64, "`permits`"])
+      assert.deepStrictEqual(yield* rejectionOf("acquire", "a", "--ttl=1m", "--permits=10001"), [64, "`permits`"])
       assert.match(
         (yield* call("acquire", "a", "--permits=0")).stderr,
         /--permits: "0"\. Expected: a whole number above 0/

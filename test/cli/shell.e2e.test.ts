@@ -9,6 +9,7 @@ import { request } from "../support/Http.ts"
 import { runProgram, runSync } from "../support/Process.ts"
 import { compileCache, launcher, sourceLauncher } from "../support/Program.ts"
 import { tempDir } from "../support/TempDir.ts"
+import { blocksOf } from "../system/manual/Pages.ts"
 import { hasProcFs } from "./support/Processes.ts"
 import * as RealNode from "./support/RealNode.ts"
 
@@ -92,17 +93,19 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     }), slow)
 
   it.effect.runIf(hasProcFs && canBeNumbered)(
-    "`run` names a process that it cannot kill, and does not release",
+    "`run` names a process that it cannot kill, and keeps the lock until that process has ended",
     () =>
       Effect.gen(function*() {
         const { out } = yield* bash(`
         job='echo $$ > pid; exec setpriv --reuid 12345 sleep 80'
-        setpriv --bounding-set=-kill holdfast run survived --ttl 1m -- sh -c "setsid sh -c '$job' > /dev/null 2>&1" &
+        setpriv --bounding-set=-kill holdfast run survived --ttl 3s -- sh -c "setsid sh -c '$job'" 2> errors &
         until grep -qs '^Name:.sleep' /proc/$(cat pid 2> /dev/null)/status; do sleep 0.05; done
-        kill $!; wait $!; echo $?
+        kill $!
+        until grep -q 'cannot stop' errors; do sleep 0.05; done
         holdfast run survived --wait 0 --quiet -- true; echo $?
-        kill -9 $(cat pid)`)
-        assert.match(out, /^74\n75\nholdfast: cannot stop sleep \(PID \d+\)\. The lock is not released/)
+        kill -9 $(cat pid); wait $!; echo $?
+        holdfast run survived --wait 0 --quiet -- true; echo $?; cat errors`)
+        assert.match(out, /^75\n143\n0\n[^]*holdfast: cannot stop sleep \(PID \d+\)\. The lock is kept/)
       }),
     slow
   )
@@ -110,7 +113,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   it.effect("commands connect to the nodes directly even if HTTP_PROXY is set", () =>
     Effect.gen(function*() {
       const proxy = "NODE_USE_ENV_PROXY=1 HTTP_PROXY=http://127.0.0.1:9 http_proxy=http://127.0.0.1:9"
-      const { code, out } = yield* bash(`${proxy} holdfast acquire direct --wait 0`)
+      const { code, out } = yield* bash(`${proxy} holdfast acquire direct --ttl 1m --wait 0`)
       assert.strictEqual(code, 0, out)
     }), slow)
 
@@ -143,9 +146,26 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         const { code, out } = yield* bash(`
           export HOLDFAST_SESSION=of-others HOLDFAST_TOKEN=1 HOLDFAST_NODES=127.0.0.1:9
           trap 'echo "$HOLDFAST_SESSION \${HOLDFAST_TOKEN-}"' EXIT
-          set -e; eval "$(holdfast acquire taken --wait 0 --shell 2> /dev/null)"
+          set -e; eval "$(holdfast acquire taken --ttl 1m --wait 0 --shell 2> /dev/null)"
           echo "goes on"`)
         assert.deepStrictEqual([code, out], [69, "of-others \n"])
+      }),
+    slow
+  )
+
+  it.effect(
+    "in the manual's form, a step whose acquire fails or is killed does not release its parent's lock",
+    () =>
+      Effect.gen(function*() {
+        const lines = blocksOf("reference/cli").find((block) => block.includes("--shell"))!
+        const { out } = yield* bash(`
+        cat > step <<'EOF'\n${lines.replace("--wait 1m", "--wait 0")}EOF
+        mkdir killed; printf '#!/bin/sh\n[ $1 != acquire ] || kill -9 $$\nexec ./holdfast "$@"' > killed/holdfast
+        printf '%s\n' '#!/bin/sh' 'sh step; echo $?; PATH=killed:$PATH sh step; echo $?' \\
+          'holdfast check deploy $HOLDFAST_TOKEN > /dev/null; echo $?' > deploy.sh
+        chmod +x deploy.sh killed/holdfast
+        sh step 2> /dev/null`)
+        assert.match(out, /^75\n137\n0\nReleased "deploy"/m)
       }),
     slow
   )

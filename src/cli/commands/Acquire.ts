@@ -16,7 +16,7 @@ import { waitMillisMax } from "../../client/engine/AcquireRequestParams.ts"
 import { heldMessage } from "../../client/LockErrorMessages.ts"
 import { acquireWithin, problemOf, type RequestError } from "../../client/transport/HttpOperations.ts"
 import { ExitWith } from "../CommandErrors.ts"
-import { failed, lost } from "../ExitCodes.ts"
+import { failed, lost, usage } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
 import { nameArgument, permitsFlag, sharedFlag, waitFlag } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
@@ -34,12 +34,14 @@ const flags = {
   nodes: nodesFlag,
   json: jsonFlag,
   shell: Flag.Boolean("shell").pipe(
-    Flag.withDescription("Print shell variables: eval \"$(holdfast acquire NAME --shell)\""),
+    Flag.withDescription("Print shell variables: eval \"$(holdfast acquire NAME --ttl 10m --shell)\""),
     Flag.withDefault(false)
   ),
   name: nameArgument,
   ttl: durationFlag("ttl").pipe(
-    Flag.withDescription("How long the session lasts without a renewal (default 15s); never shortens a session's TTL"),
+    Flag.withDescription(
+      "How long the lock lasts without a renewal; required for a new session, and never shortens one"
+    ),
     Flag.optional
   ),
   wait: waitFlag,
@@ -59,19 +61,23 @@ const flags = {
 type Options = Omit<Command.Command.Config.Infer<typeof flags>, "owner"> & {
   readonly owner: string
   readonly isOwnerNew: boolean
+  /** When the wait ends, on the monotonic clock. */
+  readonly until: number
 }
 
 export const acquire = Command.make("acquire", flags, (given) =>
   Effect.gen(function*() {
     const owner = Option.getOrElse(given.owner, newOwner)
-    const options = { ...given, owner, isOwnerNew: Option.isNone(given.owner) }
+    if (Option.isNone(given.session) && Option.isNone(given.ttl)) return yield* ttlMissing
+    const until = (yield* monotonicMillis) + Option.getOrElse(given.wait, () => Infinity)
+    const options = { ...given, owner, isOwnerNew: Option.isNone(given.owner), until }
     const signals = yield* makeSignals
     // On a signal, a newly opened session is ended first, so that other clients need not wait for its TTL.
     const request = Effect.flatMap(
       signals.termination,
       (signal) => new ExitWith({ code: codeOf(signal), message: "", signal })
     )
-    const taken = withHttpClient(options.nodes, options.name, (send) => acquireWithSession(send, options))
+    const taken = withHttpClient(options.nodes, options.name, (send) => acquireWithSession(send, options), options.wait)
     const { earlier, grant } = yield* Effect.raceFirst(taken, request)
     const session = Redacted.value(grant.session)
     const record = ScriptGrants.add(earlier, grant.name, grant.token)
@@ -82,7 +88,11 @@ export const acquire = Command.make("acquire", flags, (given) =>
 /** Has the form of the library's owners, which the dashboard does not display. */
 const newOwner = (): string => randomBytes(6).toString("hex").replace(/^.{5}/, "$&-")
 
-const ttlMillisDefault = 15_000
+const ttlMissing = new ExitWith({
+  code: usage,
+  message: "a new session needs --ttl, such as --ttl 10m: nothing renews the lock, so the TTL must outlast the work"
+})
+
 /** The timeout for cleaning up after a failed acquire. This is best effort: the session expires anyway. */
 const cleanupMillisMax = 2_000
 
@@ -123,11 +133,9 @@ const acquireInInherited = Effect.fnUntraced(function*(send: Send, options: Opti
 })
 
 const acquireInNewSession = Effect.fnUntraced(function*(send: Send, options: Options) {
-  const { label } = options
-  const payload = {
-    ttlMs: Option.getOrElse(options.ttl, () => ttlMillisDefault),
-    label: label === "" ? userLabel() : label
-  }
+  const { label, ttl } = options
+  if (Option.isNone(ttl)) return yield* ttlMissing
+  const payload = { ttlMs: ttl.value, label: label === "" ? userLabel() : label }
   const { session } = yield* send((client) => client.sessions.open({ payload }))
   const grant = yield* Effect.onError(
     acquireIn(send, options, session),
@@ -143,7 +151,7 @@ const acquireIn = Effect.fnUntraced(function*(send: Send, options: Options, sess
     const { ttlMs } = yield* renew
     return yield* Effect.andThen(Effect.repeat(renew, Schedule.spaced(ttlMs / 3)), Effect.never)
   })
-  const acquired = wait(send, options, session, yield* monotonicMillis)
+  const acquired = wait(send, options, session)
   const grant = yield* Option.contains(options.wait, 0) ? acquired : Effect.raceFirst(acquired, keepAlive)
   const { name, token } = grant
   const wanted = Option.getOrElse(options.ttl, () => 0)
@@ -171,12 +179,10 @@ const raiseTtl = (send: Send, session: SessionId, ttlMs: number) =>
 const wait = (
   send: Send,
   options: Options,
-  session: SessionId,
-  began: number
+  session: SessionId
 ): Effect.Effect<Grant, RequestError | SendError> => {
-  const { name, owner, permits, shared } = options
+  const { name, owner, permits, shared, until } = options
   const mode = shared ? "shared" : "exclusive"
-  const until = began + Option.getOrElse(options.wait, () => Infinity)
   const request = (number: { readonly seq?: number }) =>
     send.waiting(Effect.fnUntraced(function*(client) {
       const left = until - (yield* monotonicMillis)
@@ -193,7 +199,7 @@ const wait = (
         monotonicMillis,
         (now) =>
           now < until
-            ? wait(send, options, session, began)
+            ? wait(send, options, session)
             : Effect.andThen(printHolder(send, name), Effect.fail(error))
       ))
   })

@@ -4,6 +4,7 @@
  */
 import { Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { remainingWait } from "../../client/LockOptionsValidation.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { notFound, notInTime } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
@@ -71,6 +72,10 @@ const flags = {
     Flag.filterMap(signalOf, () => "a signal name such as SIGUSR1"),
     Flag.withDefault("SIGTERM" as const)
   ),
+  signalGroup: Flag.Boolean("signal-group").pipe(
+    Flag.withDescription("Send signals to the command's whole process group, for a script that traps them"),
+    Flag.withDefault(false)
+  ),
   progress: durationFlag("progress").pipe(
     Flag.withDescription("Stop the command if it does not touch the file $HOLDFAST_BEAT for this long"),
     Flag.optional
@@ -111,13 +116,14 @@ export const run = Command.make("run", flags, (given) =>
       return yield* new UsageError({ message: noCommand })
     }
     const supervisor = yield* Supervisor.launch(descriptors)
-    const { atLeast, nodes, noKey, noticeSignal, permits, progress, quiet, resize, shared, take, takeBack, ttl } = given
+    const { atLeast, nodes, noKey, permits, progress, quiet, resize, shared, take, takeBack, ttl } = given
     const mode = shared ? "shared" : "exclusive"
     const options = { atLeast, permits, take, resize, takeBack: Option.getOrUndefined(takeBack), mode } as const
     const request = {
       nodes,
       names,
       wait: waitOf(given),
+      waitLeft: yield* remainingWait({ wait: Option.getOrUndefined(waitOf(given)) }),
       ttlMillis: ttl,
       progressMillis: Option.getOrUndefined(progress),
       options,
@@ -127,7 +133,8 @@ export const run = Command.make("run", flags, (given) =>
       hold(request),
       ({ env, finish, ...lease }) => {
         const passed = { ...lease, env: noKey ? { ...env, ...withoutKey } : env }
-        return runUnderLease(passed, [command, ...args], signals, supervisor, noticeSignal).pipe(
+        return runUnderLease(passed, [command, ...args], signals, supervisor, given).pipe(
+          Effect.map(({ code }) => code),
           explainNotFound(command, given),
           // A scheduler retries a job that it has stopped, and a minimum hold would skip that retry.
           Effect.tap((code) =>
@@ -141,7 +148,10 @@ export const run = Command.make("run", flags, (given) =>
         )
       }
     )
-    const result = Effect.mapError(withClient(given.nodes, given.label, Effect.scoped(held)), withConflictCode(given))
+    const result = Effect.mapError(
+      withClient(nodes, given.label, Effect.scoped(held), given.wait),
+      withConflictCode(given)
+    )
     // Once the command is running, signals are forwarded to it instead.
     const code = yield* Effect.raceFirst(result, terminated)
     if (code !== 0) {

@@ -24,6 +24,7 @@ import { resolveNodes } from "../flags/NodesFlag.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { makeFailover, type Send } from "./Failover.ts"
 import { acquireFailure, checkForRestore, overloadMessage } from "./LockClientSetup.ts"
+import { awaitCluster } from "./Reachability.ts"
 
 export const sessionFlag = Flag.String("session").pipe(
   Flag.withDescription(
@@ -45,15 +46,23 @@ export const expectedToken = () => "a fencing token, a whole number above 0"
 
 export const sessionOf = (id: string): SessionId => Redacted.make(id)
 
-/** Runs `use` with an HTTP client that fails over between nodes. `name` is the lock being requested, if any. */
+/**
+ * Runs `use` with an HTTP client that fails over between nodes. `name` is the lock being requested, if any, and `wait`
+ * is how long to wait for the first reachable node.
+ */
 export const withHttpClient = Effect.fnUntraced(function*<A, E>(
   nodes: Option.Option<string>,
   name: string | null,
-  use: (send: Send) => Effect.Effect<A, E>
+  use: (send: Send) => Effect.Effect<A, E>,
+  wait: Option.Option<number> = Option.none()
 ) {
   if (name !== null && !isName(name)) return yield* Effect.fail(invalidName)
-  const addresses = yield* expandNodes(yield* resolveNodes(nodes, process.env))
-  const send = yield* makeFailover(addresses, firstOverHttp)
+  const given = yield* resolveNodes(nodes, process.env)
+  const connect = Effect.flatMap(
+    expandNodes(given),
+    (addresses) => Effect.map(makeFailover(addresses, firstOverHttp), (send) => ({ addresses, send }))
+  )
+  const { addresses, send } = yield* awaitCluster(connect, wait)
   return yield* checkForRestore(addresses, Effect.mapError(use(send), (error) => failureOf(name ?? "", error)))
 })
 
@@ -79,7 +88,7 @@ export const urlOf = (http: string | null | undefined): Effect.Effect<string, Cr
     (credentials) => `${credentials.length === 0 ? "http" : "https"}://${http}`
   )
 
-/** The lowest request sequence number. It exceeds the clock-based numbers that older CLIs may use in the session. */
+/** The lowest request sequence number. It exceeds those of any client that counts its requests in the same session. */
 const seqMin = 2 ** 52
 
 /**

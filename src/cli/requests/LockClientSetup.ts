@@ -1,7 +1,7 @@
 /**
  * Provides a lock client to the commands that hold a lock, and maps a failed acquire to a message and an exit code.
  */
-import { Effect, Layer, Logger, type Option } from "effect"
+import { Effect, Layer, Logger, Option } from "effect"
 import { Flag } from "effect/cli"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import { forLock } from "../../access/PermissionHints.ts"
@@ -24,7 +24,7 @@ import { resolveNodes } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { traced } from "./CommandTracing.ts"
-import { observeDials, requireReachable } from "./Reachability.ts"
+import { awaitCluster, observeDials, requireReachable } from "./Reachability.ts"
 
 const label = (fallback: string) =>
   Flag.String("label").pipe(
@@ -38,11 +38,12 @@ export const labelFlag = label("user and host")
 
 export const processLabelFlag = label("user, host and process")
 
-/** Runs `use` with a lock client. Fails if no node is reachable, instead of waiting for the cluster to come back. */
+/** Runs `use` with a lock client. Fails if no node is reachable at once, or within `wait` if that is given. */
 export const withClient = Effect.fnUntraced(function*<A, E, R>(
   nodes: Option.Option<string>,
   label: string,
-  use: Effect.Effect<A, E, R>
+  use: Effect.Effect<A, E, R>,
+  wait: Option.Option<number> = Option.none()
 ) {
   const addresses = yield* resolveNodes(nodes, process.env)
   const lookup = yield* CurrentCredentials
@@ -55,7 +56,7 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
   // The command may outlast an identity token.
   const { reached, transport } = observeDials(
     mayExpire ? withCredentials(rpc, lookup) : rpc,
-    requireReachable(addresses)
+    awaitCluster(Effect.suspend(() => requireReachable(addresses)), wait)
   )
   const options = yield* Effect.provide(connectionOptions(), warningsIf(() => true))
   const client = Layer.provide(Client.layer({ label: holder, ...options }), [transport, LeaseClock.layer])

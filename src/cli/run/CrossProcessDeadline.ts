@@ -9,6 +9,8 @@ export interface Deadline {
   readonly uptimeMs: number
   /** How long before the deadline the command receives SIGTERM. */
   readonly graceMs: number
+  /** How long other processes may outlive a command that was stopped without a deadline. */
+  readonly ttlMs: number
 }
 
 /** The fraction of the lease that the command gets for cleanup between SIGTERM and the deadline. */
@@ -28,5 +30,6 @@ export const now = (): Moment => ({ monotonicMs: Number(process.hrtime.bigint())
 export const deadlineAt = ({ monotonicMs, uptimeMs }: Moment, millisLeft: number, leaseMillis: number): Deadline => ({
   monotonicMs: monotonicMs + millisLeft,
   uptimeMs: uptimeMs + millisLeft,
-  graceMs: leaseMillis * graceShare
+  graceMs: leaseMillis * graceShare,
+  ttlMs: leaseMillis
 })

@@ -20,6 +20,7 @@ export interface Signals {
   readonly isTerminating: () => boolean
   /** Forwards all later signals to `to`, or stops forwarding if it is null. */
   readonly forwardTo: (to: Target | null) => void
+  readonly hasForwardedTermination: () => boolean
   /** Whether a forwarded signal explains the command's exit code. */
   readonly causedFailure: (code: number) => boolean
 }
@@ -65,6 +66,7 @@ export const make = Effect.gen(function*() {
     forwardTo: (to) => {
       target = to
     },
+    hasForwardedTermination: () => [...forwarded].some(isTermination),
     causedFailure: (code) =>
       code !== 0 && [...forwarded].some((signal) => isTermination(signal) || code === codeOf(signal))
   } satisfies Signals as Signals

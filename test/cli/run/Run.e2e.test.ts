@@ -4,9 +4,12 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
+import { connect } from "node:net"
+import { pipeline } from "node:stream"
 import { LockClient } from "../../../src/client/LockClient.ts"
 import { type Holdfast, run, runToEnd } from "../../support/Holdfast.ts"
 import { request } from "../../support/Http.ts"
+import { listenPaused } from "../../support/Listener.ts"
 import { launcher } from "../../support/Program.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
@@ -254,7 +257,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     }), slow)
 
   it.effect(
-    "run forwards a signal to the command's process group, and exits with the command's code",
+    "run forwards a signal, names the process that outlives the command, and exits with the command's code",
     () =>
       Effect.gen(function*() {
         const mark = newMark()
@@ -263,10 +266,20 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         // By default, Node starts its debugger on this signal.
         yield* runs.kill("SIGUSR1")
         assert.strictEqual(yield* codeOf(runs), 7)
+        assert.match(runs.stderr(), /^holdfast: stopped sleep \(PID \d+\), which outlived the command\n$/)
         assert.deepStrictEqual(marked(mark), [])
       }),
     slow
   )
+
+  it.effect("run --signal-group stops the step of a script that traps SIGTERM", () =>
+    Effect.gen(function*() {
+      const mark = newMark()
+      const runs = yield* started(["group", "--signal-group"], ["sh", "-c", `trap 'exit 7' TERM; sleep "$0"`, mark])
+      yield* untilMarked(`sleep ${mark}`, 1)
+      yield* runs.kill("SIGTERM")
+      assert.strictEqual(yield* codeOf(runs), 7)
+    }), slow)
 
   const isOverBeforeTheNextGrant = Effect.fnUntraced(function*(signal: "SIGKILL" | "SIGSTOP") {
     const node = yield* RealNode.RealNode
@@ -315,6 +328,26 @@ describe.runIf(hasProcFs)("holdfast run without a cluster", () => {
       const result = yield* runToEnd(["run", "--nodes=127.0.0.1:9", "lock", "--", "echo", "ran"])
       assert.deepInclude(result, { code: 69, stdout: "" })
       assert.include(result.stderr, "127.0.0.1:9")
+    }), slow)
+
+  it.live("an explicit --wait of run and acquire covers the first connection", () =>
+    Effect.gen(function*() {
+      const node = yield* RealNode.start(yield* tempDir)
+      let isUp = false
+      const { port } = yield* listenPaused((socket) =>
+        isUp
+          ? pipeline(socket, connect(Number(node.rpc.split(":")[1]), "127.0.0.1"), socket, () => {})
+          : socket.destroy()
+      )
+      const nodes = `--nodes=127.0.0.1:${port}`
+      const commands = (wait: string) => [["run", nodes, wait, "a", "true"], ["acquire", nodes, wait, "b", "--ttl=1m"]]
+      for (const args of commands("--wait=600ms")) assert.strictEqual((yield* runToEnd(args)).code, 69)
+      const waiting = yield* Effect.forEach(commands("--wait=2m"), (args) => run(args))
+      for (const { stderr } of waiting) {
+        yield* until("it waits", Effect.sync(() => stderr().includes("waiting: no node is reachable") || null))
+      }
+      isUp = true
+      for (const { ended, stderr } of waiting) assert.strictEqual((yield* ended).code, 0, stderr())
     }), slow)
 
   it.live(

@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
-import { writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { deadlineAt, now } from "../../../src/cli/run/CrossProcessDeadline.ts"
 import { runUnderLease } from "../../../src/cli/run/RunningCommand.ts"
@@ -14,21 +14,9 @@ import { start as startProcess } from "../../support/Process.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
 import { hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
+import { aMinute, env, killMarked, shell, started } from "../support/Supervised.ts"
 
 const { CannotRun, Ended, SupervisorLost } = Supervisor.Outcome
-
-const aMinute = 60_000
-const env = { PATH: process.env["PATH"] }
-
-const shell = (script: string) => ({ command: "/bin/sh", args: ["-c", script], env })
-
-/** Starts a command with `millisLeft` remaining of a lease of `leaseMillis`. */
-const started = Effect.fnUntraced(function*(command: Supervisor.Command, millisLeft = aMinute, leaseMillis = 0) {
-  const supervisor = yield* Effect.flatten(Supervisor.launch())
-  supervisor.setDeadline(deadlineAt(now(), millisLeft, leaseMillis))
-  supervisor.start(command)
-  return supervisor
-})
 
 const outcomeOf = (command: Supervisor.Command, millisLeft?: number, leaseMillis?: number) =>
   Effect.scoped(Effect.flatMap(started(command, millisLeft, leaseMillis), ({ outcome }) => outcome))
@@ -126,7 +114,7 @@ describe.runIf(hasProcFs)("The supervisor's deadline", { concurrent: true }, () 
       const keepRunning = `until [ -e '${renewed}' ]; do sleep 0.05; done; exit 3`
       const { outcome, setDeadline } = yield* started(shell(`trap 'echo' TERM; sleep ${mark} & wait; ${keepRunning}`))
       yield* untilMarked(mark, 2)
-      setDeadline(deadlineAt(now(), 10_000, aMinute))
+      setDeadline(deadlineAt(now(), 5000, aMinute))
       // SIGTERM has ended the sleep, but not the shell.
       yield* untilMarked(mark, 1)
       setDeadline(deadlineAt(now(), aMinute, aMinute))
@@ -175,13 +163,11 @@ describe.runIf(hasProcFs)("A descendant in another process session", { concurren
   }
   const stops: Record<string, (supervisor: Supervisor.Supervisor) => void> = {
     "the lock is lost": ({ kill }) => kill(),
-    "renewals stop": ({ setDeadline }) => setDeadline(deadlineAt(now(), 10_000, aMinute)),
+    "renewals stop": ({ setDeadline }) => setDeadline(deadlineAt(now(), 1000, 10_000)),
     "SIGTERM is forwarded": ({ signal }) => signal("SIGTERM", true),
     "the supervisor is killed": ({ pid }) => process.kill(pid, "SIGKILL")
   }
   const withMark = (script: string, mark: string) => ({ ...shell(script), env: { ...env, MARK: mark } })
-  const killMarked = (mark: string) =>
-    Effect.addFinalizer(() => Effect.sync(() => marked(mark).forEach(({ pid }) => process.kill(pid, "SIGKILL"))))
 
   for (const [descendant, script] of Object.entries(scripts)) {
     it.live.each(Object.entries(stops))(`${descendant} is killed if %s`, ([, stop]) =>
@@ -191,7 +177,7 @@ describe.runIf(hasProcFs)("A descendant in another process session", { concurren
         const supervisor = yield* started(withMark(script, mark))
         yield* untilMarked(`sleep ${mark}`, 1)
         stop(supervisor)
-        assert.notStrictEqual((yield* supervisor.outcome)._tag, "Survived")
+        yield* supervisor.outcome
         assert.deepStrictEqual(marked(mark), [])
       }))
   }
@@ -211,27 +197,12 @@ describe.runIf(hasProcFs)("A descendant in another process session", { concurren
       })
   )
 
-  it.live("a descendant that was warned of the deadline is stopped, even if renewals have resumed", () =>
-    Effect.gen(function*() {
-      const [mark, warned] = [newMark(), newMark()]
-      yield* killMarked(mark)
-      const script =
-        `trap 'exit 0' USR1; trap 'sleep ${warned} & wait' TERM; setsid --fork ${stubborn}; sleep 600 & wait`
-      const { outcome, setDeadline, signal } = yield* started(withMark(script, mark))
-      yield* untilMarked(`sleep ${mark}`, 1)
-      setDeadline(deadlineAt(now(), 12_000, aMinute))
-      yield* until("the command is warned", Effect.sync(() => marked(warned).length > 1 || null))
-      setDeadline(deadlineAt(now(), aMinute, aMinute))
-      signal("SIGUSR1", false)
-      assert.include(yield* outcome, { cause: null })
-      assert.deepStrictEqual(marked(mark), [])
-    }))
-
-  it.live("SIGTERM reaches a descendant for which the command waits, and spares the daemon of another job", () =>
+  it.live("SIGTERM to the group reaches a descendant, and spares the daemon of another job", () =>
     Effect.gen(function*() {
       const [mark, other] = [newMark(), newMark()]
       yield* killMarked(other)
-      const { outcome, signal } = yield* started(withMark("trap : TERM; setsid sleep $MARK; exit 3", mark))
+      const command = { ...withMark("trap : TERM; setsid sleep $MARK; exit 3", mark), signalsGroup: true }
+      const { outcome, signal } = yield* started(command)
       yield* outcomeOf(withMark("setsid --fork sleep $MARK", other))
       yield* untilMarked(`sleep ${mark}`, 1)
       signal("SIGTERM", true)
@@ -241,16 +212,6 @@ describe.runIf(hasProcFs)("A descendant in another process session", { concurren
 })
 
 describe.runIf(hasProcFs)("The supervisor", { concurrent: true }, () => {
-  it.live("the supervisor forwards signals to the whole process group", () =>
-    Effect.gen(function*() {
-      const mark = newMark()
-      const { outcome, signal } = yield* started(shell(`trap 'exit 9' USR1; sleep ${mark} & sleep ${mark} & wait`))
-      yield* untilMarked(mark, 3)
-      signal("SIGUSR1")
-      assert.deepStrictEqual(yield* outcome, Ended({ code: 9, signal: null, cause: null }))
-      assert.deepStrictEqual(marked(mark), [])
-    }))
-
   it.live("the supervisor kills the command when `run` reports that the lock is lost", () =>
     Effect.gen(function*() {
       const mark = newMark()
@@ -314,6 +275,7 @@ describe.runIf(hasProcFs)("A command", () => {
         termination: Effect.never,
         isTerminating: () => true,
         forwardTo: () => (hasPassedOn = true),
+        hasForwardedTermination: () => false,
         causedFailure: () => false
       }
       const running = yield* Effect.forkChild(
@@ -338,13 +300,14 @@ describe.runIf(hasProcFs)("A nested job", () => {
       const args = [supervised, String(aMinute), "/bin/sh", "-c", "exec sleep $MARK"]
       // SIGTERM blocks this `run`, so that it forwards nothing.
       const freeze = "process.on('SIGTERM', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0))"
-      const { kill, outcome, signal } = yield* started({
+      const { kill, outcome, setDeadline } = yield* started({
         command: process.execPath,
         args: ["--import", `data:text/javascript,${freeze}`, ...args],
         env: { ...env, MARK: mark }
       })
       yield* untilMarked(`sleep ${mark}`, 1)
-      signal("SIGTERM", true)
+      // This is past the halfway point, at which every other process gets SIGTERM.
+      setDeadline(deadlineAt(now(), aMinute, 60 * aMinute))
       yield* Effect.sleep("1 second")
       assert.lengthOf(marked(mark), 1)
       kill()
@@ -381,6 +344,17 @@ describe.runIf(hasProcFs)("The command's process group", { concurrent: true }, (
       yield* child.kill("SIGKILL")
       yield* untilMarked(mark, 0)
       assert.isBelow(since(), aMinute)
+    }))
+
+  it.live("the command's process group is killed if the CLI process and the supervisor are killed together", () =>
+    Effect.gen(function*() {
+      const [mark, file] = [newMark(), join(yield* tempDir, "supervisor")]
+      yield* killMarked(mark)
+      const child = yield* commandLine(aMinute, `echo $PPID > '${file}'; trap '' TERM HUP; sleep ${mark} & wait`)
+      yield* untilMarked(mark, 3)
+      const both = [child.pid, Number(readFileSync(file, "utf8"))]
+      for (const signal of ["SIGSTOP", "SIGKILL"]) for (const pid of both) process.kill(pid, signal)
+      yield* untilMarked(mark, 0)
     }))
 
   it.live("the command's process group is killed at the deadline if the CLI process is frozen", () =>

@@ -24,7 +24,7 @@ const lease = {
 }
 
 const supervised = Effect.gen(function*() {
-  const code = yield* runUnderLease(lease, [command, ...args], yield* Signals.make, yield* Supervisor.launch())
+  const { code } = yield* runUnderLease(lease, [command, ...args], yield* Signals.make, yield* Supervisor.launch())
   return yield* new ExitWith({ code, message: "" })
 })
 

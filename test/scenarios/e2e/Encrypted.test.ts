@@ -95,7 +95,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         assert.deepInclude(ran, { code: 0, stdout: `${keyFile}\n` })
         const without = yield* runToEnd(["run", "report", "--no-key", ...command], { env })
         assert.deepInclude(without, { code: 0, stdout: "no key\n" })
-        const acquired = yield* runToEnd(["acquire", "other", "--json"], { env })
+        const acquired = yield* runToEnd(["acquire", "other", "--ttl=15s", "--json"], { env })
         assert.deepInclude(acquired, { code: 0, stderr: "" })
       }))
 

@@ -18,7 +18,7 @@ const prepare = Effect.fnUntraced(function*(file: string, env: Variables, args: 
   const holdfast = join(folder, "holdfast")
   writeFileSync(holdfast, `#!/bin/sh\nexec '${process.execPath}' '${launcher}' "$@"\n`)
   chmodSync(holdfast, 0o755)
-  const PATH = [folder, join(process.execPath, ".."), env["PATH"] ?? process.env["PATH"]].join(delimiter)
+  const PATH = [folder, env["PATH"] ?? process.env["PATH"], join(process.execPath, "..")].join(delimiter)
   const example = join(project, "examples", file)
   const [program, before] = file.endsWith(".ts") ? [process.execPath, ["--import", fromSource]] : ["/bin/sh", []]
   return {

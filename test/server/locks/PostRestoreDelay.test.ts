@@ -34,7 +34,7 @@ describe("The period after a restore", () => {
       }
       const commands = [
         ["run", "--quiet", "--nodes", rpc, "--wait=0", "a", "--", "true"],
-        ["acquire", "--nodes", rpc, "--wait=0", "a"]
+        ["acquire", "--ttl=15s", "--nodes", rpc, "--wait=0", "a"]
       ]
       for (const command of commands) {
         const { code, stderr } = yield* holdfast(...command)
