@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// A blockState is the state of the block to which a [Lock] belongs. A block is a call of Do, DoAll or Lead.
+// A blockState is the state of the block to which a [Lock] belongs. A block is a call of Do, DoAll, Once or Lead.
 type blockState int8
 
 const (

@@ -12,6 +12,8 @@ import (
 var (
 	// ErrLockLost matches every [*LostError].
 	ErrLockLost = errors.New("holdfast: lock lost")
+	// ErrCompletionUnconfirmed matches every [*CompletionUnconfirmedError].
+	ErrCompletionUnconfirmed = errors.New("holdfast: completion unconfirmed")
 	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("holdfast: client is closed")
 	// ErrUnavailable means that no node gave a definite response in time, so the outcome is unknown. The caller does
@@ -34,6 +36,7 @@ var (
 	ErrOverloaded      error = problemType("overloaded")      // A limit of the account or the node was still reached after retries.
 
 	errSessionExpired error = problemType("session-expired")
+	errAlreadyDone    error = problemType("already-done")
 )
 
 type problemType string

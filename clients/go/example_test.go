@@ -194,3 +194,22 @@ func ExampleLock_Token() {
 		fmt.Println("a later holder has already written")
 	}
 }
+
+func ExampleClient_Once() {
+	client := newClient()
+
+	for range 2 {
+		result, err := client.Once(context.Background(), "invoices", "2027-01-08", func(context.Context, *holdfast.Lock) error {
+			fmt.Println("sending invoices")
+			return nil
+		})
+		if err != nil {
+			log.Fatal(err)
+		} else if !result.Ran {
+			fmt.Println("already done by", result.Label)
+		}
+	}
+	// Output:
+	// sending invoices
+	// already done by web1
+}

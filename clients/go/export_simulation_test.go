@@ -44,6 +44,7 @@ func (s *simulation) RunTo(at time.Duration)   { s.runTo(at) }
 func (s *simulation) Suspend(d time.Duration)  { s.suspend(d) }
 
 func (s *simulation) OpenStreams()                   { s.openStreams() }
+func (s *simulation) SetAPI(version int32)           { s.api = version }
 func (s *simulation) Cut()                           { s.cut() }
 func (s *simulation) SetNetwork(n network)           { s.setNetwork(n) }
 func (s *simulation) SetNetworkAndDials(n network)   { s.locked(func() { s.network, s.dials = n, n }) }

@@ -21,7 +21,7 @@ type Option func(*claim)
 
 // A claim is a request for a lock.
 type claim struct {
-	name, value                   string
+	name, value, runKey           string
 	ttl, wait, lockDelay, atLeast time.Duration
 	maxHold, progress             time.Duration
 	holding                       lockSet
@@ -56,6 +56,7 @@ func WithValue(value string) Option { return func(c *claim) { c.value = value } 
 func WithLockDelay(delay time.Duration) Option { return func(c *claim) { c.lockDelay = delay } }
 
 // WithAtLeast keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner.
+// It limits how often a job starts; to run a job once, use [Client.Once].
 // A hold above [WithMaxHold] or the cluster's longest TTL fails with [ErrInvalidRequest], before the lock is requested.
 //
 // The default wait is then 0, because a host that waited would repeat the job. [Client.Lead] and semaphores still wait.
@@ -146,6 +147,8 @@ type lockRequest struct {
 	Seq         int64    `json:"seq,omitempty"`
 	SeqDone     int64    `json:"seqDone,omitempty"`
 	Token       int64    `json:"token,omitempty"`
+	RunKey      string   `json:"runKey,omitempty"`
+	Complete    bool     `json:"complete,omitempty"`
 	Value       string   `json:"value,omitempty"`
 	Mode        string   `json:"mode,omitempty"`
 	Permits     int      `json:"permits,omitempty"`
@@ -159,7 +162,7 @@ type lockRequest struct {
 
 // request completes the next acquire request, given the time waited so far and the time left until the wait limit.
 func (c *claim) request(body *lockRequest, waited, left time.Duration, isStreamed bool) request {
-	body.Value, body.Permits = c.value, c.permits
+	body.Value, body.Permits, body.RunKey = c.value, c.permits, c.runKey
 	body.LockDelayMs, body.MaxHoldMs = millis(c.lockDelay), millis(c.maxHold)
 	if c.shared {
 		body.Mode = "shared"

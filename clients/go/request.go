@@ -62,12 +62,17 @@ type response struct {
 		By, Reason      string
 		Token, EndsInMs int64
 	}
-	ForceRelease *forceRelease
-	Type, Detail string
-	Limit        string // Of an "overloaded" problem.
-	KeyKnown     bool
+	ForceRelease  *forceRelease
+	Type, Detail  string
+	Limit         string // Of an "overloaded" problem.
+	KeyKnown      bool
+	Field         string // Of an "invalid-request" problem.
+	Completed     bool
+	Label         string // Of an "already-done" problem, like CompletedAtMs.
+	CompletedAtMs int64
 
 	status     int
+	api        int32 // The node's API version. It is 0 if the node or a proxy has omitted it.
 	retryAfter time.Duration
 	events     *eventStream
 	sentAt     time.Duration // When the successful attempt was sent. A renewed lease starts at this time.
@@ -82,7 +87,7 @@ func hasNoContent(r *response) bool { return r.status == http.StatusNoContent }
 
 func (r *response) isProblem() bool { return strings.HasPrefix(r.Type, "/problems/") }
 
-const loadLimit = "load"
+const loadLimit, runKeysLimit = "load", "run-keys"
 
 // isLoadRejection reports whether an "overloaded" problem is due to the node's load, and not to another limit.
 func (r *response) isLoadRejection() bool { return r.Limit == loadLimit }
@@ -101,7 +106,10 @@ func (r *response) rejection() *RejectedError {
 
 // isRejection reports whether a node has rejected the request. A page from a proxy does not count.
 func (r *response) isRejection() bool {
-	return r != nil && r.isProblem() && r.status/100 == 4 && r.status != http.StatusTooManyRequests
+	if r == nil || !r.isProblem() || r.status/100 != 4 {
+		return false
+	}
+	return r.status != http.StatusTooManyRequests || r.Limit == runKeysLimit // Only an operator can make room for keys.
 }
 
 func isTransient(status int) bool {

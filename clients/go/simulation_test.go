@@ -34,6 +34,7 @@ type simulation struct {
 	server    memory.Server
 	lockCount atomic.Int64
 
+	api        int32 // The version that the nodes state, unless it is 0.
 	leader     string
 	clusterIDs map[string]string // By node.
 
@@ -48,12 +49,12 @@ type simulation struct {
 // An operation is a request, or one renewal of a batch.
 type operation struct {
 	lockRequest
-	ID       int64
-	Op       string
-	TTLMs    int64
-	Leaves   bool
-	Losses   []queuedLoss
-	Sessions []*operation
+	ID        int64
+	Op, Label string
+	TTLMs     int64
+	Leaves    bool
+	Losses    []queuedLoss
+	Sessions  []*operation
 
 	HeldBack, Failed *int
 
@@ -236,7 +237,8 @@ func (s *simulation) RoundTrip(r *http.Request) (*http.Response, error) {
 	go func() { served <- s.serve(o) }()
 	select {
 	case body := <-served:
-		return responding(body["status"].(int), string(must(json.Marshal(body))))(r, nil)
+		respond := responding(body["status"].(int), string(must(json.Marshal(body))))
+		return withHeader("Holdfast-Api", fmt.Sprint(s.api), respond)(r, nil)
 	case <-r.Context().Done():
 		return nil, r.Context().Err()
 	}
@@ -256,7 +258,7 @@ func (s *simulation) openStreams() {
 		case err != nil || items[0].Status != http.StatusNoContent:
 			return nil, dialError{errStreamClosed, manager.Unreachable}
 		}
-		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, Ready: true}
+		state := &nodeState{NodeID: "node-" + pipe.node, LeaderID: s.leader, Ready: true, API: s.api}
 		s.locked(func() { state.ClusterID = s.clusterIDs[pipe.node] })
 		state.Limits.MessageBytes, state.Limits.MessageRequests, state.Limits.IdleMs = 1<<20, 1024, 30000
 		return &socket{messageConn: pipe, state: state, close: func() {}}, nil

@@ -186,7 +186,8 @@ func (s *stream) deliver(items []*item) (noticed map[string]bool) {
 }
 
 func (s *stream) respond(item *item) {
-	if item.status = item.Status; item.status == http.StatusTooManyRequests {
+	item.status, item.api = item.Status, s.state.Load().API
+	if item.status == http.StatusTooManyRequests {
 		item.retryAfter = time.Second
 	}
 	switch a := s.inFlight[item.ID]; {

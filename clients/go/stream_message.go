@@ -26,6 +26,7 @@ type nodeState struct {
 	NodeID, LeaderID string
 	ClusterID        string // Empty if the node has not confirmed it.
 	Ready            bool
+	API              int32
 	Limits           struct {
 		MessageBytes, MessageRequests int
 		IdleMs                        int64

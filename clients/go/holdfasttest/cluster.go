@@ -13,7 +13,8 @@ import (
 )
 
 // A Cluster serves real clients without a network. It has queues, tokens, TTLs, shared locks, semaphores, minimum and
-// maximum holds, deadlock detection and events. It does not validate requests, and it ignores [holdfast.WithLockDelay].
+// maximum holds, run keys, deadlock detection and events. It does not validate requests, and it ignores
+// [holdfast.WithLockDelay].
 //
 // The zero value is ready to use.
 type Cluster struct {

@@ -164,7 +164,8 @@ class Peer(asyncio.Protocol):
     def announce(self) -> None:
         state = {"nodeId": self.node, "leaderId": self._net.leader, "ready": self.node not in self._net.unready}
         cluster = {"clusterId": self._net.clusters[self.node]} if self.node in self._net.clusters else {}
-        self.push({"event": "node", **state, **cluster, "limits": self._net.limits})
+        api = {"api": self._net.api} if self._net.api > 6 else {}
+        self.push({"event": "node", **state, **cluster, **api, "limits": self._net.limits})
 
     def push(self, item: object) -> None:
         assert self._websocket is not None

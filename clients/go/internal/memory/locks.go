@@ -39,6 +39,9 @@ func (c *claim) fits(holders []*claim) bool {
 }
 
 func (s *Server) acquire(ctx context.Context, current *session, req *request) response {
+	if resp, isDone := s.alreadyDone(req); isDone {
+		return resp
+	}
 	if current == nil || current.isKept {
 		return problem("session-expired")
 	}
@@ -105,6 +108,9 @@ func (s *Server) wait(ctx context.Context, c *claim, req *request) response {
 
 func (s *Server) outcome(c *claim) response {
 	if c.token == 0 {
+		if resp, isDone := s.alreadyDone(c.request); isDone {
+			return resp
+		}
 		resp := problem(c.rejection)
 		if c.rejection == "lock-held" {
 			resp.body["holders"] = s.describeHolders(c.Name)
@@ -134,6 +140,9 @@ func (s *Server) release(current *session, req *request) response {
 	current.revoked = filter(current.revoked, func(c *claim) bool { return c.token != req.Token })
 	if holder := s.holder(released); holder != nil && holder.session == current {
 		current.lastReleased = released
+		if req.Complete && holder.RunKey != "" {
+			s.recordCompletion(holder)
+		}
 		s.dequeue(holder, "released", "")
 	}
 	if current.lastReleased != released {

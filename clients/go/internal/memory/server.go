@@ -13,15 +13,16 @@ import (
 // A Server is an [http.RoundTripper]. It has no lock delay. The zero value is ready to use, but its sessions expire
 // only after a call of UseLeaseClock.
 type Server struct {
-	mu         sync.Mutex
-	sessions   map[string]*session
-	queues     map[string][]*claim // By lock name: the holders, followed by the waiters.
-	leaseClock func() time.Duration
-	lastID     int
-	lastToken  int64
-	events     []event
-	forgotten  int           // The number of events that were dropped from events.
-	appended   chan struct{} // Closed when an event is added.
+	mu          sync.Mutex
+	sessions    map[string]*session
+	queues      map[string][]*claim     // By lock name: the holders, followed by the waiters.
+	completions map[string][]completion // By lock name, oldest first.
+	leaseClock  func() time.Duration
+	lastID      int
+	lastToken   int64
+	events      []event
+	forgotten   int           // The number of events that were dropped from events.
+	appended    chan struct{} // Closed when an event is added.
 }
 
 // A Holder is a current holder of a lock.
@@ -34,13 +35,13 @@ type Holder struct {
 type fields map[string]any
 
 type request struct {
-	Session, Label, Name, Mode, Value       string
-	Permits, Take                           int
-	TTLMs, WaitMs, PollMs, MaxHoldMs, Token int64
-	Seq, SeqDone                            int64
-	Sessions                                []struct{ Session string }
-	Holding                                 []grant
-	Leaves                                  bool
+	Session, Label, Name, Mode, Value, RunKey string
+	Permits, Take                             int
+	TTLMs, WaitMs, PollMs, MaxHoldMs, Token   int64
+	Seq, SeqDone                              int64
+	Sessions                                  []struct{ Session string }
+	Holding                                   []grant
+	Leaves, Complete                          bool
 }
 
 type grant struct {
@@ -78,7 +79,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	resp := s.serve(r.Context(), r.URL.Path, &req)
 	recorder := httptest.NewRecorder()
-	recorder.Header().Set("Holdfast-Api", "6")
+	recorder.Header().Set("Holdfast-Api", "7")
 	recorder.WriteHeader(resp.status)
 	if resp.body != nil {
 		if err := json.NewEncoder(recorder).Encode(resp.body); err != nil {
@@ -139,6 +140,9 @@ func (s *Server) serve(ctx context.Context, path string, req *request) response 
 		}
 		return response{status: http.StatusNoContent}
 	case "/v1/locks/release":
+		if req.Complete {
+			return s.complete(current, req)
+		}
 		return s.release(current, req)
 	default:
 		return s.acquire(ctx, current, req)

@@ -56,7 +56,7 @@ func (s *Server) leaseLeft(of *session) int64 { return millisLeft(of.expiresAt -
 
 func (s *Server) open(req *request) response {
 	if s.sessions == nil {
-		s.sessions, s.queues = map[string]*session{}, map[string][]*claim{}
+		s.sessions, s.queues, s.completions = map[string]*session{}, map[string][]*claim{}, map[string][]completion{}
 	}
 	s.lastID++
 	opened := &session{

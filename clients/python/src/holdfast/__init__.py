@@ -17,6 +17,7 @@ from ._errors import (
     Aborted,
     Cancelled,
     ClientClosed,
+    CompletionUnconfirmed,
     ConfigError,
     Deadlock,
     Forbidden,
@@ -32,16 +33,19 @@ from ._errors import (
     Unavailable,
     WaitTimeout,
 )
+from ._once import AlreadyDone, Ran
 from ._sync import Client, Lock
 from ._types import Diagnosis, Holder, LockEvent, LossReason, Notice
 
 __all__ = [
     "Aborted",
+    "AlreadyDone",
     "AsyncClient",
     "AsyncLock",
     "Cancelled",
     "Client",
     "ClientClosed",
+    "CompletionUnconfirmed",
     "ConfigError",
     "Deadlock",
     "Diagnosis",
@@ -59,6 +63,7 @@ __all__ = [
     "NodeTooOld",
     "Notice",
     "Overloaded",
+    "Ran",
     "Rejected",
     "Unauthenticated",
     "Unavailable",

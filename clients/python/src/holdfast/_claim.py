@@ -14,6 +14,7 @@ else:  # Validation libraries resolve `LockOptions` at run time, and reject a cl
 
 _MIN_TTL = 0.001
 """No setting of the nodes allows a shorter TTL."""
+_MAX_KEY_BYTES = 128
 
 
 class LockOptions(TypedDict, total=False):
@@ -108,6 +109,9 @@ class Claim(NamedTuple):
             )
         return claim
 
+    def with_run_key(self, key: str) -> Self:
+        return self._replace(fields={**self.fields, "runKey": key})
+
     def _conflict_with_reentry(self) -> str | None:
         is_set = {
             "permits": self.mode == "semaphore",
@@ -122,6 +126,22 @@ class Claim(NamedTuple):
 def reject_reentrant(method: str, options: LockOptions) -> None:
     if options.get("reentrant"):
         raise ValueError(f"{method}() does not support reentrant; use lock() or job()")
+
+
+def check_run_key(key: str, options: LockOptions) -> None:
+    if not isinstance(key, str):
+        raise TypeError(f"the key must be a string, not {type(key).__name__}")
+    if not 1 <= len(key.encode()) <= _MAX_KEY_BYTES:
+        raise ValueError(f"the key must have 1 to {_MAX_KEY_BYTES} bytes of UTF-8")
+    is_set = {
+        "shared": options.get("shared"),
+        "permits": options.get("permits", 1) > 1,
+        "take": options.get("take", 1) > 1,
+        "reentrant": options.get("reentrant"),
+        "at_least": options.get("at_least"),
+    }
+    if conflict := next(filter(is_set.get, is_set), None):
+        raise ValueError(f"once() does not support {conflict}")
 
 
 def for_election(options: LockOptions) -> LockOptions:

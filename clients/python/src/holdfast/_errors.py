@@ -51,6 +51,23 @@ class LockLost(HoldfastError):
         return f"lock {self.name!r} (token {self.token}) is no longer held: {self.reason}"
 
 
+class CompletionUnconfirmed(HoldfastError):
+    """The work of `once` has returned, but its key may not be complete, so another host may repeat the work.
+
+    Either the work was asked to stop before it returned, or the cluster has not confirmed the completion. `__cause__`
+    is the reason.
+    """
+
+    def __init__(self, name: str, key: str, token: int, detail: str) -> None:
+        super().__init__(name, key, token, detail)
+        self.name = name
+        self.key = key
+        self.token = token
+
+    def __str__(self) -> str:
+        return f"the work under lock {self.name!r} has run, but key {self.key!r} may not be complete: {self.args[3]}"
+
+
 class Rejected(HoldfastError):
     """The cluster rejected the request, which had no effect. `problem` is the RFC 9457 response."""
 
@@ -143,6 +160,10 @@ class SessionExpired(Rejected):
     """The session has ended. The client handles this error internally."""
 
 
+class KeyCompleted(Rejected):
+    """The lock has completed the run key. `once` turns this error into its result."""
+
+
 _BY_TYPE: dict[str, type[Rejected]] = {
     "/problems/lock-held": LockHeld,
     "/problems/wait-timeout": WaitTimeout,
@@ -153,6 +174,8 @@ _BY_TYPE: dict[str, type[Rejected]] = {
     "/problems/unauthenticated": Unauthenticated,
     "/problems/forbidden": Forbidden,
     "/problems/session-expired": SessionExpired,
+    "/problems/already-done": KeyCompleted,
+    "/problems/overloaded": Overloaded,
 }
 
 

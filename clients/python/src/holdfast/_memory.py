@@ -3,16 +3,17 @@
 import asyncio
 import itertools
 import math
-from collections import deque
+import time
+from collections import defaultdict, deque
 from dataclasses import dataclass, field
 from typing import Any
 
 from ._latch import Latch
 from ._runtime import now
-from ._transport import OLDEST_API, RENEW, RENEW_MANY, Address, Node, Request, Response
+from ._transport import RENEW, RENEW_MANY, RUN_KEYS_API, Address, Node, Request, Response
 from ._types import Json, LockEvent
 
-_EVENTS_KEPT = 10_000
+_EVENTS_KEPT, _KEYS_KEPT = 10_000, 256
 _IDLE_EVENT_INTERVAL = 15.0
 
 
@@ -71,6 +72,7 @@ class MemoryServer:
         self._sessions: dict[str, _Session] = {}
         self._queues: dict[str, list[_Claim]] = {}
         """By lock name: the holders, followed by the waiters."""
+        self._completions: defaultdict[str, deque[Json]] = defaultdict(lambda: deque(maxlen=_KEYS_KEPT))
         self._log = _EventLog()
         self._ids = itertools.count(1)
         self._tokens = itertools.count(1)
@@ -90,7 +92,7 @@ class MemoryServer:
             case "/v1/locks/check":
                 return _success(200, valid=any(held.token == body["token"] for held in self._holders(body["name"])))
             case "/v1/events":
-                return Response(200, {}, OLDEST_API, events=_Watcher(self._log, body))
+                return Response(200, {}, RUN_KEYS_API, events=_Watcher(self._log, body))
             case "/v1/sessions":
                 session = _Session(f"session-{next(self._ids)}", body["label"], body["ttlMs"] / 1000)
                 self._sessions[session.id] = session
@@ -104,6 +106,8 @@ class MemoryServer:
                 return self._renew(body)
             case path if path == RENEW_MANY:
                 return _success(200, results=[self._renew(item).body for item in body["sessions"]])
+            case "/v1/locks/release" if body.get("complete"):
+                return self._complete(body)
             case "/v1/locks/release":
                 return self._release(body)
             case _:
@@ -171,10 +175,32 @@ class MemoryServer:
         session.revoked.pop(body["token"], None)
         if (held := session.claims.get(body["name"])) is not None and held.token == body["token"]:
             session.last_released = grant
+            if body.get("complete") and "runKey" in held.fields:
+                self._record(held)
             self._dequeue(held, "released")
         return _success(200, released=True) if session.last_released == grant else _problem(409, "not-holder")
 
+    def _complete(self, body: Json) -> Response:
+        response = self._release(body)
+        is_complete = self._completion(body["name"], "token", body["token"]) is not None
+        return (
+            _success(200, released=True, completed=is_complete) if is_complete or response.status == 200 else response
+        )
+
+    def _record(self, held: _Claim) -> None:
+        """Completes the holder's key, and responds to the waiters with that key."""
+        key, time_ms = held.fields["runKey"], round(time.time() * 1000)
+        record = {"runKey": key, "token": held.token, "label": held.session.label, "completedAtMs": time_ms}
+        self._completions[held.name].append(record)
+        for waiter in [each for each in self._queues[held.name][1:] if each.fields.get("runKey") == key]:
+            self._dequeue(waiter, "already-done", "already-done")
+
+    def _completion(self, name: str, field: str, value: object) -> Json | None:
+        return next((record for record in self._completions.get(name, ()) if record[field] == value), None)
+
     async def _acquire(self, body: Json) -> Response:
+        if "runKey" in body and (record := self._completion(body["name"], "runKey", body["runKey"])):
+            return _problem(409, "already-done", **record)
         if (session := self._sessions.get(body["session"])) is None or session.is_kept:
             return _problem(404, "session-expired")
         name, seq = body["name"], body.get("seq", 0)
@@ -215,6 +241,10 @@ class MemoryServer:
     def _outcome(self, claim: _Claim) -> Response:
         if claim.rejection == "lock-held":
             return _problem(409, claim.rejection, holders=self.holders(claim.name))
+        if claim.rejection == "already-done":
+            return _problem(
+                409, claim.rejection, **self._completion(claim.name, "runKey", claim.fields["runKey"]) or {}
+            )
         if claim.rejection is not None:
             return _problem(404 if claim.rejection == "session-expired" else 409, claim.rejection)
         hold = {"holdEndsInMs": _millis_until(claim.ends_at)} if claim.is_active and claim.ends_at < math.inf else {}
@@ -341,13 +371,13 @@ def _are_compatible(claims: list[_Claim]) -> bool:
     return all(claim.fields["mode"] == "shared" for claim in claims) or taken <= claims[-1].fields.get("permits", 1)
 
 
-def _millis_until(time: float) -> int:
-    return max(0, round((time - now()) * 1000))
+def _millis_until(when: float) -> int:
+    return max(0, round((when - now()) * 1000))
 
 
 def _success(status: int, **fields: Any) -> Response:
-    return Response(status, fields, OLDEST_API)
+    return Response(status, fields, RUN_KEYS_API)
 
 
 def _problem(status: int, kind: str, **fields: Any) -> Response:
-    return Response(status, {"type": f"/problems/{kind}", "status": status, **fields}, OLDEST_API)
+    return Response(status, {"type": f"/problems/{kind}", "status": status, **fields}, RUN_KEYS_API)

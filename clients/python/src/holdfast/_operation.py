@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from enum import IntEnum, auto
 from typing import Literal, NamedTuple, Protocol
 
-from ._errors import rejection
-from ._transport import Node, Response
+from ._errors import NodeTooOld, rejection
+from ._transport import RUN_KEYS_API, Node, Response
 from ._types import Json
 
 Name = Literal["open", "renew", "end", "acquire", "release", "get", "check", "watch", "ready"]
@@ -62,6 +62,9 @@ class Reply(NamedTuple):
         return self.response.body
 
     def raise_if_rejected(self) -> None:
+        if self.response.status == 400 and self.body.get("field") == "runKey" and self.response.api < RUN_KEYS_API:
+            detail = "The node runs a release that does not support once(). Upgrade all nodes."
+            raise NodeTooOld({"type": "/problems/node-too-old", "status": 409, "detail": detail})
         if self.response.status >= 400:
             raise rejection({"type": "unknown", "status": self.response.status, **self.body})
 

@@ -35,6 +35,7 @@ class NodeStream(BaseChannel):
         super().__init__(driver, id, node)
         self.has_session_limit = True
         self.cluster_id: str | None = None
+        self._api = OLDEST_API
         self._state: NodeState | None = None
         self._max_bytes = self._max_requests = self._last_id = 0
         self._handlers: dict[int, Callable[[Response], None]] = {}
@@ -156,7 +157,7 @@ class NodeStream(BaseChannel):
                 continue
             status = int(item["status"])
             if (handler := self._handlers.pop(item.pop("id"), None)) is not None:
-                handler(Response(status, item, OLDEST_API, _RETRY_AFTER if status == 429 else 0))
+                handler(Response(status, item, self._api, _RETRY_AFTER if status == 429 else 0))
 
     def _on_response(self, attempt: Attempt, used: Credentials, response: Response) -> None:
         if response.status == 401 and self._cache is not None:
@@ -170,6 +171,7 @@ class NodeStream(BaseChannel):
                 limits, previous = event["limits"], self._state
                 self._max_bytes, self._max_requests = limits["messageBytes"], limits["messageRequests"]
                 self.has_session_limit = limits["sessions"] is not None
+                self._api = event.get("api", OLDEST_API)
                 self.cluster_id = cluster_of(event)
                 self._driver.record_cluster(self.node, self.cluster_id)
                 state = NodeState(event["nodeId"], event["leaderId"] or "", event["ready"], limits["idleMs"])

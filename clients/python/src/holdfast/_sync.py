@@ -9,12 +9,13 @@ from typing import Self, Unpack
 
 from ._base import BaseClient, discard_all, reject_override_of_acquire, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
-from ._claim import LockOptions, for_election, reject_reentrant
+from ._claim import LockOptions, check_run_key, for_election, reject_reentrant
 from ._engine import Stream
-from ._errors import Aborted, Cancelled, LockHeld, LockLost
+from ._errors import Aborted, Cancelled, KeyCompleted, LockHeld, LockLost
 from ._host import current_host, lease_clock
 from ._latch import wait_for_any
 from ._lock import BaseLock
+from ._once import AlreadyDone, Completion, Ran
 from ._runtime import can_wait
 from ._session import RELEASE_TIMEOUT
 from ._threads import run_blocking
@@ -131,6 +132,41 @@ class Client(BaseClient):
 
         return decorate
 
+    def once[T](
+        self,
+        name: str,
+        key: str,
+        work: Callable[[Lock], T],
+        *,
+        cancel: threading.Event | None = None,
+        **options: Unpack[LockOptions],
+    ) -> Ran[T] | AlreadyDone:
+        """Calls `work` under the lock, unless the lock has completed `key`, which has 1 to 128 bytes.
+
+        Work that returns completes the key, and waiters with that key then get `AlreadyDone`. After an exception, the
+        next waiter runs the work. `shared`, `permits`, `take`, `reentrant` and `at_least` raise `ValueError`.
+
+        Raises:
+            CompletionUnconfirmed: The work returned after a loss, a notice, `abort`, `close` or `cancel`, or the
+                cluster has not confirmed the completion within 60 seconds. Another host may repeat the work.
+            NodeTooOld: A node does not support run keys.
+        """
+        _require_blocking(work)
+        check_run_key(key, options)
+        acquire, completion = functools.partial(self._acquire, [name], cancel, options, run_key=key), None
+        try:
+            with _Scope(acquire, lambda locks: locks[0]) as lock:
+                value = require_finished(lock, work(lock))
+                completion = Completion(lock, key, value, cancel is not None and cancel.is_set())
+        except KeyCompleted as rejection:
+            return AlreadyDone._parse(rejection.problem)
+        except LockLost, Aborted:
+            if completion is None:
+                raise
+        if completion.is_pending and can_wait():
+            lock._session.completion.wait()
+        return completion.result()
+
     def lead[T](
         self,
         name: str,
@@ -188,9 +224,14 @@ class Client(BaseClient):
             job.done.wait()
 
     def _acquire(
-        self, names: list[str], cancel: threading.Event | None, options: LockOptions, is_gone: Callable[[], bool]
+        self,
+        names: list[str],
+        cancel: threading.Event | None,
+        options: LockOptions,
+        is_gone: Callable[[], bool],
+        run_key: str | None = None,
     ) -> list[Lock]:
-        call = self._acquisition(names, options, threading.current_thread(), is_gone, Lock)
+        call = self._acquisition(names, options, threading.current_thread(), is_gone, Lock, run_key=run_key)
         if options.get("reentrant") and (lock := self._reenter(call)):
             if cancel is not None and cancel.is_set():
                 raise Cancelled("the wait was cancelled")

@@ -10,6 +10,7 @@ RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 MIN_POLL = 1.0
 OLDEST_RELEASE, OLDEST_API = "0.9.0", 6
 """The oldest supported nodes, and the `Holdfast-Api` header that they send."""
+RUN_KEYS_API = 7
 _FOREVER_MS = 10**12
 
 
@@ -87,7 +88,9 @@ class Response:
 
     @property
     def is_transient(self) -> bool:
-        return self.status == 429 or not 400 <= self.status < 500
+        if self.status == 429:  # Only an operator can make room for run keys.
+            return self.body.get("limit") != "run-keys"
+        return not 400 <= self.status < 500
 
     @property
     def is_unavailable(self) -> bool:

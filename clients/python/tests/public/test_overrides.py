@@ -32,5 +32,8 @@ def test_subclass_that_overrides_every_way_to_a_lock_works(cluster: FakeCluster)
         def locks(self, names: Any, **options: Any) -> Any:
             return super().locks([f"team/{name}" for name in names], **options)
 
+        def once(self, name: str, *arguments: Any, **options: Any) -> Any:
+            return super().once(f"team/{name}", *arguments, **options)
+
     client = connect(cluster, Team)
     assert client.lead("a", lambda lock: (lock.name, client.try_acquire("a"))) == ("team/a", None)
