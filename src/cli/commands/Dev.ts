@@ -9,12 +9,17 @@ import { clusterKeyFileIn } from "../dev/Secrets.ts"
 import * as LogOutput from "../output/LogOutput.ts"
 import * as StopSignal from "../process/StopSignal.ts"
 
-const isPort = Flag.filter((port: number) => port >= 1 && port <= 65_535, () => "a port, from 1 to 65535")
+const isPort = Flag.filter(
+  (port: number) => port >= 0 && port <= 65_535,
+  () => "a port up to 65535, or 0 for a free one"
+)
 
 const portFlag = (name: string, fallback: number, what: string) =>
   Flag.Int(name).pipe(
     isPort,
-    Flag.withDescription(`${what} of the first node; the other nodes use the following ports (default ${fallback})`),
+    Flag.withDescription(
+      `${what} of the first node, followed by the others; 0 selects free ports (default ${fallback})`
+    ),
     Flag.withDefault(fallback)
   )
 
@@ -51,6 +56,10 @@ const flags = {
       "Require authentication; the cluster key and an admin access key are created in the data directory"
     ),
     Flag.withDefault(false)
+  ),
+  json: Flag.Boolean("json").pipe(
+    Flag.withDescription("Print the nodes' addresses as one line of JSON, once the cluster has a leader"),
+    Flag.withDefault(false)
   )
 }
 
@@ -64,7 +73,8 @@ export const dev = Command.make("dev", flags, (options) =>
     const nodes = yield* plan({ ...options, secure: hasKey }, process.env)
     yield* Effect.scoped(Effect.gen(function*() {
       const stopSignal = yield* StopSignal.watch(stopMillisMax)
-      yield* Effect.raceFirst(Cluster.run(options.dataDir, nodes, { hasKey, enablesAuth: options.secure }), stopSignal)
+      const { dataDir, json, secure } = options
+      yield* Effect.raceFirst(Cluster.run(dataDir, nodes, { hasKey, enablesAuth: secure, json }), stopSignal)
     })).pipe(
       Effect.andThen(Effect.logInfo(`Stopped; the data remains in ${options.dataDir}`)),
       Effect.provide(LogOutput.layer(nodes[0].logging))

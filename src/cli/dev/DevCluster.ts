@@ -3,7 +3,6 @@
  * never restarts a node by itself, because the user may have stopped the node on purpose.
  */
 import { Console, Effect, Schedule } from "effect"
-import { createServer } from "node:net"
 import type { DevControl } from "../../assembly/DevNode.ts"
 import { statusOf } from "../../client/AdminClient.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
@@ -20,28 +19,31 @@ import { DevFailed } from "./DevFailed.ts"
 import * as DevJson from "./DevJson.ts"
 import { type ClusterPlan, type NamedPort, type PlannedNode, portsOf } from "./NodeArguments.ts"
 import * as NodeProcess from "./NodeProcess.ts"
+import { listenError } from "./Ports.ts"
 import * as RunningNodes from "./RunningNodes.ts"
 import * as Secrets from "./Secrets.ts"
 import * as StartupLogFilter from "./StartupLogFilter.ts"
 
-export interface Security {
+export interface Options {
   /** Whether the nodes have a cluster key. */
   readonly hasKey: boolean
   /** Whether to enable authentication if it is disabled. */
   readonly enablesAuth: boolean
+  /** Whether to print the content of `dev.json` instead of the banner. */
+  readonly json: boolean
 }
 
 /** Starts the nodes, and fails once all of them have exited. Closing the scope stops them. */
-export const run = (dataDir: string, plan: ClusterPlan, security: Security) =>
-  Effect.provideService(runAll(dataDir, plan, security), CurrentCredentials, credentialsOf(plan[0]))
+export const run = (dataDir: string, plan: ClusterPlan, options: Options) =>
+  Effect.provideService(runAll(dataDir, plan, options), CurrentCredentials, credentialsOf(plan[0]))
 
 /** Loads the local cluster's own key. Credentials in the environment are ignored: they belong to other clusters. */
 const credentialsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>
   credentialsFromEnv(clusterKeyFile === null ? {} : { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile })
 
-const runAll = Effect.fnUntraced(function*(dataDir: string, plan: ClusterPlan, security: Security) {
+const runAll = Effect.fnUntraced(function*(dataDir: string, plan: ClusterPlan, options: Options) {
   yield* lockDataDir(dataDir)
-  if (security.hasKey) yield* Secrets.makeClusterKey(dataDir)
+  if (options.hasKey) yield* Secrets.makeClusterKey(dataDir)
   yield* requireFree(plan[0].config.host, plan.flatMap(portsOf))
   const devJson = yield* DevJson.make(dataDir, plan)
   yield* Effect.logInfo(`Starting ${plan.length === 1 ? "1 node" : `${plan.length} nodes`}`)
@@ -53,7 +55,11 @@ const runAll = Effect.fnUntraced(function*(dataDir: string, plan: ClusterPlan, s
   const running = yield* RunningNodes.make(processes, devJson, spawn)
   yield* Effect.addFinalizer(() => stopAll(plan, running, devJson))
   yield* devJson.setPids(processes.map(({ node, pid }) => [node.config.nodeId, pid]))
-  yield* Effect.tapError(show(dataDir, processes, security, startupLog.show), () => startupLog.show)
+  const started = untilStarted(dataDir, processes, options, startupLog.show)
+  const { nodes, security } = yield* Effect.tapError(started, () => startupLog.show)
+  yield* Console.log(
+    options.json ? JSON.stringify(devJson.content()) : banner(dataDir, nodes, security, styleFor(process.stdout))
+  )
   yield* startupLog.discard
   begin(running)
   yield* running.allExited
@@ -77,11 +83,11 @@ const makeSpawn = (
   }
 }
 
-/** Prints the banner once the cluster has a leader. If a node exits or no leader is elected, prints the log first. */
-const show = Effect.fnUntraced(function*(
+/** Waits until the cluster has a leader. If a node exits or no leader is elected, prints the log. */
+const untilStarted = Effect.fnUntraced(function*(
   dataDir: string,
   processes: ReadonlyArray<NodeProcess.NodeProcess>,
-  { enablesAuth, hasKey }: Security,
+  { enablesAuth, hasKey }: Options,
   showLog: Effect.Effect<void>
 ) {
   yield* Effect.forEach(processes, untilListening, { concurrency: "unbounded", discard: true })
@@ -93,7 +99,7 @@ const show = Effect.fnUntraced(function*(
       authDisabledReason: yield* authDisabledReason(serving.node, enablesAuth)
     }
     : null
-  yield* Console.log(banner(dataDir, nodes, security, styleFor(process.stdout)))
+  return { nodes, security }
 })
 
 const untilListening = ({ ended, listening, node }: NodeProcess.NodeProcess) =>
@@ -180,14 +186,3 @@ const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArr
     message: `nothing was started: cannot listen on ${host} at ${found.join(", ")}; choose other ports with ${flags}`
   })
 })
-
-/** Tries to listen on a port. Returns the reason for the failure, or null if the port is free. */
-const listenError = (host: string, port: number): Effect.Effect<string | null> =>
-  Effect.callback((resume) => {
-    const server = createServer()
-    server.once(
-      "error",
-      (error: NodeJS.ErrnoException) => resume(Effect.succeed(error.code === "EADDRINUSE" ? "in use" : error.message))
-    )
-    server.listen({ host, port, exclusive: true }, () => server.close(() => resume(Effect.succeed(null))))
-  })

@@ -10,6 +10,7 @@ import { DevFailed } from "./DevFailed.ts"
 import type { PlannedNode } from "./NodeArguments.ts"
 
 export interface DevJson {
+  readonly content: () => object
   /** Records the nodes' process IDs, with null for a node that has exited. */
   readonly setPids: (
     pids: ReadonlyArray<readonly [nodeId: string, pid: number | null]>
@@ -50,6 +51,7 @@ export const make = Effect.fnUntraced(function*(dataDir: string, nodes: Readonly
   yield* Effect.ignore(fs.remove(target))
 
   return {
+    content,
     setPids: (changes) =>
       Effect.suspend(() => {
         for (const [nodeId, pid] of changes) pids.set(nodeId, pid)

@@ -10,6 +10,7 @@ import { formatAddress, isWildcard } from "../../config/PeerList.ts"
 import { flagName } from "../../config/SettingDefinition.ts"
 import { SettingsError } from "../../config/SettingsError.ts"
 import type { Color } from "../output/Style.ts"
+import { freePorts } from "./Ports.ts"
 import { clusterKeyFileIn } from "./Secrets.ts"
 
 export interface DevOptions extends Partial<CompatPortConfig> {
@@ -33,8 +34,10 @@ export type ClusterPlan = Array.NonEmptyReadonlyArray<PlannedNode>
 type Variables = Readonly<Record<string, string | undefined>>
 
 export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: Variables) {
+  const [all, host] = [{ ...options, ...compatPortsOf(options, variables) }, hostOf(variables)]
+  const unchosen = [all.httpPort, all.raftPort, all.rpcPort, all.redisPort, all.etcdPort].filter((port) => port === 0)
   const nodes = yield* Effect.forEach(
-    valuesOf({ ...options, ...compatPortsOf(options, variables) }, hostOf(variables)),
+    valuesOf(all, host, yield* freePorts(host, unchosen.length * options.nodes)),
     (values, position) =>
       NodeConfig.load([preset("holdfast dev", values), environment(variables)]).pipe(
         Effect.map((loaded): PlannedNode => ({
@@ -52,20 +55,25 @@ export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: 
 /** The colors of the nodes' log prefixes, chosen to differ from the colors of the log levels. */
 const colors: ReadonlyArray<Color> = ["cyan", "magenta", "white"]
 
-/** Computes the per-node settings. All other settings come from the environment or the defaults. */
-const valuesOf = (options: DevOptions, host: string) => {
+/**
+ * Computes the per-node settings. All other settings come from the environment or the defaults. `free` has a port for
+ * each node and each option that is 0.
+ */
+const valuesOf = (options: DevOptions, host: string, free: Array<number>) => {
   const { dataDir, httpPort, nodes, raftPort, rpcPort, secure = false } = options
   const positions = Array.range(0, nodes - 1)
   const nodeId = (position: number) => `node${position + 1}`
-  const peers = positions.map((position) => `${nodeId(position)}@${formatAddress({ host, port: raftPort + position })}`)
+  const portAt = (first: number, position: number) => first === 0 ? free.pop()! : first + position
+  const raftPorts = positions.map((position) => portAt(raftPort, position))
+  const peers = raftPorts.map((port, position) => `${nodeId(position)}@${formatAddress({ host, port })}`)
   return Array.map(positions, (position) => ({
     nodeId: nodeId(position),
-    httpPort: httpPort + position,
-    raftPort: raftPort + position,
-    rpcPort: rpcPort + position,
+    httpPort: portAt(httpPort, position),
+    raftPort: raftPorts[position],
+    rpcPort: portAt(rpcPort, position),
     ...Object.fromEntries(compatPortSettings.flatMap(({ setting }) => {
       const port = options[setting] ?? null
-      return port === null ? [] : [[setting, port + position]]
+      return port === null ? [] : [[setting, portAt(port, position)]]
     })),
     bootstrap: "auto",
     dataDir: `${dataDir}/${nodeId(position)}`,

@@ -28,6 +28,16 @@ describe("The plan of a local cluster", () => {
       }
     }))
 
+  it.effect("port 0 gives each node a free port, and the peers list those ports", () =>
+    Effect.gen(function*() {
+      const planned = yield* plan({ ...defaults, raftPort: 0, rpcPort: 0, redisPort: 0 }, {})
+      const chosen = planned.flatMap(({ config }) => [config.raftPort, config.rpcPort, config.redisPort!])
+      assert.strictEqual(new Set(chosen.filter((port) => port > 1_024)).size, 9)
+      assert.deepStrictEqual(planned.map(({ config }) => config.httpPort), [8081, 8082, 8083])
+      const peerPorts = [...planned[0].config.peers.values()].map(({ port }) => port)
+      assert.deepStrictEqual(peerPorts, planned.map(({ config }) => config.raftPort))
+    }))
+
   it.effect("the plan passes each node's own settings as flags", () =>
     Effect.gen(function*() {
       const [, second] = yield* plan({ ...defaults, dataDir: "/d" }, {})

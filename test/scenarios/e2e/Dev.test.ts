@@ -14,7 +14,7 @@ import {
   warningsOf
 } from "../../support/DevCluster.ts"
 import { occupy } from "../../support/FreePorts.ts"
-import { type Holdfast, isAlive, runToEnd } from "../../support/Holdfast.ts"
+import { type Holdfast, isAlive, run, runToEnd, untilPrints } from "../../support/Holdfast.ts"
 import { request } from "../../support/Http.ts"
 import { sourceLauncher } from "../../support/Program.ts"
 import * as TestNode from "../../support/TestNode.ts"
@@ -72,6 +72,18 @@ const checkManualStart = Effect.fnUntraced(function*({ dataDir, firstPorts }: De
 })
 
 describe("holdfast dev", { concurrent: true }, () => {
+  it.live("with port 0 and --json, dev prints only the addresses of a node that serves", () =>
+    Effect.gen(function*() {
+      const setup = yield* makePlace(1)
+      const ports = ["http", "raft", "rpc"].map((name) => `--${name}-port=0`)
+      const dev = yield* run(["dev", "--nodes=1", ...ports, `--data-dir=${setup.dataDir}`, "--json"])
+      yield* untilPrints(dev, /\n/)
+      const written = yield* readDevJson(setup)
+      assert.deepStrictEqual(JSON.parse(dev.stdout()), written)
+      const url = `http://${written.nodes[0]!.http}/v1/locks/a/acquire`
+      assert.strictEqual((yield* request("POST", url, { ttlMs: 1_000 })).status, 200)
+    }))
+
   it.live("dev prints each node's address, reports a dead node without restarting it, and stops on Ctrl-C", () =>
     Effect.gen(function*() {
       const setup = yield* makePlace(3)
