@@ -147,7 +147,7 @@ jobs:
             next) flag=--prerelease ;;
             backport) flag=--latest=false ;;
           esac
-          gh release create "$GITHUB_REF_NAME" release/java/**/*.{jar,pom} \
+          gh release create "$GITHUB_REF_NAME" release/installers/* release/java/**/*.{jar,pom} \
             ${{ needs.npm.result == 'success' && 'release/npm/*' || '' }} \
             ${{ needs.python.result == 'success' && 'release/python/*' || '' }} \
             "$flag" --verify-tag --title "$GITHUB_REF_NAME" --notes-file notes.md

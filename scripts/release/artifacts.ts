@@ -7,6 +7,7 @@ import { maven } from "../packages/maven.ts"
 import { exec, findPython, root } from "../packages/tools.ts"
 import type { Coordinates } from "./Coordinates.ts"
 import * as Edits from "./edits.ts"
+import { buildInstallers } from "./installers.ts"
 
 export interface Options {
   readonly coordinates: Coordinates
@@ -94,12 +95,16 @@ const image = Effect.fnUntraced(function*({ baseImage, coordinates, output, plat
   yield* buildah("manifest", "push", "--all", "--format=v2s2", manifest, `dir:${target}`)
 }, Effect.scoped)
 
+const installers = ({ coordinates: { version }, output, target }: Build) =>
+  buildInstallers(join(output, `npm/holdfast-${version}.tgz`), target)
+
 const chart = ({ staging, target }: Build) =>
   exec(staging, ["helm", "package", "--destination", target, Edits.chartPath])
 
-/** The npm package is first: the image contains it, and its edits include those of the chart, Go and Java. */
+/** The npm package is first: the next two contain it, and its edits include those of the chart, Go and Java. */
 export const artifacts = [
   { name: "npm", edits: Edits.npm, build: npm },
+  { name: "installers", edits: () => [], build: installers },
   { name: "image", edits: () => [], build: image },
   { name: "chart", edits: () => [], build: chart },
   { name: "go", edits: () => [], build: go },

@@ -30,6 +30,7 @@ export const installationOf = (coordinates: Coordinates, uploaded: ReadonlyArray
 
 | package | command or coordinates |
 | --- | --- |
+| Server and CLI, without Node | The attached \`.deb\`, \`.rpm\` or archive. \`SHA256SUMS\` has their checksums |
 ${row("npm", "Server, CLI and TypeScript client", `npm install holdfast@${version}`)}
 ${row("python", "Python", `pip install holdfast-client==${version}`)}
 ${row("go", "Go", `go get ${goModule}@v${version}`)}

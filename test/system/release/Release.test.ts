@@ -15,6 +15,7 @@ import { has } from "../../support/Prerequisite.ts"
 import { runIn, start, untilPrints } from "../../support/Process.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import * as Image from "../deploy/Image.ts"
+import { installWithoutNode } from "./Installers.ts"
 import * as Registries from "./Registries.ts"
 import { evict, makeProject, Rehearsal } from "./Rehearsal.ts"
 
@@ -98,7 +99,16 @@ const publishJava = Effect.gen(function*() {
 })
 
 const toolchains = [Toolchains.go, Toolchains.java, Toolchains.pythonWith("ensurepip")]
-const canRun = has(...Image.prerequisites, ...toolchains, "curl", "docker-registry", "gpg", "helm", "skopeo")
+const canRun = has(
+  ...Image.prerequisites,
+  ...toolchains,
+  "curl",
+  "debootstrap",
+  "docker-registry",
+  "gpg",
+  "helm",
+  "skopeo"
+)
 
 describe.runIf(canRun)("A rehearsed release", () => {
   layer(Rehearsal.layer, { excludeTestServices: true })((it) => {
@@ -113,6 +123,14 @@ describe.runIf(canRun)("A rehearsed release", () => {
         assert.strictEqual(JSON.parse(read("node_modules/holdfast/package.json")).repository.url, `git+${url}.git`)
         write("invoices.mjs", blockOf(read("node_modules/holdfast/README.md"), "ts"))
         assert.match(yield* run("node", "invoices.mjs"), granted)
+      }))
+
+    it.effect("the archive and the Debian package run a secure node and a job on a host without Node", () =>
+      Effect.gen(function*() {
+        const directory = join((yield* Rehearsal).clone, "release/installers")
+        const counts = ["*.tar.gz", "*.deb", "*.rpm"].map((glob) => globSync(glob, { cwd: directory }).length)
+        assert.deepStrictEqual(counts, [3, 2, 2])
+        assert.match(yield* installWithoutNode(directory), /All steps have passed$/)
       }))
 
     it.effect("the release notes recommend only the packages that were uploaded", () =>
