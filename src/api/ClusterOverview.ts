@@ -47,6 +47,8 @@ const Counts = Schema.Struct({
   appendSeconds: Schema.Finite
 }).annotate({ identifier: "Counts" })
 
+const stateAgeMs = Schema.optionalKey(Schema.NullOr(Schema.Natural))
+
 export const NodeView = Schema.Struct({
   ...raftState,
   leaderMs: Schema.optionalKey(Schema.Natural),
@@ -61,7 +63,8 @@ export const NodeView = Schema.Struct({
   waitingCount: Schema.Natural,
   longestWaitMs: Schema.optionalKey(Schema.Natural),
   sessionCount: Schema.Natural,
-  counts: Counts
+  counts: Counts,
+  stateAgeMs
 }).annotate({ identifier: "NodeView" })
 export type NodeView = typeof NodeView.Type
 
@@ -89,7 +92,8 @@ const NodeSample = Schema.Struct({
   heldCount: Schema.Natural,
   waitingCount: Schema.Natural,
   longestWaitMs: Schema.optionalKey(Schema.Natural),
-  counts: Counts
+  counts: Counts,
+  stateAgeMs
 }).annotate({ identifier: "NodeSample" })
 
 /** The recent samples of one node's state, oldest first. */

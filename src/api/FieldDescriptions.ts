@@ -186,6 +186,8 @@ const descriptions: Readonly<Record<string, string>> = {
   queueLength: "How many requests are waiting for the lock.",
   at: "When the event occurred, by the clock of the leader at that time. Absent if it was not recorded.",
   lockDelayLeftMs: "The remaining lock-delay in milliseconds; 0 if there is none.",
+  stateAgeMs: "The age of the state in which the node counts locks and sessions; 0 while it is current. Null if the " +
+    "node has not caught up with a leader since it started, so that its counts mean nothing.",
   "NodeView.longestWaitMs": "The duration of the longest current wait for a lock; 0 if there are no waiters.",
   "NodeSample.longestWaitMs": "The duration of the longest wait at that time; 0 if there were no waiters.",
   longestWaitMs: "How long the first waiter has waited. Present only in searches, for locks with a queue.",
@@ -217,7 +219,7 @@ const descriptions: Readonly<Record<string, string>> = {
 
   // Lists and reads.
   cursor: "The start of the next page. Send it as `cursor` in the next request. Null on the last page.",
-  contains: "Lists only locks whose names contain this string, ignoring case.",
+  contains: "Lists only locks whose names contain this string, ignoring case and accents.",
   holder: "Lists only locks with a holder whose label or owner contains this string.",
   order: "The sort order: `name`, `holder`, `held` (longest hold), `waiting` (longest queue) or `waited` (longest " +
     "wait). The last two list only locks with waiters. Only `name` supports further pages.",
@@ -319,7 +321,8 @@ const descriptions: Readonly<Record<string, string>> = {
   total: "The number of matching clients on all pages.",
   summary: "The 50 largest groups of matching clients, by library, version and transport.",
   count: "The number of clients in the group.",
-  search: "Selects the clients with this text in their label, account, library, version or address. Ignores case.",
+  search: "Selects the clients with this text in their label, account, library, version or address. Ignores case " +
+    "and accents.",
   missingNodes: "The members whose data is missing from this response.",
   "MissingNode.reason": "Why the data is missing.",
   losses: "Lost locks, as their clients reported them.",

@@ -11,6 +11,8 @@
  *   probe that is incomplete after half a second. Otherwise, a decision needs the leader's confirmation.
  * - The state is *stale* once the fault has outlasted an ordinary election or lag. Requests that wait for the state to
  *   change then end, so that their clients retry on another node.
+ * - The state is *unknown* from the start of the process until the node has caught up with a leader. Only a leader can
+ *   report which entries are committed, so the state lacks the log after the latest snapshot, and has no age.
  *
  * While a probe is incomplete, waits continue and renewals need no confirmation. After any interruption of the
  * heartbeats, authorization requires a prompt round trip to the leader. An isolated leader counts as current until its
@@ -26,7 +28,8 @@
  *   `Lock`, `Campaign` and `Observe` end when the state is stale.
  * - The removal of a waiter that has lost its permission queries the leader when the state is stale.
  * - A node that is behind rejects backups, and requests to enable authentication.
- * - Stale reads, the status, metrics and the revision in etcd's lease responses are served as they are.
+ * - Stale reads fail while the state is unknown, and the dashboard's overview marks its counts.
+ * - The status, metrics and the revision in etcd's lease responses are served as they are.
  * - A node that is behind subtracts the age from the time until grants resume after a restore. The leader enforces that
  *   delay.
  * - The hash of a session, the first guess of a Redis command, the Redlock warning and the exemption of a resumed wait
@@ -38,6 +41,7 @@
  */
 import { Deferred, Effect } from "effect"
 import type { LogIndex, Term } from "../raft/Entry.ts"
+import { termAt } from "../raft/RaftLog.ts"
 import { hasCommittedInTerm, isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import type { Environment } from "./Environment.ts"
@@ -48,7 +52,7 @@ import type { LeaderProbes } from "./LeaderProbes.ts"
 /** Why a state is stale: no leader reaches the node, committed entries remain unapplied, or the state is wrong. */
 export type Staleness = "leaderless" | "behind" | "diverged"
 
-export type FreshnessView = Pick<Freshness, "currentSince" | "followingSince" | "staleness" | "untilStale">
+export type FreshnessView = Pick<Freshness, "currentSince" | "followingSince" | "isKnown" | "staleness" | "untilStale">
 
 export const currentAgeMillisMax = 500
 
@@ -88,6 +92,7 @@ export class Freshness {
   /** The total time in contact with a leader. It omits elections and pauses, during which no node could catch up. */
   #contactMillis = 0
   #hasCaughtUp = false
+  #isKnown = false
   /** When the latest applied announcement arrived. */
   #asOfMillis: number
   #followingSince = Infinity
@@ -127,6 +132,11 @@ export class Freshness {
   /** Whether this node has caught up with the leader of its term, apart from an ordinary lag. */
   get isCaughtUp(): boolean {
     return this.#hasCaughtUp && this.#announcedTerm === this.#deps.state().term && !this.#isBehind()
+  }
+
+  /** Whether the state has been up to date at some time since this process started. */
+  get isKnown(): boolean {
+    return this.#isKnown
   }
 
   get staleness(): Staleness | null {
@@ -169,6 +179,8 @@ export class Freshness {
       const { atMillis } = this.#unapplied.shift()!
       if (hasCommittedInTerm(state)) this.#asOfMillis = atMillis
       this.#hasCaughtUp = true
+      // A new leader's commit index may be as low as that of its snapshot, until it commits an entry of its term.
+      this.#isKnown ||= termAt(state.log, index) === state.term
     }
     this.#deps.probes.applied(index, this.#asOfMillis)
     if (this.#staleness !== null) this.#update()

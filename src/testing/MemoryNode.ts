@@ -151,7 +151,13 @@ const unsupported = {
   handOver: Effect.void,
   join: Effect.never,
   isAdmitted: () => true,
-  freshness: { currentSince: -Infinity, followingSince: -Infinity, staleness: null, untilStale: Effect.never },
+  freshness: {
+    currentSince: -Infinity,
+    followingSince: -Infinity,
+    isKnown: true,
+    staleness: null,
+    untilStale: Effect.never
+  },
   isDiverged: () => false,
   untilDiverged: Effect.never,
   status: absent("status"),

@@ -68,6 +68,19 @@ describe("Freshness", () => {
       assert.strictEqual(freshness.ageMillis, 0)
     }))
 
+  it.effect("a restarted node's state is unknown until it has applied an announced entry of the leader's term", () =>
+    Effect.gen(function*() {
+      const { freshness, heartbeat } = yield* follower
+      const isKnownAfter = (committed: number, applied: number) => {
+        heartbeat(committed, applied)
+        return freshness.isKnown
+      }
+      assert.deepStrictEqual([isKnownAfter(0, 0), isKnownAfter(1, 1), isKnownAfter(2, 1)], [false, false, false])
+      assert.isTrue(isKnownAfter(2, 2))
+      yield* TestClock.adjust(60_000)
+      assert.deepStrictEqual([freshness.staleness, freshness.isKnown], ["leaderless", true])
+    }))
+
   it.effect("a follower that stops applying is current for half a second, and stale after a second", () =>
     Effect.gen(function*() {
       const { events, freshness, heartbeat } = yield* follower

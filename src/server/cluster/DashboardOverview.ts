@@ -7,6 +7,7 @@ import { type NodeInOverview, NodePast, NodeView, type Overview, type Past } fro
 import { losses, returns } from "../../lock/EndReason.ts"
 import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { MemberStatus } from "../../node/NodeStatus.ts"
+import { RaftNode } from "../../node/RaftNode.ts"
 import { SimulatedPartitions } from "../../transport/SimulatedPartitions.ts"
 import { DevControl } from "../DevControlEndpoint.ts"
 import { diagnosesOf, stateOf } from "./ClusterStatus.ts"
@@ -29,10 +30,15 @@ export class DashboardOverview extends Context.Service<DashboardOverview, {
 
 const make = Effect.gen(function*() {
   const { readings } = yield* OperatorView.make
+  const { freshness } = yield* RaftNode
   const peers = yield* PeerHttp
   const cuts = yield* SimulatedPartitions
   const isDev = (yield* DevControl) !== null
-  const view = Effect.map(readings, (read) => ({ ...viewOf(read, cuts.now()), dev: isDev }))
+  const view = Effect.map(readings, (read) => ({
+    ...viewOf(read, cuts.now()),
+    dev: isDev,
+    stateAgeMs: freshness.isKnown ? read.status.ageMillis : null
+  }))
   const samples = yield* sample(Effect.map(view, (own) => ({ ...own, linked: linkedTo(own) })))
   const viewPast = Effect.zipWith(view, samples, ({ nodeId }, samples) => ({ nodeId, samples }))
   const get = <S extends typeof NodeView | typeof NodePast>(http: string, path: string, schema: S) =>

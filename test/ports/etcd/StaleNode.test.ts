@@ -24,6 +24,7 @@ const setUp = Effect.gen(function*() {
   const freshness = {
     currentSince: null,
     followingSince: null,
+    isKnown: true,
     staleness: null as Staleness | null,
     untilStale: Deferred.await(stale)
   }

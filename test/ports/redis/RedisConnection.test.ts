@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import { TestClock } from "effect/testing"
+import { NoLeader } from "../../../src/api/Problems.ts"
 import { ClientMemory } from "../../../src/net/ClientMemory.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
 import { BatchQuota } from "../../../src/ports/redis/BatchQuota.ts"
@@ -41,6 +42,15 @@ describe("A pipeline", () => {
       yield* client.send("SETNX b v", "GETDEL a", "SETNX c v")
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(3), [1, "changed", 1])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("GETDEL returns the current value through a node that does not know the locks yet", () =>
+    Effect.gen(function*() {
+      yield* (yield* connect()).ask(`SETNX a ${unique}`)
+      const client = yield* connect({
+        locks: (locks) => ({ holders: (name, how) => how === "stale" ? new NoLeader({}) : locks.holders(name, how) })
+      })
+      assert.deepStrictEqual(yield* client.pipeline("GETDEL a"), [unique])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a pipelined write that conflicts is retried before the next command starts", () =>

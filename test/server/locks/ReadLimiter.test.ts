@@ -32,6 +32,7 @@ const makeNode = () => {
   const sent: Array<(failure?: RequestFailed) => void> = []
   const queryStale = (query: LockQuery) => Effect.sync(() => answer(table, query, 1))
   const node = {
+    freshness: { isKnown: true },
     isDiverged: () => false,
     status: Effect.succeed({ waitsFor: null }),
     readSize: table.readSize,

@@ -14,6 +14,7 @@ it.effect("a search of 4,200 permitted locks returns each match once, and no loc
     const permitted = Array.makeBy(4_200, (at) => `mine/${String(at).padStart(4, "0")}`)
     table.apply(1, ["a/99", ...permitted, "z/99"].map((lock) => acquire(lock, "ann", { lock })))
     const node = {
+      freshness: { isKnown: true },
       isDiverged: () => false,
       readSize: table.readSize,
       queryStale: (query: SearchQuery) => Effect.succeed(table.search(query, 1))
@@ -31,6 +32,7 @@ it.effect("a search continues after a query without a match, and ranks the match
     const names = ["z/match", "a/match", "a/match/later", ...Array.makeBy(8_000, (at) => `m/${at}`)]
     for (const [at, lock] of names.entries()) table.apply(Math.min(at, 3), [acquire(lock, "ann", { lock })])
     const node = {
+      freshness: { isKnown: true },
       isDiverged: () => false,
       readSize: table.readSize,
       queryStale: (query: SearchQuery) => Effect.succeed(table.search(query, 3))
