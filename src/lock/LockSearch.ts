@@ -5,6 +5,7 @@
  * yields between queries and merges the results.
  */
 import { Schema } from "effect"
+import { searchable } from "../data/SearchText.ts"
 import { compareUtf8 } from "../data/Utf8Order.ts"
 import { noticesForLock } from "./ForceReleaseRules.ts"
 import { Count, LockName, Ms } from "./Identifiers.ts"
@@ -26,7 +27,7 @@ const Cursor = Schema.Union([LockName, Count])
 export const SearchQuery = {
   /** The scope of the search: lock names, or prefixes ending in `*`. */
   within: Schema.Array(Schema.String),
-  /** Lowercase substrings that the lock's name and its holder must contain. */
+  /** Lowercase substrings that the lock's name and its holder must contain, apart from accents. */
   contains: Schema.String,
   holder: Schema.String,
   order: LockOrder,
@@ -68,6 +69,7 @@ export const first = <A extends Pick<Ranked, "rank">>(found: ReadonlyArray<A>, l
 
 export const search = (state: LockState, query: SearchQuery, now: number): SearchResult => {
   const { limit, order } = query
+  const filter = { ...query, contains: searchable(query.contains), holder: searchable(query.holder) }
   const found: Array<Match> = []
   let after: SearchQuery["after"] = null
   let scanned = 0
@@ -79,7 +81,7 @@ export const search = (state: LockState, query: SearchQuery, now: number): Searc
     if (scanned === scanMax || (isSorted(order) && found.length === limit)) return answer(after)
     scanned++
     after = cursor
-    if (matches(lock, query)) found.push({ rank: ranks[order](lock), lock })
+    if (matches(lock, filter)) found.push({ rank: ranks[order](lock), lock })
   }
   return answer(null)
 }
@@ -131,7 +133,7 @@ const ranks: Readonly<Record<LockOrder, (lock: Lock) => number | string>> = {
 const last = "\uffff"
 
 const matches = (lock: Lock, { contains, holder, order, within }: SearchQuery): boolean =>
-  (contains === "" || lock.name.toLowerCase().includes(contains)) &&
+  (contains === "" || searchable(lock.name).includes(contains)) &&
   (holder === "" || isHeldBy(lock, holder)) &&
   (!isQueueOrder(order) || within.some((scope) => covers(scope, lock.name)))
 
@@ -139,7 +141,7 @@ const isHeldBy = ({ first, firstWaiting }: Lock, part: string): boolean => {
   let scanned = 0
   for (let claim = first; claim !== firstWaiting && scanned < holdersMax; claim = claim!.next) {
     const { owner, phase, session } = claim!
-    if (phase === "held" && `${session.label} / ${owner}`.toLowerCase().includes(part)) return true
+    if (phase === "held" && searchable(`${session.label} / ${owner}`).includes(part)) return true
     scanned++
   }
   return false

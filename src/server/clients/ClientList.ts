@@ -11,6 +11,7 @@ import {
   loadFields
 } from "../../api/ClientEndpoints.ts"
 import { OrderedIndex } from "../../data/OrderedIndex.ts"
+import { searchable } from "../../data/SearchText.ts"
 import { forEachInBatches } from "../../time/InBatches.ts"
 
 interface Entry {
@@ -103,10 +104,10 @@ const merge = (entry: Entry, connection: ClientConnection): void => {
 }
 
 const matcherFor = ({ nodeId, search = "", transport }: ClientQuery) => {
-  const text = search.toLowerCase()
+  const text = searchable(search)
   return (client: ClientConnection): boolean => {
     if ((nodeId && client.nodeId !== nodeId) || (transport && client.transport !== transport)) return false
     const { account = "", address, label, library, version } = client
-    return text === "" || `${label}\n${account}\n${library} ${version}\n${address}`.toLowerCase().includes(text)
+    return text === "" || searchable(`${label}\n${account}\n${library} ${version}\n${address}`).includes(text)
   }
 }

@@ -63,7 +63,9 @@ it("a cursor continues in a newer list, and the summary covers all pages", () =>
   expect(second).toMatchObject({ clients: [{ label: "c" }, { label: "" }], cursor: null })
 })
 
-it.each([[{ search: "GO 2" }, "a"], [{ transport: "rpc" }, "b"], [{ nodeId: "n2" }, "c"]] as const)(
+it.each(
+  [[{ search: "GO 2" }, "a"], [{ search: "gö 2" }, "a"], [{ transport: "rpc" }, "b"], [{ nodeId: "n2" }, "c"]] as const
+)(
   "the filter %j selects only %s",
   (filter, label) => expect(pageOf(clients, filter)).toMatchObject({ total: 1, clients: [{ label }] })
 )
