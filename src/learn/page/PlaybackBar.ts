@@ -12,15 +12,15 @@ const speeds = [[0.25, "¼"], [0.5, "½"], [1, "1"], [2, "2"], [4, "4"], [16, "1
 
 interface Props {
   readonly player: Player
-  readonly initial: Permalink.Scenario
+  readonly restart: () => void
 }
 
 interface ValueEvent {
   readonly currentTarget: { readonly value: string }
 }
 
-export const TimeBar = ({ initial, player }: Props) => {
-  const { back, end, forward, go, isPlaying, open, play, setSpeed, speed, time } = player
+export const TimeBar = ({ player, restart }: Props) => {
+  const { back, end, forward, go, isPlaying, play, setSpeed, speed, time } = player
   const stop = (move: () => void) => () => {
     play(false)
     move()
@@ -29,7 +29,7 @@ export const TimeBar = ({ initial, player }: Props) => {
   const selectSpeed = ({ currentTarget }: ValueEvent) => setSpeed(Number(currentTarget.value))
   // dprint-ignore
   return html`<footer class="time">
-    <button type="button" class="round" aria-label="Back to the beginning" onClick=${() => open(initial, isPlaying)}>
+    <button type="button" class="round" aria-label="Back to the beginning" onClick=${restart}>
       ${icon("M8 3a5 5 0 1 1-5 5M8 3 5 1M8 3 5 5")}
     </button>
     <button type="button" class="round" aria-label="Step back" onClick=${stop(back)}>

@@ -67,18 +67,24 @@ const open = (id: string) => {
 
 const App = () => {
   const { chapter, player, scenario } = useLocation()
+  // A new key returns the lesson to its first step.
+  const [attempt, setAttempt] = useState(0)
+  const restart = () => {
+    player.open(scenario ?? chapter.initial, player.isPlaying)
+    setAttempt(attempt + 1)
+  }
   return html`
     <${Contents} current=${scenario === null ? chapter.id : ""} />
     <main>
       ${
         scenario === null
-          ? html`<${Lesson} key=${chapter.id} chapter=${chapter} player=${player} open=${open} />`
+          ? html`<${Lesson} key=${`${chapter.id} ${attempt}`} chapter=${chapter} player=${player} open=${open} />`
           : html`<${SharedScenario} player=${player} />`
       }
       <${Cluster} player=${player} scene=${scenario === null ? chapter.scene : "storage"} />
       ${scenario === null ? html`<${Rules} rules=${chapter.rules} />` : null}
     </main>
-    <${TimeBar} player=${player} initial=${scenario ?? chapter.initial} />`
+    <${TimeBar} player=${player} restart=${restart} />`
 }
 
 /** The diagram, its status line and the logs. The simulation pauses while a panel is open. */

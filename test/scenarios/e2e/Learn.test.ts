@@ -78,6 +78,21 @@ describe.runIf(has(Browser.program))("The Raft tutorial", () => {
       assert.deepStrictEqual(errors, [])
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
+  it.live("going back to the beginning returns the lesson to its first step, from which it continues", () =>
+    Effect.gen(function*() {
+      const { page } = yield* Browser.open(`${yield* served}#${members.id}`)
+      const explanation = page.getByText(members.steps[0]!.explanation)
+      yield* Effect.promise(async () => {
+        await page.getByLabel("Speed").selectOption("16")
+        await page.getByRole("button", { name: "Show me" }).click()
+        await explanation.waitFor({ state: "attached" })
+        await page.getByRole("button", { name: "Back to the beginning" }).click()
+        await explanation.waitFor({ state: "detached" })
+        await page.getByRole("button", { name: "Show me" }).click()
+        await explanation.waitFor({ state: "attached" })
+      })
+    }).pipe(Effect.provide(HttpTestServer.layer())))
+
   it.live("a step completes even if its state lasts for less than one frame", () =>
     Effect.gen(function*() {
       const { errors, page } = yield* Browser.open(`${yield* served}#${members.id}`)
