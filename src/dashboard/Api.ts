@@ -5,12 +5,13 @@
  */
 import type { WhoAmI } from "../api/AccessEndpoints.ts"
 import type { ClientPage, Losses } from "../api/ClientEndpoints.ts"
-import type { Status, Transfer } from "../api/ClusterEndpoints.ts"
+import type { Transfer } from "../api/ClusterEndpoints.ts"
 import type { Overview, Past } from "../api/ClusterOverview.ts"
 import type { Explanation, History } from "../api/ExplainAndHistorySchemas.ts"
 import type { AcquireAlone, Free, Freed, Grant, LockPage, LockView, Release } from "../api/LockEndpoints.ts"
 import type { SearchOptions } from "../api/LockListQuery.ts"
 import type { SessionPage } from "../api/SessionEndpoints.ts"
+import { timeOfDay } from "./Format.ts"
 
 /** The error for a request that received no HTTP response. */
 export class NetworkError extends Error {}
@@ -26,6 +27,12 @@ export class HttpError extends Error {
 }
 
 export const errorMessage = (error: unknown): string => error instanceof Error ? error.message : String(error)
+
+/** Describes a failed command. The message stays on the page after its cause has ended, so it has a time. */
+export const describeFailure = (error: unknown): string =>
+  error instanceof NetworkError
+    ? `The request got no response at ${timeOfDay(Date.now())}.`
+    : `The request failed at ${timeOfDay(Date.now())}: ${errorMessage(error)}`
 
 export interface Result<A> {
   readonly data: A
@@ -97,7 +104,8 @@ const post = async <A>(path: string, body: object, headers: Readonly<Record<stri
   return (await send<A>(path, writeTimeoutMs, init)).data
 }
 
-const lockPath = (name: string) => `v1/locks/${encodeURIComponent(name)}`
+/** Lock names stay out of the path, where a browser would resolve the names `.` and `..`. */
+const aboutLock = (name: string) => new URLSearchParams({ name, consistency: "stale" })
 
 export type LockSearch = Partial<Omit<SearchOptions, "consistency">>
 
@@ -115,14 +123,14 @@ interface DevState {
 /** The dashboard's read requests. They use stale consistency, so that any node can serve them without a leader. */
 export const queries = {
   whoAmI: get<WhoAmI>("access/whoami"),
-  status: get<Status>("cluster/status"),
+  readiness: get<object>("readyz"),
   overview: get<Overview>("cluster/overview"),
   clusterHistory: get<Past>("cluster/overview/past"),
   devState: get<DevState>("dev/state"),
   locks: (search: LockSearch) => get<LockPage>(`v1/locks?consistency=stale&${searchParams(search)}`),
-  lock: (name: string) => get<LockView>(`${lockPath(name)}?consistency=stale`),
-  explanation: (name: string) => get<Explanation>(`${lockPath(name)}/explain?consistency=stale`),
-  lockHistory: (name: string) => get<History>(`${lockPath(name)}/history?consistency=stale&words=2`),
+  lock: (name: string) => get<LockView>(`v1/lock?${aboutLock(name)}`),
+  explanation: (name: string) => get<Explanation>(`v1/lock/explain?${aboutLock(name)}`),
+  lockHistory: (name: string) => get<History>(`v1/lock/history?${aboutLock(name)}`),
   losses: (query: Readonly<Record<string, string>>) => get<Losses>(`v1/losses?${new URLSearchParams(query)}`),
   clients: (query: Readonly<Record<string, string>>) =>
     get<ClientPage>(`cluster/clients?${new URLSearchParams(Object.entries(query).filter(([, value]) => value))}`),
@@ -132,11 +140,14 @@ export const queries = {
 export const commands = {
   logIn: (key: string) => post<WhoAmI>("access/login", {}, { authorization: `Bearer ${key}` }),
   logOut: () => post<object>("access/logout", {}),
-  acquire: (name: string, body: Partial<AcquireAlone>) => post<Grant>(`${lockPath(name)}/acquire`, body),
+  acquire: (name: string, body: Partial<AcquireAlone>) => post<Grant>("v1/locks/acquire", { ...body, name }),
   release: ({ name, session, token }: Grant) =>
-    post<object>(`${lockPath(name)}/release`, { session, token } satisfies Partial<Record<keyof Release, unknown>>),
+    post<object>(
+      "v1/locks/release",
+      { name, session, token } satisfies Partial<Record<keyof Release | "name", unknown>>
+    ),
   forceRelease: (name: string, body: Partial<Omit<Free, "token">> & { readonly token: number }) =>
-    post<Freed>(`${lockPath(name)}/free`, body),
+    post<Freed>("v1/locks/free", { ...body, name }),
   transferLeadership: (to: string) =>
     post<object>("cluster/leader/transfer", { to } satisfies Record<keyof Transfer, string>),
   removeMember: (nodeId: string) =>

@@ -55,14 +55,20 @@ const charts: ReadonlyArray<ChartSpec> = [{
 
 const height = 140
 
-export const Charts = ({ samples }: { readonly samples: ReadonlyArray<Sample> }) => {
+interface Props {
+  readonly samples: ReadonlyArray<Sample>
+  /** If false, the legends show no value unless the user points at a time. */
+  readonly isCurrent: boolean
+}
+
+export const Charts = ({ isCurrent, samples }: Props) => {
   const steps = downsample(samples)
   // Between two steps there is nothing new to draw.
   const stable = useMemo(() => steps, [steps[0]?.at, steps.length, steps.at(-1)?.at])
-  return html`<div class="charts">${charts.map((spec) => h(Chart, { spec, samples: stable }))}</div>`
+  return html`<div class="charts">${charts.map((spec) => h(Chart, { spec, isCurrent, samples: stable }))}</div>`
 }
 
-const Chart = ({ samples, spec }: { readonly spec: ChartSpec; readonly samples: ReadonlyArray<Sample> }) => {
+const Chart = ({ isCurrent, samples, spec }: Props & { readonly spec: ChartSpec }) => {
   const { series, title, unit } = spec
   const container = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(null)
@@ -89,7 +95,7 @@ const Chart = ({ samples, spec }: { readonly spec: ChartSpec; readonly samples: 
   }, [])
   useEffect(() => plot.current?.setData(dataOf(spec, samples)), [samples])
   const hovered = hoveredIndex === null ? undefined : samples[hoveredIndex]
-  const shown = hovered ?? samples.at(-1)
+  const shown = hovered ?? (isCurrent ? samples.at(-1) : undefined)
   const legend = series.map(({ color, label, value }) => ({ color, label, text: format(shown && value(shown), unit) }))
   return html`<section class="card chart">
     <div class="title"><h2>${title}</h2>${hovered && html`<span class="quiet">${timeOfDay(hovered.at * 1000)}</span>`}

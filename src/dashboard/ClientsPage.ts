@@ -3,14 +3,13 @@
  */
 import { html } from "htm/preact"
 import { h } from "preact"
-import { useRef } from "preact/hooks"
 import type { Client, ClientGroup, ClientPage } from "../api/ClientEndpoints.ts"
 import { queries } from "./Api.ts"
 import { count, enumerate, shortDuration } from "./Format.ts"
-import { usePolling } from "./Polling.ts"
-import { replaceRoute, type Route, routeHref } from "./Router.ts"
+import { useLatestResult, usePolling } from "./Polling.ts"
+import { replaceRoute, type Route, routeHref, useScrollRestoration } from "./Router.ts"
 import { note, onValue, preventDefault } from "./SharedComponents.ts"
-import { pollError, Staleness } from "./Staleness.ts"
+import { loaded } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 
 type Query = Readonly<Record<"search" | "transport" | "nodeId" | "cursor", string>>
@@ -33,10 +32,8 @@ export const ClientsPage = ({ params }: Pick<Route, "params">) => {
   }
   const { nodeId, search, transport } = query
   const polled = usePolling(queries.clients(query), 3000)
-  // While the user types, the previous result stays until the next one arrives.
-  const shown = useRef(polled)
-  if (polled.data !== undefined || polled.error !== undefined) shown.current = polled
-  const source = shown.current
+  const source = useLatestResult(polled)
+  useScrollRestoration(polled.data !== undefined)
   const page = source.data
   return html`<section class="card">
     ${(search || transport || nodeId) && html`<p class="back"><a href="#/clients">All clients</a></p>`}
@@ -45,11 +42,10 @@ export const ClientsPage = ({ params }: Pick<Route, "params">) => {
       <label>Search <input type="search" value=${search} autocomplete="off" placeholder="label, library or address"
         onInput=${onValue((value) => replaceRoute("/clients", { ...query, cursor: "", search: value }))} /></label>
     </form>
-    ${pollError(source)}
-    ${page ? h(Staleness, { source }, summary(page, query)) : source.error === undefined && note("Loading…")}
+    ${loaded(source, (page) => summary(page, query))}
   </section>
-  ${page?.backlog && h(Staleness, { source, isQuiet: true }, backlog(page.backlog, query))}
-  ${page && page.total > 0 && h(Staleness, { source, isQuiet: true }, list(page, query))}`
+  ${page?.backlog && loaded(source, (page) => backlog(page.backlog ?? [], query), { isQuiet: true })}
+  ${page && page.total > 0 && loaded(source, (page) => list(page, query), { isQuiet: true })}`
 }
 
 const summary = ({ missingNodes, summary: items }: ClientPage, query: Query) => {

@@ -3,6 +3,7 @@
  * the samples that the nodes have recorded, and continues with samples that the page polls.
  */
 import type { NodePast, NodeView } from "../api/ClusterOverview.ts"
+import { hasCurrentCounts } from "./Freshness.ts"
 
 type Recorded = NodePast["samples"][number]
 
@@ -23,7 +24,7 @@ export interface Sample {
   readonly roles: Readonly<Record<string, Role>>
   readonly term: number
   readonly readings: ReadonlyMap<string, Reading>
-  /** The status of the node that has applied the most entries. */
+  /** The status of the node that has applied the most entries. Undefined if no node's counts were current. */
   readonly newest: Reading | undefined
   readonly rates: Rates
   /** Marks the start of a period without data. */
@@ -42,13 +43,16 @@ const leadershipIn = (readings: Iterable<Reading>) =>
   [...readings].filter(({ leaderId }) => leaderId !== null).toSorted((a, b) => b.term - a.term)[0]
 
 const newestIn = (readings: Sample["readings"]) =>
-  [...readings].toSorted(([, a], [, b]) => b.lastApplied - a.lastApplied)[0]
+  [...readings].filter(([, reading]) => hasCurrentCounts(reading)).toSorted(([, a], [, b]) =>
+    b.lastApplied - a.lastApplied
+  )[0]
 
 const ratesOf = (readings: Sample["readings"], previous: Sample | undefined): Rates => {
-  /** The increase of a node's counters. Undefined if the node has restarted or lacks a reading. */
+  /** The increase of a node's counters. Undefined if the node has restarted, was catching up, or lacks a reading. */
   const deltaOf = (nodeId: string) => {
     const [now, before] = [readings.get(nodeId), previous?.readings.get(nodeId)]
     if (now === undefined || before === undefined || before.uptimeMs >= now.uptimeMs) return undefined
+    if (!hasCurrentCounts(before)) return undefined
     // The node's own clock is more precise than the arrival times of its responses.
     const seconds = (now.uptimeMs - before.uptimeMs) / 1000
     return { seconds, of: (counter: keyof Reading["counts"]) => now.counts[counter] - before.counts[counter] }

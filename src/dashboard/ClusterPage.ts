@@ -8,10 +8,11 @@ import type { LockView } from "../api/LockEndpoints.ts"
 import { queries } from "./Api.ts"
 import { Charts } from "./Charts.ts"
 import type { Rates } from "./ClusterHistory.ts"
-import { type ClusterState, isCurrent } from "./ClusterState.ts"
+import type { ClusterState } from "./ClusterState.ts"
 import { ClusterEventFeed } from "./EventFeed.ts"
 import { useForceRelease } from "./ForceRelease.ts"
 import { clientName, count, plural, shortDuration } from "./Format.ts"
+import { freshnessOf, hasCurrentCounts, ifCurrent, overviewFreshnessOf, type Polled } from "./Freshness.ts"
 import { FirstLock, SampleTraffic } from "./GettingStarted.ts"
 import { describeAbsence, lagOf, leaderOf, type Member, type Members, type View, viewsOf } from "./Health.ts"
 import { HealthBanner } from "./HealthBanner.ts"
@@ -19,9 +20,9 @@ import { describeRole, Timeline } from "./LeaderTimeline.ts"
 import { LockTable } from "./LockTable.ts"
 import { noLossesNote, RecentLosses, useRecentLosses } from "./Losses.ts"
 import { NodeList } from "./NodeList.ts"
-import { type Polled, useNow, usePolling } from "./Polling.ts"
+import { useNow, usePolling } from "./Polling.ts"
 import { note } from "./SharedComponents.ts"
-import { isStale, nodeLink, pollError, Staleness } from "./Staleness.ts"
+import { loaded, nodeLink } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 import { type TopLocks, topLocks } from "./TopLocks.ts"
 
@@ -29,23 +30,25 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
   const nodes = overview.data
   const waits = usePolling(topLocks(queries.locks, "waited"), 1000)
   const losses = useRecentLosses()
-  const isKnown = isCurrent(overview, useNow())
+  const now = useNow()
+  const isCurrent = overviewFreshnessOf(overview, now).kind === "current"
   const banner = h(HealthBanner, { overview })
   if (nodes === undefined) return banner
   const views = viewsOf(nodes)
-  const newest = views.toSorted((a, b) => b.lastApplied - a.lastApplied)[0]
+  const newest = (isCurrent ? views.filter(hasCurrentCounts) : []).toSorted((a, b) => b.lastApplied - a.lastApplied)[0]
   // Until the cluster is first used, totals and charts would all be empty.
   const isUsed = views.some(({ counts, lockCount, sessionCount }) => counts.grants + lockCount + sessionCount > 0)
   return html`
     ${banner}
     ${h(RecentLosses, { source: losses })}
-    <div class="top">${h(LongestWaits, { newest, isLoggedIn, waits })}${h(NodeList, { isKnown, nodes })}</div>
-    ${noLossesNote(losses)}
-    ${isUsed && (isKnown ? totals(newest, samples.at(-1)?.rates, waits.data) : totals())}
-    ${isUsed && h(Charts, { samples })}
-    ${h(Timeline, { nodes, samples })}
-    <section class=${isKnown ? "card" : "card old"}>
-      <h2>Raft state ${!isKnown && html`<small>as last reported</small>`}</h2>
+    <div class="top">${h(LongestWaits, { hasLeader: leaderOf(nodes) !== undefined, isLoggedIn, newest, waits })}
+      ${h(NodeList, { isCurrent, nodes })}</div>
+    ${noLossesNote(ifCurrent(freshnessOf(losses, now)))}
+    ${isUsed && totals(newest, newest && samples.at(-1)?.rates, ifCurrent(freshnessOf(waits, now)))}
+    ${isUsed && h(Charts, { isCurrent: newest !== undefined, samples })}
+    ${h(Timeline, { isCurrent, nodes, samples })}
+    <section class=${isCurrent ? "card" : "card old"}>
+      <h2>Raft state ${!isCurrent && html`<small>as last reported</small>`}</h2>
       ${
         h(Table<Member>, { id: "nodes", columns: raftColumns(nodes), items: nodes, keyOf: ({ nodeId }) => nodeId })
       }</section>
@@ -55,39 +58,44 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
 /** The minimum wait for a lock to appear in the list of longest waits. Shorter waits would make the list flicker. */
 const longWaitMsMin = 2000
 
+const hasLongWait = ({ longestWaitMs = 0 }: LockView) => longestWaitMs >= longWaitMsMin
+
 /** Lists the locks with the longest waits or, if no client has waited long, the locks that have been held longest. */
 const LongestWaits = (
-  { isLoggedIn, newest, waits }: {
+  { hasLeader, isLoggedIn, newest, waits }: {
+    readonly hasLeader: boolean
+    /** The node with the latest counts, if any are current. */
     readonly newest: View | undefined
     readonly isLoggedIn: boolean
     readonly waits: Polled<TopLocks>
   }
 ) => {
-  const longWaits = waits.data?.locks.filter(({ longestWaitMs = 0 }) => longestWaitMs >= longWaitMsMin)
+  const longWaits = waits.data?.locks.filter(hasLongWait)
   const isCalm = longWaits?.length === 0
   const isIdle = newest?.lockCount === 0
   // This query scans all locks, so it runs rarely unless there are few.
-  const holdsIntervalMs = (newest?.lockCount ?? 0) < 100 ? 1000 : 10_000
+  const holdsIntervalMs = (newest?.lockCount ?? Infinity) < 100 ? 1000 : 10_000
   const holds = usePolling(isCalm ? topLocks(queries.locks, "held") : null, holdsIntervalMs)
   const source = isCalm ? holds : waits
   const rows = isCalm ? holds.data?.locks : longWaits
   const [forceRelease, feedback] = useForceRelease()
-  const isKnown = !isStale(source, useNow())
+  const now = useNow()
+  const isCurrent = [waits, source].every((polled) => freshnessOf(polled, now).kind === "current")
+  // The two queries run at different times, so the holds may include a wait that the other query lacks.
   const heading = isCalm || rows === undefined
-    ? html`Longest holds <small>${isKnown && isCalm && "no long waits"}</small>`
-    : html`Longest waits <small>${isKnown && waitSummary(blockedCount(newest, waits.data), rows)}</small>`
-  const content = rows === undefined ? source.error === undefined && note("Loading…") : h(
-    Staleness,
-    { source },
-    rows.length === 0
-      ? note(holds.data?.elections.length ? "Only leader elections are held." : "No locks are held.")
-      : h(LockTable, { id: "waits", rows, forceRelease })
-  )
-  const isEmpty = isKnown && isIdle && rows?.length === 0
+    ? html`Longest holds <small>${isCurrent && !rows?.some(hasLongWait) && "no long waits"}</small>`
+    : html`Longest waits <small>${isCurrent && waitSummary(blockedCount(newest, waits.data), rows)}</small>`
+  const list = ({ elections }: TopLocks, isCurrent: boolean) =>
+    rows?.length
+      ? h(LockTable, { id: "waits", rows, forceRelease })
+      : note(`${elections.length > 0 ? "Only leader elections" : "No locks"} ${isCurrent ? "are" : "were"} held.`)
+  const isEmpty = isCurrent && isIdle && rows?.length === 0
+  // Without a leader, the banner explains why the locks are unknown.
+  const isQuiet = rows === undefined && !hasLeader
   return html`<section class="card waits">
     <h2>${isEmpty ? "Acquire a lock" : heading}</h2>
-    ${feedback}${pollError(source)}
-    ${isEmpty ? h(FirstLock, { needsKey: isLoggedIn }) : content}
+    ${feedback}
+    ${isEmpty ? h(FirstLock, { needsKey: isLoggedIn }) : loaded(source, list, { isQuiet })}
     ${h(SampleTraffic, { isIdle })}
   </section>`
 }

@@ -5,23 +5,20 @@ import { createContext } from "preact"
 import { useEffect, useMemo, useRef, useState } from "preact/hooks"
 import { queries } from "./Api.ts"
 import { append, fromRecorded, type Sample } from "./ClusterHistory.ts"
+import type { Polled } from "./Freshness.ts"
 import { type Members, withStartTimes } from "./Health.ts"
-import { type Polled, usePolling } from "./Polling.ts"
+import { usePolling } from "./Polling.ts"
 
 export interface ClusterState {
   readonly overview: Polled<Members>
   readonly samples: ReadonlyArray<Sample>
 }
 
-/** All members, as the serving node last reported them. */
-export const MembersContext = createContext<Members>([])
-
-/** The age at which the overview counts as stale. It is polled every second, and normally arrives at once. */
-const freshMsMax = 5000
-
-/** Whether the overview still describes the cluster. If not, the page must not claim any state of health. */
-export const isCurrent = ({ error, receivedAt }: Polled<Members>, now: number): boolean =>
-  error === undefined && now - receivedAt <= freshMsMax
+/** All members, as the serving node last reported them. `isCurrent` is false if that report is stale. */
+export const MembersContext = createContext<{ readonly nodes: Members; readonly isCurrent: boolean }>({
+  nodes: [],
+  isCurrent: false
+})
 
 /** Polls the cluster overview and records its history. Sends no requests unless `isPermitted` is true. */
 export const useClusterState = (isPermitted: boolean): ClusterState => {

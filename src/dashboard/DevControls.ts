@@ -5,7 +5,7 @@ import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import { useState } from "preact/hooks"
 import type { Grant } from "../api/LockEndpoints.ts"
-import { commands, errorMessage, type ProcessAction, queries } from "./Api.ts"
+import { commands, describeFailure, type ProcessAction, queries } from "./Api.ts"
 import { leaderOf, type Member, type Members, quorumOf } from "./Health.ts"
 import { usePolling } from "./Polling.ts"
 import { button, type Confirm, srOnly } from "./SharedComponents.ts"
@@ -35,7 +35,7 @@ const impactOfStopping = (nodes: Members, nodeId: string) => {
 
 export const StartButton = ({ nodeId }: { readonly nodeId: string }) => {
   const [failure, setFailure] = useState("")
-  const start = () => commands.controlProcess(nodeId, "start").then(() => "", errorMessage).then(setFailure)
+  const start = () => commands.controlProcess(nodeId, "start").then(() => "", describeFailure).then(setFailure)
   return html`${button(`Start ${nodeId}`, start)}<span class="bad" role="alert">${failure}</span>`
 }
 
@@ -87,7 +87,7 @@ export const LockControls = ({ name }: { readonly name: string }) => {
   const [isBusy, setBusy] = useState(false)
   const attempt = (action: () => Promise<string>) => async () => {
     setBusy(true)
-    setStatus(await action().catch(errorMessage))
+    setStatus(await action().catch(describeFailure))
     setBusy(false)
   }
   const acquire = attempt(async () => {

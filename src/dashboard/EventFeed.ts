@@ -3,7 +3,8 @@
  */
 import { html } from "htm/preact"
 import { h } from "preact"
-import { useEffect, useState } from "preact/hooks"
+import { useContext, useEffect, useState } from "preact/hooks"
+import { MembersContext } from "./ClusterState.ts"
 import { subscribe } from "./EventStream.ts"
 import {
   emptyWindow,
@@ -22,9 +23,12 @@ const batchMs = 250
 
 const rowsMax = 12
 
+type Feed = EventThrottle & { readonly isInterrupted: boolean }
+
 /** `onAny` receives every event, including those from before the page was opened that the node still retains. */
-export const useEvents = (prefix: string, capacity: number, onAny?: (event: RawEvent) => void): EventThrottle => {
+export const useEvents = (prefix: string, capacity: number, onAny?: (event: RawEvent) => void): Feed => {
   const [current, setCurrent] = useState(emptyWindow)
+  const [isInterrupted, onInterrupted] = useState(false)
   useEffect(() => {
     setCurrent(emptyWindow)
     const advance = makeEventWindow(capacity)
@@ -37,35 +41,44 @@ export const useEvents = (prefix: string, capacity: number, onAny?: (event: RawE
       timer = next.perSecond === null ? 0 : window.setTimeout(flush, 1000)
       setCurrent(next)
     }
-    const unsubscribe = subscribe(prefix, (event) => {
+    const onEvent = (event: RawEvent) => {
       onAny?.(event)
       batch.push(event)
       timer ||= window.setTimeout(flush, batchMs)
-    }, onAny)
+    }
+    const unsubscribe = subscribe(prefix, { onEvent, onInterrupted, onPast: onAny })
     return () => {
       unsubscribe()
       clearTimeout(timer)
     }
   }, [prefix, capacity])
-  return current
+  return { ...current, isInterrupted }
 }
 
 /** The event feed for all locks. It is a separate component so that new events do not rerender the whole page. */
 export const ClusterEventFeed = () => h(EventFeed, useEvents("", 100))
 
 /** The live event list. Updates pause while the list is hovered or has the keyboard focus. */
-export const EventFeed = ({ events, perSecond }: EventThrottle) => {
+export const EventFeed = ({ events, isInterrupted, perSecond }: Feed) => {
   const [paused, setPaused] = useState<ReadonlyArray<FeedEvent> | null>(null)
   const pause = () => setPaused((before) => before ?? events)
   const resume = () => setPaused(null)
   return html`<section class="card"><h2>Events</h2>
+    ${isInterrupted && h(Interruption, {})}
     ${perSecond && rateList(perSecond)}
     ${
       events.length === 0
-        ? perSecond === null && note("No events since this page was opened.")
+        ? perSecond === null && !isInterrupted && note("No events since this page was opened.")
         : html`<ul class="feed" id="feed" onPointerEnter=${pause} onPointerLeave=${resume} onFocusIn=${pause}
           onFocusOut=${resume}>${(paused ?? events).slice(0, rowsMax).map(eventRow)}</ul>`
     }</section>`
+}
+
+const Interruption = () => {
+  const { isCurrent, nodes } = useContext(MembersContext)
+  const self = nodes.find((node) => node.self)?.view
+  const cause = isCurrent && self?.leaderId === null ? `${self.nodeId} has no leader` : "The node is not sending events"
+  return html`<p class="warn interruption" role="status">${cause}. The list resumes automatically.</p>`
 }
 
 const rateList = (perSecond: Readonly<Record<string, number>>) =>

@@ -15,20 +15,25 @@ const retryDelayMs = () => 1000 + 2000 * Math.random()
 /** Compares event IDs, which have the form `<log index>.<n>`. */
 const isAfter = (id: string, other: string) => id.localeCompare(other, "en", { numeric: true }) > 0
 
-type Listener = (event: RawEvent) => void
+/** A node with a stale state accepts a stream, but closes it at once. One that stays open for this long is live. */
+const liveAfterMs = 1000
 
-/**
- * Delivers the events of locks whose names start with `prefix`. If `onPast` is given, it first receives the earlier
- * events that the node retains. Returns a function that unsubscribes.
- */
-export const subscribe = (prefix: string, onEvent: Listener, onPast?: Listener): () => void => {
+interface Listeners {
+  readonly onEvent: (event: RawEvent) => void
+  /** If given, it first receives the earlier events that the node retains. */
+  readonly onPast?: ((event: RawEvent) => void) | undefined
+  readonly onInterrupted?: (isInterrupted: boolean) => void
+}
+
+/** Delivers the events of locks whose names start with `prefix`. Returns a function that unsubscribes. */
+export const subscribe = (prefix: string, { onEvent, onInterrupted, onPast }: Listeners): () => void => {
   let source: EventSource | undefined
   let timer = 0
   let lastId = ""
   let firstId = ""
   const open = () => {
     const query = new URLSearchParams({ prefix, ...(lastId === "" ? {} : { lastEventId: lastId }) })
-    source = new EventSource(`v1/events?${query}&words=2`)
+    source = new EventSource(`v1/events?${query}`)
     source.addEventListener("at", ({ lastEventId }) => {
       lastId = lastEventId
       if (onPast === undefined || firstId !== "") return
@@ -40,13 +45,18 @@ export const subscribe = (prefix: string, onEvent: Listener, onPast?: Listener):
     for (const kind of eventKinds) {
       source.addEventListener(kind, ({ data, lastEventId }: MessageEvent<string>) => {
         lastId = lastEventId
+        // This is an interruption, and not an event: the node repeats it at every attempt to reconnect.
+        if (kind === "cut-off" && data.includes(`"reason":"stopping"`)) return
         // A stream that is ahead of the node, as after a restore, continues at a lower position.
         if (kind === "gap" && data.includes(`"reason":"unknown"`)) firstId = "0.0"
         const listener = onPast === undefined || isAfter(lastEventId, firstId) ? onEvent : onPast
         listener({ kind, data, id: lastEventId })
       })
     }
+    source.addEventListener("open", () => timer = window.setTimeout(() => onInterrupted?.(false), liveAfterMs))
     source.addEventListener("error", () => {
+      clearTimeout(timer)
+      onInterrupted?.(true)
       if (source?.readyState === EventSource.CLOSED) timer = window.setTimeout(open, retryDelayMs())
     })
   }

@@ -8,8 +8,9 @@ import { type ComponentChildren, h } from "preact"
 import { useEffect, useRef, useState } from "preact/hooks"
 import type { Holder } from "../api/Holder.ts"
 import type { Freed, LockView } from "../api/LockEndpoints.ts"
-import { commands, errorMessage, queries } from "./Api.ts"
-import { clientName, dateTime, duration } from "./Format.ts"
+import { commands, describeFailure, queries } from "./Api.ts"
+import { clientName, count, dateTime, duration } from "./Format.ts"
+import { freshnessOf, ifCurrent } from "./Freshness.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
 import { lockHref } from "./Router.ts"
@@ -20,13 +21,22 @@ type Lock = Pick<LockView, "name" | "notices">
 /** Renders the button for one holder, or nothing if the user lacks permission. */
 export type ForceReleaseButton = (lock: Lock, holder: Holder) => ComponentChildren
 
-/** Describes a force-release that is in progress, regardless of its origin. */
-export const pendingForceRelease = ({ notices = [] }: Lock, holder: Holder): ComponentChildren =>
-  notices.filter(({ token }) => token === holder.token).map(({ by, endsInMs, reason }) =>
-    html`<small class="warn">Force-release in ${duration(endsInMs)}${by && ` by ${by}`}${
-      reason && `: ${reason}`
-    }</small>`
-  )
+/**
+ * Describes the first force-release in progress among these holders, regardless of its origin, and counts the others.
+ */
+export const pendingForceRelease = ({ notices = [] }: Lock, holders: ReadonlyArray<Holder>): ComponentChildren => {
+  const pending = notices.flatMap((notice) => {
+    const holder = holders.find(({ token }) => token === notice.token)
+    return holder === undefined ? [] : [{ ...notice, holder }]
+  })
+  if (pending[0] === undefined) return null
+  const { by, endsInMs, holder, reason } = pending[0]
+  return html`<small class="warn">Force-release${holders.length > 1 && ` of ${clientName(holder)}`} in ${
+    duration(endsInMs)
+  }${by && ` by ${by}`}${reason && `: ${reason}`}${
+    pending.length > 1 && ` (and ${count(pending.length - 1)} more)`
+  }</small>`
+}
 
 interface Requested {
   readonly name: string
@@ -57,7 +67,7 @@ export const useForceRelease = (): readonly [button: ForceReleaseButton, feedbac
   const [failure, setFailure] = useState("")
   const [requested, setRequested] = useState<Requested | null>(null)
   const permissions = usePermissions()
-  const attempt = (action: () => Promise<void>) => action().then(() => "", errorMessage).then(setFailure)
+  const attempt = (action: () => Promise<void>) => action().then(() => "", describeFailure).then(setFailure)
   const ask = async (name: string, holder: Holder) => {
     const body = { token: holder.token, label: "the dashboard" }
     const release = async (reason: string) => {
@@ -90,7 +100,8 @@ export const useForceRelease = (): readonly [button: ForceReleaseButton, feedbac
 
 const Outcome = ({ deadline, holder, name }: Requested) => {
   const [hasEnded, setEnded] = useState(false)
-  const { data } = usePolling(hasEnded ? null : queries.lock(name), 500)
+  // A stale state may be older than the grant.
+  const data = ifCurrent(freshnessOf(usePolling(hasEnded ? null : queries.lock(name), 500), Date.now()))
   useEffect(() => {
     if (data?.holders.every(({ token }) => token !== holder.token)) setEnded(true)
   }, [data])

@@ -62,6 +62,10 @@ export const visibleOwner = (owner = ""): string => /^[a-z0-9]{5}-[a-z0-9]+$/.te
 export const clientName = ({ label = "", owner }: Partial<Pick<Holder, "label" | "owner">>): string =>
   [label, visibleOwner(owner)].filter((part) => part !== "").join(" / ") || "no label"
 
+/** Removes case and accents, as the node's searches do. */
+export const searchable = (text: string): string =>
+  text.toLowerCase().normalize("NFD").replaceAll(/[\u0300-\u036f]/g, "").normalize()
+
 /** Joins names into an English list, such as "a, b and c". */
 export const enumerate = (names: ReadonlyArray<string>): string =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`

@@ -5,14 +5,15 @@
 import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import { useEffect, useRef, useState } from "preact/hooks"
-import { queries } from "./Api.ts"
-import { isCurrent } from "./ClusterState.ts"
 import { isDev, StartButton } from "./DevControls.ts"
 import { shortDuration } from "./Format.ts"
+import { ifCurrent, overviewFreshnessOf, type Polled } from "./Freshness.ts"
 import { type Fault, type Health, healthOf, leaderOf, type Member, type Members } from "./Health.ts"
 import { RemoveButton } from "./NodeList.ts"
-import { type Polled, useNow, usePolling } from "./Polling.ts"
+import { useNow } from "./Polling.ts"
+import { inlineCode } from "./SharedComponents.ts"
 import { FallbackLinks } from "./Staleness.ts"
+import { useUnreadyReason } from "./UnreadyReason.ts"
 
 interface Props {
   readonly overview: Polled<Members>
@@ -23,8 +24,10 @@ const headlineOf = (
   overview: Polled<Members>,
   now: number
 ): Omit<Health, "tone"> & { readonly tone: Health["tone"] | "" } => {
-  const { data, error, isUnreachable, receivedAt } = overview
-  const age = data === undefined ? "" : `The data shown is ${shortDuration(now - receivedAt)} old.`
+  const { data, error, isUnreachable } = overview
+  const freshness = overviewFreshnessOf(overview, now)
+  if (freshness.kind === "current") return healthOf(freshness.data)
+  const age = freshness.kind === "stale" ? `The data shown is ${shortDuration(freshness.ageMs)} old.` : ""
   if (error !== undefined) {
     const self = data?.find((node) => node.self)?.nodeId
     const subject = self === undefined ? "The node that serves this page" : `${self}, which serves this page,`
@@ -32,8 +35,7 @@ const headlineOf = (
       ? { tone: "bad", title: `${subject} is not responding`, detail: age, faults: [] }
       : { tone: "bad", title: `${subject} returned an error`, detail: `${error} ${age}`, faults: [] }
   }
-  if (data === undefined) return { tone: "", title: "Loading…", detail: "", faults: [] }
-  if (isCurrent(overview, now)) return healthOf(data)
+  if (freshness.kind === "unknown") return { tone: "", title: "Loading…", detail: "", faults: [] }
   const detail = `${age} The node has not responded since.`
   return { tone: "warn", title: "The health of the cluster is unknown", detail, faults: [] }
 }
@@ -61,13 +63,17 @@ const useScrollAnchor = () => {
 }
 
 export const HealthBanner = ({ overview }: Props) => {
-  const { detail, faults, title, tone } = headlineOf(overview, useNow())
+  const now = useNow()
+  const { detail, faults, title, tone } = headlineOf(overview, now)
+  const nodes = ifCurrent(overviewFreshnessOf(overview, now))
+  const reason = useUnreadyReason(nodes === undefined ? overview.status === 503 : leaderOf(nodes) === undefined)
   const [isOpen, setOpen] = useState(false)
   const hasFaults = faults.length > 0
   return html`<section ref=${useScrollAnchor()} class=${`band ${tone}`} aria-label="Cluster health">
     <div role="status">
       <h1>${title}</h1>
       <p>${detail} ${overview.error !== undefined && h(FallbackLinks, { prompt: "Try" })}</p>
+      ${reason && html`<p>${inlineCode(reason)}</p>`}
     </div>
     ${
       hasFaults &&
@@ -83,7 +89,6 @@ export const StatusLine = ({ overview }: Props) => {
 }
 
 const remedyList = (faults: ReadonlyArray<Fault>, nodes: Members) => html`<ul class="help">
-    ${leaderOf(nodes) === undefined && h(NoLeaderReason, {})}
     ${
       faults.map(({ kind, nodeId, summary }) => {
         const node = nodes.find((member) => member.nodeId === nodeId)
@@ -96,11 +101,6 @@ const remedyList = (faults: ReadonlyArray<Fault>, nodes: Members) => html`<ul cl
         }</li>`
       })
     }</ul>`
-
-const NoLeaderReason = () => {
-  const reason = usePolling(queries.status, 2000).data?.waitsFor
-  return reason === undefined ? null : html`<li>${reason}</li>`
-}
 
 /** A node of a later release may report a cause that has no remedy here. */
 const remedies: Readonly<Record<Fault["kind"], ((node: Member) => ComponentChildren) | undefined>> = {

@@ -20,7 +20,14 @@ const legend: ReadonlyArray<Role> = ["LEADER", "STALE_LEADER", "FOLLOWER", "CAND
 export const describeRole = (role: Role): string =>
   role === "PRE_CANDIDATE" ? "candidate" : role.toLowerCase().replace("_", " ")
 
-export const Timeline = ({ nodes, samples }: { readonly nodes: Members; readonly samples: Samples }) => {
+interface Props {
+  readonly nodes: Members
+  readonly samples: Samples
+  /** Whether the last sample still describes the cluster. */
+  readonly isCurrent: boolean
+}
+
+export const Timeline = ({ isCurrent, nodes, samples }: Props) => {
   // Drawn at its actual width, so that its text is not scaled.
   const svg = useRef<SVGElement>(null)
   const [width, setWidth] = useState(600)
@@ -54,7 +61,7 @@ export const Timeline = ({ nodes, samples }: { readonly nodes: Members; readonly
     )
   return html`<section class="card"><h2>Leader history</h2>
     <svg ref=${svg} class="timeline" viewBox=${`0 0 ${width} ${height}`} role="img"
-      aria-label=${summaryOf(samples, seconds)}>
+      aria-label=${summaryOf(samples, seconds, isCurrent)}>
       <pattern id="down" width="5" height="5" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect
         class="stripe" width="2" height="5" /></pattern>
       ${rows}${terms}${ticks}
@@ -86,8 +93,11 @@ const spansOf = (samples: Samples, nodeId: string) => {
   return spans.filter(({ role }) => role !== "UNKNOWN")
 }
 
-const summaryOf = (samples: Samples, seconds: number) => {
+const summaryOf = (samples: Samples, seconds: number, isCurrent: boolean) => {
   const leader = Object.entries(samples.at(-1)?.roles ?? {}).find(([, role]) => role === "LEADER")?.[0]
   const terms = plural(termChanges(samples).length, "new term")
-  return `${leader ?? "No node"} is the leader. ${terms} in the last ${Math.ceil(seconds / 60)} minutes.`
+  const minutes = Math.ceil(seconds / 60)
+  return isCurrent
+    ? `${leader ?? "No node"} is the leader. ${terms} in the last ${minutes} minutes.`
+    : `The leader is unknown. ${terms} in the last ${minutes} recorded minutes.`
 }

@@ -12,10 +12,10 @@ import type { History, Hold } from "../api/ExplainAndHistorySchemas.ts"
 import { parseJson } from "./Api.ts"
 import type { RawEvent } from "./EventThrottle.ts"
 import { dateTime, duration, endReason } from "./Format.ts"
+import type { Polled } from "./Freshness.ts"
 import { ClientNetwork } from "./LockTable.ts"
-import type { Polled } from "./Polling.ts"
 import { note } from "./SharedComponents.ts"
-import { pollError, Staleness } from "./Staleness.ts"
+import { loaded } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 
 type Request = Extract<WatchEvent, { event: "notice" }>["data"]
@@ -32,23 +32,36 @@ export const useRequests = (name: string): readonly [requests: Requests, record:
   }]
 }
 
-export const LockHistory = (
-  { requests, source }: { readonly requests: Requests; readonly source: Polled<History> }
-) => {
-  const items = source.data?.history
-  const content = items === undefined
-    ? pollError(source) ?? note("Loading…")
-    : items.length === 0
-    ? note("No grants on record. The cluster keeps only recent grants, so older history may have been discarded.")
-    : h(Table<Hold>, { id: "history", columns: columnsOf(requests), items, keyOf: ({ token }) => token })
-  return html`<section class="card"><h2>History</h2>${h(Staleness, { source, isQuiet: true }, content)}</section>`
+interface Props {
+  readonly requests: Requests
+  readonly source: Polled<History>
+  readonly isQuiet: boolean
+}
+
+export const LockHistory = ({ isQuiet, requests, source }: Props) => {
+  const table = ({ history: items }: History, isCurrent: boolean) =>
+    items.length === 0
+      ? note("No grants on record. The cluster keeps only recent grants, so older history may have been discarded.")
+      : h(Table<Hold>, { id: "history", columns: columnsOf(requests, isCurrent), items, keyOf: ({ token }) => token })
+  return html`<section class="card"><h2>History</h2>${loaded(source, table, { isQuiet })}</section>`
 }
 
 const timestamp = (time: string | null) => html`<span title=${time}>${dateTime(time)}</span>`
 
-const outcomeOf = ({ ended }: Hold) =>
+/** Timestamps come from different leaders' clocks, so a small difference from `heldMs` means nothing. */
+const clockSkewMsMax = 2000
+
+/** `heldMs` is measured on the cluster's clock, which stops without a leader. The timestamps include that time. */
+const heldFor = ({ endedAt, grantedAt, heldMs }: Hold) => {
+  const elapsedMs = endedAt === null || grantedAt === null ? 0 : Date.parse(endedAt) - Date.parse(grantedAt)
+  return elapsedMs > heldMs + clockSkewMsMax
+    ? [duration(elapsedMs), html`<small>${duration(heldMs)} with a leader</small>`]
+    : duration(heldMs)
+}
+
+const outcomeOf = ({ ended }: Hold, isCurrent: boolean) =>
   ended === null
-    ? "still held"
+    ? isCurrent ? "still held" : "unknown"
     : colored(endReason(ended), ended === "released" || ended === "session-ended" ? "quiet" : "bad")
 
 const describeRequest = (request: Request | undefined) =>
@@ -57,11 +70,11 @@ const describeRequest = (request: Request | undefined) =>
     request.reason && `: ${request.reason}`
   }</small>`
 
-const columnsOf = (requests: Requests): ReadonlyArray<Column<Hold>> => [
+const columnsOf = (requests: Requests, isCurrent: boolean): ReadonlyArray<Column<Hold>> => [
   { name: "Token", isNumeric: true, cell: ({ token }) => token },
   { name: "Held by", cell: (hold) => h(ClientNetwork, hold) },
   { name: "From", cell: ({ grantedAt }) => timestamp(grantedAt) },
   { name: "To", cell: ({ ended, endedAt }) => ended === null ? "–" : timestamp(endedAt) },
-  { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },
-  { name: "Outcome", cell: (hold) => [outcomeOf(hold), describeRequest(requests.get(hold.token))] }
+  { name: "Held for", isNumeric: true, cell: (hold) => hold.ended === null && !isCurrent ? "–" : heldFor(hold) },
+  { name: "Outcome", cell: (hold) => [outcomeOf(hold, isCurrent), describeRequest(requests.get(hold.token))] }
 ]

@@ -4,17 +4,17 @@
  */
 import { html } from "htm/preact"
 import { h } from "preact"
-import { useRef } from "preact/hooks"
 import { queries, type Query } from "./Api.ts"
 import { useForceRelease } from "./ForceRelease.ts"
 import { count } from "./Format.ts"
+import type { Polled } from "./Freshness.ts"
 import { groupedLocks, type LockListing } from "./LocksByPrefix.ts"
 import { type LockOrder, LockTable, parseOrder } from "./LockTable.ts"
 import { usePermissions } from "./Permissions.ts"
-import { type Polled, usePolling } from "./Polling.ts"
+import { useLatestResult, usePolling } from "./Polling.ts"
 import { lockHref, replaceRoute, type Route, routeHref, useScrollRestoration } from "./Router.ts"
 import { button, note, onValue, preventDefault } from "./SharedComponents.ts"
-import { pollError, Staleness } from "./Staleness.ts"
+import { loaded } from "./Staleness.ts"
 
 const initialLimit = 100
 
@@ -50,10 +50,12 @@ export const LockListPage = ({ params }: Pick<Route, "params">) => {
   const limit = params.has("more") ? limitMax : initialLimit
   const showMore = () => replaceRoute("/locks", { ...filter, more: "1" })
   const polled = usePolling(prefixes.length > 0 ? listingOf(filter, limit) : null, 1000)
-  // While the user types, the previous result stays until the next one arrives.
-  const shown = useRef(polled)
-  if (polled.data !== undefined || polled.error !== undefined) shown.current = polled
+  const listing = useLatestResult(polled)
   useScrollRestoration(polled.data !== undefined)
+  if (prefixes.length === 0) {
+    return html`<section class="card"><h1>Locks</h1>
+      <p>You cannot view any locks. That needs a permission such as <code>look:*</code>.</p></section>`
+  }
   const searchField = (
     label: string,
     field: "contains" | "holder",
@@ -75,7 +77,7 @@ export const LockListPage = ({ params }: Pick<Route, "params">) => {
         prefixes.map((prefix, index) => html`${index > 0 && " or "}<code>${prefix}</code>`)
       }.</p>`
     }
-    ${h(Results, { listing: shown.current, filter, onMore: limit < limitMax ? showMore : null })}
+    ${h(Results, { listing, filter, onMore: limit < limitMax ? showMore : null })}
   </section>`
 }
 
@@ -84,30 +86,28 @@ const Results = (
 ) => {
   const [forceRelease, feedback] = useForceRelease()
   const permissions = usePermissions()
-  if (listing.data === undefined) return html`${pollError(listing) ?? note("Loading…")}`
-  const { hasMore, rows } = listing.data
   const name = filter.contains.startsWith(filter.prefix) ? filter.contains : filter.prefix + filter.contains
-  const isUnlisted = filter.contains !== "" && !rows.some((row) => "name" in row && row.name === name)
   const sort = { order: filter.order, onChange: (order: LockOrder) => replaceRoute("/locks", { ...filter, order }) }
-  const more = onMore === null
-    ? note(`Showing the first ${count(rows.length)} rows. Search to find other locks.`)
-    : html`<p>${button("Show more", onMore)}</p>`
-  return html`${feedback}${pollError(listing)}${
-    h(
-      Staleness,
-      { source: listing },
+  const results = ({ hasMore, rows }: LockListing, isCurrent: boolean) => {
+    const isUnlisted = filter.contains !== "" && !rows.some((row) => "name" in row && row.name === name)
+    const more = onMore === null
+      ? note(`Showing the first ${count(rows.length)} rows. Search to find other locks.`)
+      : html`<p>${button("Show more", onMore)}</p>`
+    return [
       h(LockTable, { id: "locks", rows, sort, forceRelease }),
-      rows.length === 0 && note(emptyMessage(filter)),
+      rows.length === 0 && note(emptyMessage(filter, isCurrent)),
       hasMore && more,
       isUnlisted && permissions.allows("look", name) && historyLink(name)
-    )
-  }`
+    ]
+  }
+  return html`${feedback}${loaded(listing, results)}`
 }
 
 const historyLink = (name: string) =>
   note(html`Free locks are not listed. <a href=${lockHref(name)}>Show the history of <code>${name}</code></a>`)
 
-const emptyMessage = ({ contains, holder, order, prefix }: Filter) => {
+const emptyMessage = ({ contains, holder, order, prefix }: Filter, isCurrent: boolean) => {
   if (contains !== "" || holder !== "" || prefix !== "") return "No matching locks."
-  return order === "waiting" || order === "waited" ? "No client is waiting." : "No locks are held or requested."
+  const what = order === "waiting" || order === "waited" ? "waited for" : "held or requested"
+  return `No locks ${isCurrent ? "are" : "were"} ${what}.`
 }

@@ -17,11 +17,21 @@ import { LossesOfLock } from "./Losses.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
 import { button, note } from "./SharedComponents.ts"
-import { pollError, Staleness } from "./Staleness.ts"
+import { loaded } from "./Staleness.ts"
 import { type Column, Table } from "./Table.ts"
 import { hasTimeout, newcomerEstimate, type Waiter, waiterEstimate } from "./WaitEstimate.ts"
 
-export const LockPage = ({ name }: { readonly name: string }) => {
+interface Props {
+  readonly name: string
+}
+
+export const LockPage = ({ name }: Props) =>
+  usePermissions().allows("look", name)
+    ? h(LockDetails, { name })
+    : html`<section class="card"><h1><code>${name}</code></h1>
+      <p>You cannot view this lock. That needs a <code>look</code> permission that matches its name.</p></section>`
+
+const LockDetails = ({ name }: Props) => {
   const [requests, record] = useRequests(name)
   const feed = useEvents(name, 50, record)
   const events = feed.events.filter(({ data }) => !("name" in data) || data.name === name)
@@ -29,22 +39,20 @@ export const LockPage = ({ name }: { readonly name: string }) => {
   const source = usePolling(queries.explanation(name), 1000, events[0]?.id)
   const history = usePolling(queries.lockHistory(name), 3000, events[0]?.id)
   const canAcquire = usePermissions().allows("acquire", name)
-  const lock = source.data
   return html`
     <section class="card">
       <p class="back"><a href="#/locks">All locks</a></p>
       <h1><code>${name}</code></h1>
-      ${pollError(source)}
-      ${lock ? h(Staleness, { source }, summary(lock), blockers(lock), h(Holders, lock)) : note("Loading…")}
+      ${loaded(source, (lock, isCurrent) => [summary(lock, isCurrent), blockers(lock), h(Holders, lock)])}
       ${isDev && canAcquire && h(LockControls, { name })}
     </section>
-    ${lock && lock.queue.length > 0 && h(Staleness, { source, isQuiet: true }, h(Queue, lock))}
+    ${Boolean(source.data?.queue.length) && loaded(source, (lock) => h(Queue, lock), { isQuiet: true })}
     ${h(LossesOfLock, { name, hasHistory: Boolean(history.data?.history.length) })}
-    ${h(LockHistory, { requests, source: history })}
+    ${h(LockHistory, { requests, source: history, isQuiet: source.error === history.error })}
     ${h(EventFeed, { ...feed, events })}`
 }
 
-const summary = (lock: Explanation) => {
+const summary = (lock: Explanation, isCurrent: boolean) => {
   const { estimate, holders: [holder, ...others], lockDelayLeftMs, mode, permits, queue: [waiter], queueLength } = lock
   const fact = (term: string, value: unknown, tone = "") =>
     html`<div key=${term}><dt>${term}</dt><dd class=${tone}>${value}</dd></div>`
@@ -55,13 +63,13 @@ const summary = (lock: Explanation) => {
     ? "–"
     : html`${duration(estimate.typicalHoldMs)} <small>over ${plural(estimate.holdsSeen, "hold")}</small>`
   return html`<dl class="facts">
-    ${fact("Held by", heldBy)}
+    ${fact(isCurrent ? "Held by" : "Was held by", heldBy)}
     ${mode === "shared" && fact("Mode", "shared")}
     ${permits > 1 && fact("Permits", `${permitsTaken(lock.holders)} of ${permits}`)}
     ${fact("Waiting", count(queueLength), waiter && "warn")}
     ${fact("Longest wait", waiter ? shortDuration(waiter.waitedMs) : "–", waiter && "warn")}
     ${fact("Median hold", typicalHold)}
-    ${fact("Wait for a new request", newcomerEstimate(lock))}
+    ${fact("Wait for a new request", isCurrent ? newcomerEstimate(lock) : "–")}
   </dl>`
 }
 
@@ -91,7 +99,7 @@ const Holders = (lock: Explanation) => {
       name: "Held by",
       cell: (
         holder
-      ) => [h(ClientNetwork, holder), holder.value && lockValue(holder.value), pendingForceRelease(lock, holder)]
+      ) => [h(ClientNetwork, holder), holder.value && lockValue(holder.value), pendingForceRelease(lock, [holder])]
     },
     { name: "Token", isNumeric: true, cell: ({ token }) => token },
     { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },

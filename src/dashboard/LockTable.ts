@@ -62,7 +62,7 @@ const lockRow = (lock: LockView, forceRelease: ForceReleaseButton) => {
   const { holders: [holder], name } = lock
   return html`<tr role="row" key=${name}>
     <td role="cell" class="name">${lockLink(name)}</td>
-    <td role="cell" class="holder">${holderCell(lock)}${holder && pendingForceRelease(lock, holder)}</td>
+    <td role="cell" class="holder">${holderCell(lock)}${pendingForceRelease(lock, lock.holders)}</td>
     <td role="cell" class="right held">${holder === undefined ? "–" : shortDuration(holder.heldMs)}</td>
     ${queueCells([lock])}
     <td role="cell" class="right action">${holder && forceRelease(lock, holder)}</td>

@@ -5,15 +5,18 @@
 import { html } from "htm/preact"
 import { useEffect, useRef, useState } from "preact/hooks"
 import type { WhoAmI } from "../api/AccessEndpoints.ts"
-import { commands, errorMessage, HttpError, NetworkError, onUnauthenticated, queries } from "./Api.ts"
+import { commands, describeFailure, HttpError, NetworkError, onUnauthenticated, queries } from "./Api.ts"
 import { usePolling } from "./Polling.ts"
-import { button } from "./SharedComponents.ts"
+import { button, inlineCode, note } from "./SharedComponents.ts"
+import { useUnreadyReason } from "./UnreadyReason.ts"
 
 export type User = Pick<WhoAmI, "account" | "may">
 
 export interface Identity {
   /** The current user. Undefined until the node has responded, and null if the user must log in. */
   readonly user: User | null | undefined
+  /** Why the node could not identify the user at the last attempt. */
+  readonly error: string | undefined
   readonly refresh: () => void
 }
 
@@ -25,12 +28,26 @@ export const useIdentity = (): Identity => {
   const refresh = () => setRefreshKey((key) => key + 1)
   useEffect(() => onUnauthenticated(refresh), [])
   const user = useRef<Identity["user"]>(undefined)
-  const { data, status } = usePolling(queries.whoAmI, user.current === undefined ? 1_000 : 10_000, refreshKey)
+  const { data, error, status } = usePolling(queries.whoAmI, user.current === undefined ? 1_000 : 10_000, refreshKey)
   // Any other failure is temporary, and reveals nothing about the user.
   if (status === 401) user.current = null
   else if (status === 200) user.current = data
   else if (status === 404) user.current = anonymous
-  return { user: user.current, refresh }
+  return { user: user.current, error, refresh }
+}
+
+/** Takes the place of every page until the node has identified the user, for which it may need a leader. */
+export const UnidentifiedPage = ({ error }: Identity) => {
+  const reason = useUnreadyReason(error !== undefined)
+  if (error === undefined) return note("Loading…")
+  return html`<section class="band bad"><div role="status">
+      <h1>${reason === undefined ? "The dashboard is unavailable" : "This node is not ready"}</h1>
+      <p>${inlineCode(reason ?? error)}</p></div></section>
+    <section class="card"><p>${
+      reason === undefined ? "This page retries automatically." : html`This node cannot check your access without a
+        leader, and this page retries automatically. If the node has had a leader since it started,${" "}
+        <a href="#/login">log in</a> to see its last state.`
+    }</p></section>`
 }
 
 /** Shows the account name with a logout button, or a login link if logging in could add permissions. */
@@ -54,9 +71,10 @@ const logIn = async (key: string): Promise<string> => {
   try {
     await commands.logIn(key)
   } catch (error) {
+    // The node says whether the key is unknown, revoked or expired.
     return error instanceof HttpError && error.status === 401
-      ? "Unknown access key. It may have been revoked, or belong to another cluster."
-      : errorMessage(error)
+      ? `The key was rejected: ${error.message}`
+      : describeFailure(error)
   }
   // A browser may silently reject the cookie.
   const hasCookie = await queries.whoAmI.load().then(

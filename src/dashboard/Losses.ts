@@ -9,12 +9,13 @@ import { useState } from "preact/hooks"
 import type { Loss, Losses, LossGroup } from "../api/ClientEndpoints.ts"
 import { queries } from "./Api.ts"
 import { clientName, count, shortDuration } from "./Format.ts"
+import type { Polled } from "./Freshness.ts"
 import { ClientNetwork, lockLink } from "./LockTable.ts"
 import { coveredMillisOf, latestLosses, type ListedLoss, nodeGapsOf, partialSourcesOf } from "./LossCoverage.ts"
 import { usePermissions } from "./Permissions.ts"
-import { type Polled, usePolling } from "./Polling.ts"
+import { usePolling } from "./Polling.ts"
 import { note } from "./SharedComponents.ts"
-import { Staleness } from "./Staleness.ts"
+import { loaded } from "./Staleness.ts"
 import { type Column, Table } from "./Table.ts"
 
 const periodMs = 3_600_000
@@ -28,7 +29,7 @@ export const useRecentLosses = (): Polled<Losses> => {
 }
 
 /** Keeps the absence of the card from implying that the whole hour had no loss. */
-export const noLossesNote = ({ data: list }: Polled<Losses>): ComponentChildren => {
+export const noLossesNote = (list: Losses | undefined): ComponentChildren => {
   if (list === undefined || list.causes?.length) return null
   const covered = list.missingNodes.length > 0 ? 0 : coveredMillisOf(list)
   return covered < periodMs && note(`No lost locks ${within(covered)}. The records do not cover the whole last hour.`)
@@ -53,23 +54,26 @@ export const RecentLosses = ({ source }: { readonly source: Polled<Losses> }) =>
       <button type="button" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>Details</button></div>
     ${gaps.length > 0 && note(`The list may be incomplete: ${gaps.join("; ")}.`)}
     ${
-      h(
-        Staleness,
-        { source, isQuiet: true },
+      loaded(source, () => [
         h(Table<LossGroup>, { id: "causes", columns: causeColumns, items: causes }),
         isOpen &&
-          h(Table<ListedLoss>, {
-            id: "losses",
-            columns: [lockColumn, ...lossColumns],
-            items: latestLosses(list, limit)
-          })
-      )
+        h(Table<ListedLoss>, {
+          id: "losses",
+          columns: [lockColumn, ...lossColumns],
+          items: latestLosses(list, limit)
+        })
+      ], { isQuiet: true })
     }</section>`
 }
 
 export const LossesOfLock = ({ hasHistory, name }: { readonly hasHistory: boolean; readonly name: string }) => {
-  const list = usePolling(queries.losses({ name }), intervalMs).data
-  if (list === undefined) return null
+  const source = usePolling(queries.losses({ name }), intervalMs)
+  if (source.data === undefined) return null
+  const content = loaded(source, (list) => lossesOfLock(list, hasHistory), { isQuiet: true })
+  return html`<section class="card"><h2>Losses</h2>${content}</section>`
+}
+
+const lossesOfLock = (list: Losses, hasHistory: boolean) => {
   const [items, covered, gaps] = [latestLosses(list, limit), coveredMillisOf(list), nodeGapsOf(list)]
   const notes = [
     items.length === 0 && `No losses ${within(covered)}.`,
@@ -77,10 +81,10 @@ export const LossesOfLock = ({ hasHistory, name }: { readonly hasHistory: boolea
     gaps.length > 0 && `The list may be incomplete: ${gaps.join("; ")}.`,
     hasHistory && list.coverage?.expiriesMs !== null && "For expiries that are not listed here, see the history below."
   ]
-  return html`<section class="card"><h2>Losses</h2>
-    ${items.length > 0 && h(Table<ListedLoss>, { id: "losses", columns: lossColumns, items })}
-    ${note(notes.filter(Boolean).join(" "))}
-  </section>`
+  return [
+    items.length > 0 && h(Table<ListedLoss>, { id: "losses", columns: lossColumns, items }),
+    note(notes.filter(Boolean).join(" "))
+  ]
 }
 
 const within = (millis: number): string => millis === 0 ? "on record" : `in the last ${shortDuration(millis)}`

@@ -5,7 +5,7 @@
 import { html } from "htm/preact"
 import { h } from "preact"
 import { useState } from "preact/hooks"
-import { commands, errorMessage, NetworkError } from "./Api.ts"
+import { commands, describeFailure, NetworkError } from "./Api.ts"
 import { type ActionContext, isDev, linkButton, ProcessControls } from "./DevControls.ts"
 import { count, duration, plural } from "./Format.ts"
 import { describeNode, isPartitioned, leaderOf, type Member, type Members, pairsOf, quorumOf } from "./Health.ts"
@@ -18,18 +18,21 @@ interface NodeProps {
   readonly nodes: Members
 }
 
-/** If `isKnown` is false, `nodes` is out of date, and no node is shown with a state. */
-export const NodeList = ({ isKnown, nodes }: { readonly isKnown: boolean; readonly nodes: Members }) => {
+/** If `isCurrent` is false, `nodes` is out of date, and no node is shown with a state. */
+export const NodeList = ({ isCurrent, nodes }: { readonly isCurrent: boolean; readonly nodes: Members }) => {
   const [selectedId, select] = useState<string | null>(null)
   const selected = nodes.find(({ nodeId }) => nodeId === selectedId)
   return html`<section class="card nodes"><h2>Nodes</h2>
     <ul>${
       nodes.map((node) => html`<li key=${node.nodeId}><button type="button" data-node=${node.nodeId}
-        class=${`node ${isKnown ? classOf(nodes, node) : "unknown"}`}
+        class=${`node ${isCurrent ? classOf(nodes, node) : "unknown"}`}
         aria-expanded=${node === selected} onClick=${() => select(node === selected ? null : node.nodeId)}>
-        <strong>${node.nodeId}</strong> <span>${isKnown ? describeNode(nodes, node) : "unknown"}</span></button></li>`)
+        <strong>${node.nodeId}</strong> <span>${
+          isCurrent ? describeNode(nodes, node) : "unknown"
+        }</span></button></li>`
+      )
     }</ul>
-    ${selected && h(NodeDetails, { key: selectedId, isKnown, node: selected, nodes })}
+    ${selected && h(NodeDetails, { key: selectedId, isCurrent, node: selected, nodes })}
   </section>`
 }
 
@@ -39,19 +42,19 @@ const classOf = (nodes: Members, { view }: Member) => {
   return view.leaderId === null ? "leaderless" : ""
 }
 
-const NodeDetails = ({ isKnown, node, nodes }: NodeProps & { readonly isKnown: boolean }) => {
+const NodeDetails = ({ isCurrent, node, nodes }: NodeProps & { readonly isCurrent: boolean }) => {
   const [confirm, dialog] = useConfirm()
   const [failure, setFailure] = useState("")
   const run: ActionContext["run"] = (command) =>
     // The banner reports an unreachable node for as long as that lasts.
-    command().then(() => "", (error: unknown) => error instanceof NetworkError ? "" : errorMessage(error))
+    command().then(() => "", (error: unknown) => error instanceof NetworkError ? "" : describeFailure(error))
       .then(setFailure)
   const { nodeId, view } = node
   return html`<section class="node-details" aria-label=${`Actions on ${nodeId}`}>
     ${
       view &&
       html`<p><strong>${nodeLink(node)}</strong> <span class="quiet">${
-        isKnown && `up ${duration(view.uptimeMs)}, last log index ${count(view.lastLogIndex)}`
+        isCurrent && `up ${duration(view.uptimeMs)}, last log index ${count(view.lastLogIndex)}`
       }</span></p>`
     }
     ${usePermissions().has("operate") && actions({ confirm, nodes, run }, node)}
@@ -107,7 +110,8 @@ export const RemoveButton = (props: NodeProps) => {
         impactOfRemoving(props)
       } No lock is lost. To add the node again, start it on an empty data directory or with --rejoin.`,
       verb: "Remove",
-      onConfirm: () => commands.removeMember(nodeId).then(() => `${nodeId} was removed.`, errorMessage).then(setStatus)
+      onConfirm: () =>
+        commands.removeMember(nodeId).then(() => `${nodeId} was removed.`, describeFailure).then(setStatus)
     })
   return html`${button(`Remove ${nodeId}`, ask, leaderOf(props.nodes) !== undefined)}
     <span role="status">${status}</span>${dialog}`

@@ -2,20 +2,9 @@
  * Keeps data current by repeating a query while the page is visible. If a request fails, the last data is kept along
  * with the error.
  */
-import { useEffect, useState } from "preact/hooks"
+import { useEffect, useRef, useState } from "preact/hooks"
 import { errorMessage, HttpError, NetworkError, type Query } from "./Api.ts"
-
-export interface Polled<A> {
-  readonly data: A | undefined
-  /** When `data` arrived; 0 before the first response. */
-  readonly receivedAt: number
-  /** How old `data` already was when it arrived. */
-  readonly ageMs: number
-  /** The error of the last request, and its HTTP status, which is 0 without a response. */
-  readonly error: string | undefined
-  readonly status: number
-  readonly isUnreachable: boolean
-}
+import type { Polled } from "./Freshness.ts"
 
 const pending: Polled<never> = {
   data: undefined,
@@ -34,7 +23,8 @@ export const usePolling = <A>(query: Query<A> | null, intervalMs: number, refres
   const key = query?.key
   const [state, setState] = useState<Polled<A> & { readonly key: string | undefined }>({ ...pending, key })
   useEffect(() => {
-    if (query === null) return undefined
+    // If the same query is resumed later, its earlier result may no longer be true.
+    if (query === null) return setState({ ...pending, key })
     let isCanceled = false
     let timer = 0
     let latestRound = 0
@@ -71,6 +61,13 @@ export const usePolling = <A>(query: Query<A> | null, intervalMs: number, refres
   }, [key, intervalMs, refreshKey])
   // Never return the result of a previous query.
   return state.key === key ? state : pending
+}
+
+/** Keeps the previous result while that of a new query is pending, so that a list stays while the user types. */
+export const useLatestResult = <A>(polled: Polled<A>): Polled<A> => {
+  const shown = useRef(polled)
+  if (polled.data !== undefined || polled.error !== undefined) shown.current = polled
+  return shown.current
 }
 
 /** The current time, for components that show an age. The component renders again every second. */

@@ -22,21 +22,21 @@ export const useRoute = (): Route => {
 }
 
 /**
- * Restores the scroll position when the user returns from a link. The browser cannot do that, because the page is
- * short until its data has loaded.
+ * Restores the scroll position after a reload or a return from a link, and shows a new list from its top. The browser
+ * cannot do that, because the data arrives after the navigation.
  */
 export const useScrollRestoration = (isLoaded: boolean): void => {
+  const { hash } = location
   useLayoutEffect(() => {
-    const save = ({ target }: Event) => {
-      if (target instanceof Element && target.closest("a")) history.replaceState({ scrollY }, "")
-    }
-    addEventListener("click", save)
-    return () => removeEventListener("click", save)
-  }, [])
-  useLayoutEffect(() => {
+    if (!isLoaded) return undefined
     const saved: unknown = history.state?.scrollY
-    if (isLoaded && typeof saved === "number") scrollTo(0, saved)
-  }, [isLoaded])
+    scrollTo(0, typeof saved === "number" ? saved : 0)
+    // A navigation can scroll the page before this hook has noticed it.
+    const save = () => location.hash === hash && history.replaceState({ scrollY }, "")
+    const events = ["scrollend", "click"]
+    for (const event of events) addEventListener(event, save)
+    return () => events.forEach((event) => removeEventListener(event, save))
+  }, [isLoaded, hash])
 }
 
 export const routeHref = (path: string, params: Params): string => {
@@ -44,9 +44,9 @@ export const routeHref = (path: string, params: Params): string => {
   return query === "" ? `#${path}` : `#${path}?${query}`
 }
 
-/** Changes the filters of the current page without adding a history entry. */
+/** Changes the filters of the current page without scrolling or adding a history entry. */
 export const replaceRoute = (path: string, params: Params): void => {
-  history.replaceState(null, "", routeHref(path, params))
+  history.replaceState({ scrollY }, "", routeHref(path, params))
   dispatchEvent(new HashChangeEvent("hashchange"))
 }
 

@@ -5,11 +5,11 @@ import { html } from "htm/preact"
 import { h } from "preact"
 import type { SessionPage } from "../api/SessionEndpoints.ts"
 import { queries } from "./Api.ts"
-import { count, duration, expiry, plural } from "./Format.ts"
+import { count, duration, expiry, plural, searchable } from "./Format.ts"
 import { usePolling } from "./Polling.ts"
-import { replaceRoute, type Route, routeHref } from "./Router.ts"
+import { replaceRoute, type Route, routeHref, useScrollRestoration } from "./Router.ts"
 import { note, onValue, preventDefault, srOnly } from "./SharedComponents.ts"
-import { pollError, Staleness } from "./Staleness.ts"
+import { loaded } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 
 type Session = SessionPage["sessions"][number]
@@ -49,24 +49,21 @@ const columns: ReadonlyArray<Column<Session>> = [{
 export const SessionsPage = ({ params }: Pick<Route, "params">) => {
   const label = params.get("label") ?? ""
   const source = usePolling(queries.sessions(pageSize), 1000)
-  const items = source.data?.sessions.filter((session) => session.label.toLowerCase().includes(label.toLowerCase()))
+  useScrollRestoration(source.data !== undefined)
+  const results = ({ cursor, sessions }: SessionPage, isCurrent: boolean) => {
+    const items = sessions.filter((session) => searchable(session.label).includes(searchable(label)))
+    return [
+      items.length === 0
+        ? note(label === "" ? `There ${isCurrent ? "are" : "were"} no sessions.` : "No matching sessions.")
+        : h(Table<Session>, { id: "sessions", columns, items }),
+      cursor !== null && note(`Only the oldest ${count(pageSize)} sessions were searched.`)
+    ]
+  }
   return html`<section class="card"><h1>Sessions</h1>
     <form role="search" onSubmit=${preventDefault}>
       <label>Label <input type="search" value=${label} autocomplete="off"
         onInput=${onValue((value) => replaceRoute("/sessions", { label: value }))} /></label>
     </form>
-    ${pollError(source)}
-    ${
-      items === undefined
-        ? note("Loading…")
-        : h(
-          Staleness,
-          { source },
-          items.length === 0
-            ? note(label === "" ? "There are no sessions." : "No matching sessions.")
-            : h(Table<Session>, { id: "sessions", columns, items })
-        )
-    }
-    ${source.data && source.data.cursor !== null && note(`Only the oldest ${count(pageSize)} sessions were searched.`)}
+    ${loaded(source, results)}
   </section>`
 }

@@ -14,8 +14,12 @@ export const button = (label: ComponentChildren, onClick: () => unknown, isEnabl
 /** Text for screen readers only. */
 export const srOnly = (text: string): ComponentChildren => html`<span class="sr"> ${text}</span>`
 
+/** Renders text in backticks as code. */
+export const inlineCode = (text = ""): ComponentChildren =>
+  text.split(/`([^`]+)`/).map((part, index) => index % 2 === 1 ? html`<code>${part}</code>` : part)
+
 export const errorAlert = (message: string | undefined): ComponentChildren =>
-  message ? html`<p class="bad" role="alert">${message}</p>` : null
+  message ? html`<p class="bad" role="alert">${inlineCode(message)}</p>` : null
 
 export const note = (text: ComponentChildren): ComponentChildren => html`<p class="quiet">${text}</p>`
 

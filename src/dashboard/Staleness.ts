@@ -1,15 +1,16 @@
 /**
- * Marks data as stale and links to the dashboards of other nodes. Every node serves reads from its own state, and a
- * partitioned node does not learn that a lock has changed hands.
+ * Renders polled data according to its freshness, and links to the dashboards of other nodes. Every node serves reads
+ * from its own state, and a partitioned node does not learn that a lock has changed hands.
  */
 import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import { useContext } from "preact/hooks"
 import { MembersContext } from "./ClusterState.ts"
 import { duration, timeOfDay } from "./Format.ts"
+import { freshnessOf, type Polled } from "./Freshness.ts"
 import { fallbackNodes, type Member } from "./Health.ts"
-import { type Polled, useNow } from "./Polling.ts"
-import { errorAlert } from "./SharedComponents.ts"
+import { useNow } from "./Polling.ts"
+import { errorAlert, note } from "./SharedComponents.ts"
 
 /** Whether the page is served through a proxy. If so, the URLs of other nodes are unknown or may be unreachable. */
 const isBehindProxy = location.pathname !== "/"
@@ -20,50 +21,45 @@ export const nodeLink = ({ http, nodeId }: Member, hash = ""): ComponentChildren
 
 /** Links to the same page on other nodes. The addresses come from the last overview that this node returned. */
 export const FallbackLinks = ({ prompt }: { readonly prompt: string }) => {
-  const links = fallbackNodes(useContext(MembersContext)).map((node, index) =>
+  const links = fallbackNodes(useContext(MembersContext).nodes).map((node, index) =>
     html`${index === 0 ? "" : " or "}${nodeLink(node, location.hash)}`
   )
   return links.length === 0 ? null : html`${prompt} ${links}.`
 }
 
-/** How long a node may be out of date before its data is marked stale. A normal election takes less time. */
-const stateAgeMsMax = 3000
+const causes = { behind: "has been out of date", unresponsive: "has not responded", failed: "has sent no data" }
 
-/** The age at which a response is marked stale. It allows for busy nodes and for queries that run every 10 seconds. */
-const responseAgeMsMax = 20_000
-
-const stalenessOf = ({ ageMs, data, error, isUnreachable, receivedAt }: Polled<unknown>, now: number) => {
-  if (data === undefined) return undefined
-  const millis = now - receivedAt
-  if (ageMs > 0 && ageMs + millis > stateAgeMsMax) return { millis: ageMs + millis, cause: "has been out of date" }
-  if (isUnreachable || millis > responseAgeMsMax) return { millis, cause: "has not responded" }
-  return error === undefined ? undefined : { millis, cause: "has sent no data" }
-}
-
-/** Whether the data may no longer be true: the last request failed, or the response or the node's state is old. */
-export const isStale = (source: Polled<unknown>, now: number): boolean => stalenessOf(source, now) !== undefined
-
-/** Renders the error of the last request, unless the warning of `Staleness` already says the same. */
-export const pollError = ({ data, error, isUnreachable }: Polled<unknown>): ComponentChildren =>
-  errorAlert(isUnreachable && data !== undefined ? undefined : error)
-
-interface Props {
-  readonly source: Polled<unknown>
-  /** If true, the stale-data warning is omitted because the page already shows it elsewhere. */
+interface Props<A> {
+  readonly source: Polled<A>
+  /** If true, errors and the age of stale data are omitted, because the page shows them further up. */
   readonly isQuiet?: boolean
-  readonly children?: ComponentChildren
+  readonly render: (data: A, isCurrent: boolean) => ComponentChildren
 }
 
-/** Grays out its children if their `source` is stale. */
-export const Staleness = ({ children, isQuiet = false, source }: Props) => {
-  const nodes = useContext(MembersContext)
+const Loaded = <A>({ isQuiet = false, render, source }: Props<A>) => {
+  const { nodes } = useContext(MembersContext)
   const now = useNow()
-  const stale = stalenessOf(source, now)
+  const freshness = freshnessOf(source, now)
+  if (freshness.kind === "unknown") {
+    if (source.error === undefined) return note("Loading…")
+    return isQuiet ? note("Unknown, for the reason above.") : errorAlert(source.error)
+  }
+  const stale = freshness.kind === "stale" ? freshness : undefined
   const self = nodes.find((node) => node.self)?.nodeId ?? "This node"
-  const warning = stale && !isQuiet &&
-    `${self} ${stale.cause} for ${duration(stale.millis)}. This data is from ${timeOfDay(now - stale.millis)}.`
-  // The children keep their place in the tree, and so their state and the keyboard focus.
+  const warning = stale && !isQuiet && [
+    stale.cause === "failed" && errorAlert(source.error),
+    html`<p class="bad" role="alert">${`${self} ${causes[stale.cause]} for ${
+      duration(stale.ageMs)
+    }. This data is from ${timeOfDay(now - stale.ageMs)}.`} ${h(FallbackLinks, { prompt: "Try" })}</p>`
+  ]
+  // The content keeps its place in the tree, and so its state and the keyboard focus.
   return html`<div class=${stale && "stale"}>
-    ${warning && html`<p class="bad" role="alert">${warning} ${h(FallbackLinks, { prompt: "Try" })}</p>`}
-    <div class=${stale && "old"}>${children}</div></div>`
+    ${warning}<div class=${stale && "old"}>${render(freshness.data, stale === undefined)}</div></div>`
 }
+
+/** Renders current data as it is, and stale data in gray with its age. For unknown data, it renders the reason. */
+export const loaded = <A>(
+  source: Polled<A>,
+  render: Props<A>["render"],
+  options: Pick<Props<A>, "isQuiet"> = {}
+): ComponentChildren => h(Loaded<A>, { source, render, ...options })

@@ -17,7 +17,7 @@ import {
   typeName,
   variantsOf
 } from "./OpenApi.ts"
-import { errorAlert, note, onValue, preventDefault } from "./SharedComponents.ts"
+import { errorAlert, inlineCode, note, onValue, preventDefault } from "./SharedComponents.ts"
 import { AccessKeyContext, TryItForm } from "./TryItForm.ts"
 
 const App = () => {
@@ -88,10 +88,6 @@ const OperationPanel = ({ operation, schemas }: { readonly operation: Operation;
     }
   </details>`
 }
-
-/** Renders text in backticks as code. */
-const inlineCode = (text = "") =>
-  text.split("`").map((part, index) => index % 2 === 1 ? html`<code>${part}</code>` : part)
 
 const fieldList = (fields: ReadonlyArray<Field>, schemas: Schemas): ComponentChildren =>
   html`<dl class="fields">${

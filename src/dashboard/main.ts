@@ -7,17 +7,20 @@
  */
 import { html } from "htm/preact"
 import { type ComponentChildren, h, render } from "preact"
-import { useMemo } from "preact/hooks"
+import { useEffect, useErrorBoundary, useMemo } from "preact/hooks"
+import { errorMessage } from "./Api.ts"
 import { ClientsPage } from "./ClientsPage.ts"
 import { ClusterPage } from "./ClusterPage.ts"
 import { MembersContext, useClusterState } from "./ClusterState.ts"
+import { overviewFreshnessOf } from "./Freshness.ts"
 import { StatusLine } from "./HealthBanner.ts"
 import { LockListPage } from "./LockListPage.ts"
 import { LockPage } from "./LockPage.ts"
-import { AccountMenu, type Identity, LoginPage, useIdentity } from "./Login.ts"
+import { AccountMenu, type Identity, LoginPage, UnidentifiedPage, useIdentity } from "./Login.ts"
 import { parsePermissions, PermissionsContext, usePermissions } from "./Permissions.ts"
 import { lockNameIn, type Route, useRoute } from "./Router.ts"
 import { SessionsPage } from "./SessionsPage.ts"
+import { button, errorAlert } from "./SharedComponents.ts"
 
 interface Props {
   readonly route: Route
@@ -29,10 +32,19 @@ const App = () => {
   const { user } = props.identity
   const granted = user?.may ?? []
   const permissions = useMemo(() => parsePermissions(granted), [granted.join()])
-  const content = user && props.route.path !== "/login"
+  const isLoggingIn = user === null || props.route.path === "/login"
+  const content = user && !isLoggingIn
     ? h(Pages, { key: user.account, ...props })
-    : h(Layout, props, user !== undefined && h(LoginPage, props.identity))
+    : h(Layout, props, h(isLoggingIn ? LoginPage : UnidentifiedPage, props.identity))
   return h(PermissionsContext.Provider, { value: permissions }, content)
+}
+
+/** Replaces a page that fails to render with the error, until the user goes to another page. */
+const ErrorBoundary = ({ children, path }: { readonly path: string; readonly children?: ComponentChildren }) => {
+  const [error, reset] = useErrorBoundary((error) => reportError(error))
+  useEffect(reset, [path])
+  return error === undefined ? children : html`<section class="card"><h1>This page cannot be shown</h1>
+    ${errorAlert(errorMessage(error))}<p>${button("Reload", () => location.reload())}</p></section>`
 }
 
 const Layout = (
@@ -59,7 +71,7 @@ const Layout = (
       </nav>
       ${status}${h(AccountMenu, identity)}
     </header>
-    <main>${children}</main>
+    <main>${h(ErrorBoundary, { path: route.path }, children)}</main>
     <footer>
       ${servedBy && `Served by ${servedBy}. `}
       <a href="learn">Learn Raft</a> · <a href="docs">HTTP API</a>${canSee && html` · <a href="metrics">Metrics</a>`}
@@ -84,7 +96,8 @@ const Pages = (props: Props) => {
   }
   const status = canSee && path !== "/" && h(StatusLine, cluster)
   const servedBy = nodes.find(({ self }) => self)?.nodeId
-  return h(MembersContext.Provider, { value: nodes }, h(Layout, { ...props, servedBy, status }, page()))
+  const isCurrent = overviewFreshnessOf(cluster.overview, Date.now()).kind === "current"
+  return h(MembersContext.Provider, { value: { nodes, isCurrent } }, h(Layout, { ...props, servedBy, status }, page()))
 }
 
 render(h(App, {}), document.getElementById("app") ?? document.body)

@@ -108,6 +108,15 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(termChanges(history).map(({ at }) => at), [1061])
   })
 
+  it("the history has no counts while a node's state is stale or unknown, and no rate for its catching up", () => {
+    const history = [0, 10_000, null, 0, 0].reduce<ReadonlyArray<Sample>>((before, stateAgeMs, step) => {
+      const view = { ...sample(20_000 - 5000 * step, "FOLLOWER", 10 * step), stateAgeMs }
+      return append(before, [{ nodeId: "node1", view }], 1000 + 5 * step)
+    }, [])
+    assert.deepStrictEqual(history.map(({ newest }) => newest?.heldCount), [1, undefined, undefined, 1, 1])
+    assert.deepStrictEqual(history.map(({ rates }) => rates.grants), [null, null, null, null, 2])
+  })
+
   it("the history computes rates per sample interval, not per poll", () => {
     // Two grants per second, reported in batches of ten.
     let history: ReadonlyArray<Sample> = []

@@ -43,12 +43,12 @@ describe("The event subscription", () => {
 
   it("the event subscription closes its connection while the page is hidden, and resumes after the last event", () => {
     const received: Array<string> = []
-    const unsubscribe = subscribe("jobs/", ({ id }: { readonly id: string }) => received.push(id))
+    const unsubscribe = subscribe("jobs/", { onEvent: ({ id }: { readonly id: string }) => received.push(id) })
     open()[0]?.emit("granted", "5")
     setHidden(true)
     assert.deepStrictEqual(open(), [])
     setHidden(false)
-    assert.deepStrictEqual(open().map(({ url }) => url), ["v1/events?prefix=jobs%2F&lastEventId=5&words=2"])
+    assert.deepStrictEqual(open().map(({ url }) => url), ["v1/events?prefix=jobs%2F&lastEventId=5"])
     open()[0]?.emit("granted", "6")
     assert.deepStrictEqual(received, ["5", "6"])
     unsubscribe()
@@ -59,7 +59,7 @@ describe("The event subscription", () => {
 
   it("a page opened in the background subscribes to events only once it becomes visible", () => {
     isHidden = true
-    const unsubscribe = subscribe("", () => {})
+    const unsubscribe = subscribe("", { onEvent: () => {} })
     assert.deepStrictEqual(open(), [])
     setHidden(false)
     assert.lengthOf(open(), 1)

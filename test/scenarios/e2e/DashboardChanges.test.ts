@@ -78,6 +78,41 @@ describe.runIf(has(Browser.program))("A force-release in the dashboard", () => {
       assert.strictEqual(yield* countOf(page, "#waits button[aria-disabled]"), 1)
     }).pipe(Effect.scoped))
 
+  it.live("the first page shows a pending force-release of the second holder of a shared lock", () =>
+    Effect.gen(function*() {
+      const holders = ["ann", "bob"].flatMap((name) => [
+        open(name, halfHour),
+        acquire(name, name, { ...deploy, mode: "shared" })
+      ])
+      const { page } = yield* openAfter("#/", [...holders, free("f", "deploy", { token: 2 })])
+      yield* waitForText(page, "#waits", /ann and 1 more.*Force-release of bob in \d+ min/s)
+    }).pipe(Effect.scoped))
+
+  it.live.each([50, 250])(
+    "on a phone, the dialog's buttons are in view for a name of %i characters",
+    (length) =>
+      Effect.gen(function*() {
+        const lock = "w".repeat(length)
+        const { page } = yield* openAfter(`#/locks/${lock}`, [open("ann", halfHour), acquire("a", "ann", { lock })])
+        yield* Effect.promise(() => page.setViewportSize({ width: 390, height: 660 }))
+        yield* click(page, "button", /^Force-release w+ from ann/)
+        const boxOf = (selector: string) => Effect.promise(async () => (await page.locator(selector).boundingBox())!)
+        yield* waitForText(page, "dialog[open]", /Cancel/)
+        yield* Effect.promise(() => page.evaluate("document.querySelector('dialog').scrollTo(0, 0)"))
+        const [dialog, button] = [yield* boxOf("dialog"), yield* boxOf("dialog .danger")]
+        assert.isAtMost(button.x + button.width, dialog.x + dialog.width)
+        assert.isAtMost(button.y + button.height, dialog.y + dialog.height)
+      }).pipe(Effect.scoped)
+  )
+
+  it.live("a request without a response is reported with its time, and not as the node's present state", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/", heldByAnn)
+      yield* Effect.promise(() => page.route("**/free", (route) => route.abort()))
+      yield* click(page, "button", /^Force-release deploy from ann/)
+      yield* waitForText(page, ".waits [role=alert]", /^The request got no response at \d\d:\d\d:\d\d\.$/)
+    }).pipe(Effect.scoped))
+
   it.live("the history shows a request with which the holder complied, and the page is not listed as a client", () =>
     Effect.gen(function*() {
       const { nodes: [node] } = yield* Cluster.start({ releases: ["current"] })
@@ -105,6 +140,38 @@ describe.runIf(has(Browser.program))("The health in the dashboard", () => {
       assert.notMatch(yield* textOf(page, ".nodes"), /partitioned|cannot reach/)
       yield* report(page, { unlinked, views: { node2: { ...leaderless, uptimeMs: 10_000 } } })
       yield* waitForText(page, ".band.bad h1", /^node2 is partitioned$/)
+    }).pipe(Effect.scoped))
+
+  it.live("the advice of a node without a leader stays after all nodes have started and connected", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/")
+      const json = { detail: "This node has no data. Run `holdfast init` once." }
+      yield* Effect.promise(() => page.route("**/readyz", (route) => route.fulfill({ status: 503, json })))
+      yield* report(page, { views: { node1: leaderless, node2: leaderless, node3: leaderless } })
+      yield* waitForText(page, ".band code", /^holdfast init$/)
+    }).pipe(Effect.scoped))
+
+  it.live("the list of holds is not headed by `no long waits` if it shows one", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/")
+      const lock = { name: "deploy", holders: [], queueLength: 1, longestWaitMs: 120_000 }
+      yield* waitForText(page, ".waits", /no long waits|Acquire a lock/)
+      yield* Effect.promise(() => page.route(/order=held/, (route) => route.fulfill({ json: { locks: [lock] } })))
+      yield* waitForText(page, "#waits", /2 min/)
+      assert.notInclude(yield* textOf(page, ".waits"), "no long waits")
+    }).pipe(Effect.scoped))
+
+  it.live("the duration of a grant includes the time without a leader, as its timestamps do", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/locks/deploy")
+      const hold = { label: "ann", ended: "released", grantedAt: "2026-01-31T10:00:00Z", heldMs: 5000 }
+      const history = [
+        { ...hold, token: 2, endedAt: "2026-01-31T10:02:05Z" },
+        { ...hold, token: 1, endedAt: "2026-01-31T10:00:06Z" }
+      ]
+      yield* Effect.promise(() => page.route(/\/history/, (route) => route.fulfill({ json: { history } })))
+      yield* waitForText(page, "[data-key='2'] [data-label='Held for']", /^2 min 5 s5 s with a leader$/)
+      yield* waitForText(page, "[data-key='1'] [data-label='Held for']", /^5 s$/)
     }).pipe(Effect.scoped))
 
   it.live("a leader without a quorum is not said to grant locks", () =>
@@ -155,6 +222,52 @@ describe.runIf(has(Browser.program))("Navigation in the dashboard", () => {
       yield* Effect.promise(() => page.goBack())
       yield* Effect.promise(() => link.waitFor())
       assert.strictEqual(yield* Effect.promise(() => page.evaluate<number>("scrollY")), before)
+    }).pipe(Effect.scoped))
+
+  it.live("a reload keeps the scroll position of the list, and a group opens at its top", () =>
+    Effect.gen(function*() {
+      const names = ["job-", "task/"].flatMap((prefix) => Array.from({ length: 60 }, (_, at) => `${prefix}${100 + at}`))
+      const locks = names.map((lock) => acquire(lock, "ann", { lock }))
+      const { page } = yield* openAfter("#/locks", [open("ann", halfHour), ...locks])
+      const position = Effect.promise(() => page.evaluate<number>("scrollY"))
+      yield* waitForText(page, "#locks", /task/)
+      const scrolled = "new Promise((done) => { onscrollend = () => setTimeout(done); scrollTo(0, 1500) })"
+      yield* Effect.promise(() => page.evaluate(scrolled).then(() => page.reload()))
+      yield* waitForText(page, "#locks", /task/)
+      assert.strictEqual(yield* position, 1500)
+      yield* click(page, "link", "task/*")
+      yield* waitForText(page, "#locks", /task\/159/)
+      assert.strictEqual(yield* position, 0)
+    }).pipe(Effect.scoped))
+
+  it.live("searches of locks and sessions ignore accents on either side", () =>
+    Effect.gen(function*() {
+      const locks = ["Café", "cafe\u0301-2", "cafe-3", "tea"].map((lock) => acquire(lock, "Zoë", { lock }))
+      const { page, url } = yield* openAfter("#/sessions?label=zoe", [open("Zoë", halfHour), ...locks])
+      yield* waitForText(page, "#sessions", /Zoë/)
+      for (const contains of ["cafe", "CAFÉ"]) {
+        yield* Effect.promise(() =>
+          page.goto(`${url}#/locks?holder=zoe&contains=${contains}`).then(() => page.reload())
+        )
+        yield* waitForText(page, "#locks", /Zoë/)
+        assert.strictEqual(yield* countOf(page, "#locks tbody tr"), 3)
+      }
+    }).pipe(Effect.scoped))
+
+  it.live.each([".", ".."])("the page of the invalid lock name %j shows the rule for names", (name) =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter(`#/locks/${name}`, heldByAnn)
+      yield* waitForText(page, "main", /other than "\." and "\.\.".*History\s*Unknown, for the reason above/s)
+    }).pipe(Effect.scoped))
+
+  it.live("a page that fails to render shows the error, and other pages still work", () =>
+    Effect.gen(function*() {
+      const { page } = yield* openAfter("#/locks", heldByAnn)
+      yield* Effect.promise(() => page.route(/v1\/sessions/, (route) => route.fulfill({ json: {} })))
+      yield* click(page, "link", "Sessions")
+      yield* waitForText(page, "main", /This page cannot be shown/)
+      yield* click(page, "link", "Locks")
+      yield* waitForText(page, "#locks", /ann/)
     }).pipe(Effect.scoped))
 
   it.live("a search for a free lock links to its history, which says that grants may have been discarded", () =>
