@@ -75,6 +75,7 @@ const longest = [
   "scenarios/e2e/Dev",
   "scenarios/e2e/Encrypted",
   "scenarios/e2e/Chaos",
+  "scenarios/e2e/DashboardStates",
   "scenarios/e2e/Dashboard",
   "scenarios/e2e/Learn",
   "scenarios/e2e/Disks",

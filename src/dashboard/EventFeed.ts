@@ -14,7 +14,7 @@ import {
   makeEventWindow,
   type RawEvent
 } from "./EventThrottle.ts"
-import { clientName, count, duration, endReason, timeOfDay } from "./Format.ts"
+import { clientName, count, describeCompletion, duration, endReason, timeOfDay } from "./Format.ts"
 import { lockHref } from "./Router.ts"
 import { note } from "./SharedComponents.ts"
 
@@ -112,8 +112,12 @@ const describe = (event: FeedEvent) => {
     case "cut-off":
       return `the node closed the stream: ${event.data.reason}`
     default: {
-      const { name, queueLength } = event.data
-      const details = [...detailsOf(event), ...queueLength > 0 ? [`${count(queueLength)} waiting`] : []]
+      const { name, queueLength, runKey } = event.data
+      const details = [
+        ...runKey === undefined ? [] : [`run key ${runKey}`],
+        ...detailsOf(event),
+        ...queueLength > 0 ? [`${count(queueLength)} waiting`] : []
+      ]
       return html`<a href=${lockHref(name)}><code>${name}</code></a> ${clientName(event.data)}<span class="quiet">${
         details.map((detail) => `, ${detail}`).join("")
       }</span>`
@@ -128,6 +132,7 @@ const detailsOf = ({ data, event }: FeedEvent): ReadonlyArray<string> => {
     case "released":
     case "expired":
       return [
+        ...data.completed === undefined ? [] : [describeCompletion(data.completed)],
         `token ${data.token}`,
         `held ${duration(data.heldMs)}`,
         ...data.reason === "released" ? [] : [endReason(data.reason)]

@@ -40,6 +40,9 @@ export const expiry = (
 /** Why a grant ended. The API calls a force-release `freed`. */
 export const endReason = (reason: string): string => reason === "freed" ? "force-released" : reason
 
+/** How a run with a key ended. */
+export const describeCompletion = (completed: boolean): string => completed ? "completed" : "not completed"
+
 const pad = (value: number) => String(value).padStart(2, "0")
 
 const isoDate = (date: Date) => [date.getFullYear(), pad(date.getMonth() + 1), pad(date.getDate())].join("-")

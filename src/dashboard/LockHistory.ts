@@ -11,9 +11,10 @@ import type { WatchEvent } from "../api/Events.ts"
 import type { History, Hold } from "../api/ExplainAndHistorySchemas.ts"
 import { parseJson } from "./Api.ts"
 import type { RawEvent } from "./EventThrottle.ts"
-import { dateTime, duration, endReason } from "./Format.ts"
+import { dateTime, describeCompletion, duration, endReason } from "./Format.ts"
 import type { Polled } from "./Freshness.ts"
 import { ClientNetwork } from "./LockTable.ts"
+import { runKeyNote } from "./RunKeys.ts"
 import { note } from "./SharedComponents.ts"
 import { loaded } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
@@ -64,6 +65,9 @@ const outcomeOf = ({ ended }: Hold, isCurrent: boolean) =>
     ? isCurrent ? "still held" : "unknown"
     : colored(endReason(ended), ended === "released" || ended === "session-ended" ? "quiet" : "bad")
 
+const completionOf = ({ completed }: Hold) =>
+  completed !== undefined && html`<small class=${completed ? "" : "warn"}>${describeCompletion(completed)}</small>`
+
 const describeRequest = (request: Request | undefined) =>
   request &&
   html`<small>force-release requested${request.by && ` by ${request.by}`}${
@@ -72,9 +76,12 @@ const describeRequest = (request: Request | undefined) =>
 
 const columnsOf = (requests: Requests, isCurrent: boolean): ReadonlyArray<Column<Hold>> => [
   { name: "Token", isNumeric: true, cell: ({ token }) => token },
-  { name: "Held by", cell: (hold) => h(ClientNetwork, hold) },
+  { name: "Held by", cell: (hold) => [h(ClientNetwork, hold), runKeyNote(hold)] },
   { name: "From", cell: ({ grantedAt }) => timestamp(grantedAt) },
   { name: "To", cell: ({ ended, endedAt }) => ended === null ? "–" : timestamp(endedAt) },
   { name: "Held for", isNumeric: true, cell: (hold) => hold.ended === null && !isCurrent ? "–" : heldFor(hold) },
-  { name: "Outcome", cell: (hold) => [outcomeOf(hold, isCurrent), describeRequest(requests.get(hold.token))] }
+  {
+    name: "Outcome",
+    cell: (hold) => [outcomeOf(hold, isCurrent), completionOf(hold), describeRequest(requests.get(hold.token))]
+  }
 ]

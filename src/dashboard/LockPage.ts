@@ -4,7 +4,7 @@
 import { html } from "htm/preact"
 import { h } from "preact"
 import { useState } from "preact/hooks"
-import type { Explanation } from "../api/ExplainAndHistorySchemas.ts"
+import type { Explanation, History } from "../api/ExplainAndHistorySchemas.ts"
 import type { Holder } from "../api/Holder.ts"
 import { queries } from "./Api.ts"
 import { isDev, LockControls } from "./DevControls.ts"
@@ -16,6 +16,7 @@ import { ClientNetwork, lockLink, permitsTaken, waitChain } from "./LockTable.ts
 import { LossesOfLock } from "./Losses.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
+import { hasRunKeys, runKeyNote, RunKeys } from "./RunKeys.ts"
 import { button, note } from "./SharedComponents.ts"
 import { loaded } from "./Staleness.ts"
 import { type Column, Table } from "./Table.ts"
@@ -47,10 +48,13 @@ const LockDetails = ({ name }: Props) => {
       ${isDev && canAcquire && h(LockControls, { name })}
     </section>
     ${Boolean(source.data?.queue.length) && loaded(source, (lock) => h(Queue, lock), { isQuiet: true })}
+    ${hasRunKeys(history.data) && loaded(history, runKeys, { isQuiet: true })}
     ${h(LossesOfLock, { name, hasHistory: Boolean(history.data?.history.length) })}
     ${h(LockHistory, { requests, source: history, isQuiet: source.error === history.error })}
     ${h(EventFeed, { ...feed, events })}`
 }
+
+const runKeys = (history: History, isCurrent: boolean) => h(RunKeys, { history, isCurrent })
 
 const summary = (lock: Explanation, isCurrent: boolean) => {
   const { estimate, holders: [holder, ...others], lockDelayLeftMs, mode, permits, queue: [waiter], queueLength } = lock
@@ -97,9 +101,12 @@ const Holders = (lock: Explanation) => {
   const columns: ReadonlyArray<Column<Holder>> = [
     {
       name: "Held by",
-      cell: (
-        holder
-      ) => [h(ClientNetwork, holder), holder.value && lockValue(holder.value), pendingForceRelease(lock, [holder])]
+      cell: (holder) => [
+        h(ClientNetwork, holder),
+        holder.value && lockValue(holder.value),
+        runKeyNote(holder),
+        pendingForceRelease(lock, [holder])
+      ]
     },
     { name: "Token", isNumeric: true, cell: ({ token }) => token },
     { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },
@@ -124,7 +131,10 @@ const Queue = (lock: Explanation) => {
   const items = isExpanded ? queue : queue.slice(0, initialQueueRows)
   const columns: ReadonlyArray<Column<Waiter>> = [
     { name: "#", isNumeric: true, cell: ({ position }) => position },
-    { name: "Client", cell: (waiter) => [h(ClientNetwork, waiter), waiter.mode === "shared" && ", shared"] },
+    {
+      name: "Client",
+      cell: (waiter) => [h(ClientNetwork, waiter), waiter.mode === "shared" && ", shared", runKeyNote(waiter)]
+    },
     { name: "Waited", isNumeric: true, cell: ({ waitedMs }) => duration(waitedMs) },
     { name: "Estimated wait", isNumeric: true, cell: (waiter) => waiterEstimate(lock, waiter) },
     {

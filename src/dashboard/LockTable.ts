@@ -11,6 +11,7 @@ import { clientName, count, shortDuration, visibleOwner } from "./Format.ts"
 import { groupCountMax, type LockGroup, type LockListing } from "./LocksByPrefix.ts"
 import { usePermissions } from "./Permissions.ts"
 import { lockHref, routeHref } from "./Router.ts"
+import { runKeyNote } from "./RunKeys.ts"
 
 export type LockOrder = NonNullable<LockSearch["order"]>
 
@@ -62,7 +63,9 @@ const lockRow = (lock: LockView, forceRelease: ForceReleaseButton) => {
   const { holders: [holder], name } = lock
   return html`<tr role="row" key=${name}>
     <td role="cell" class="name">${lockLink(name)}</td>
-    <td role="cell" class="holder">${holderCell(lock)}${pendingForceRelease(lock, lock.holders)}</td>
+    <td role="cell" class="holder">${holderCell(lock)}${holder && runKeyNote(holder)}${
+      pendingForceRelease(lock, lock.holders)
+    }</td>
     <td role="cell" class="right held">${holder === undefined ? "–" : shortDuration(holder.heldMs)}</td>
     ${queueCells([lock])}
     <td role="cell" class="right action">${holder && forceRelease(lock, holder)}</td>

@@ -10,12 +10,13 @@ import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { leaderless, overviewOf, type Scenario } from "../../dashboard/Overviews.ts"
-import { acquire, end, free, open, queue } from "../../lock/support/commands.ts"
+import { acquire, complete, end, free, open, queue } from "../../lock/support/commands.ts"
 import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
 import { axeViolations } from "../../support/Axe.ts"
 import * as Browser from "../../support/Browser.ts"
 import { waitForText } from "../../support/Browser.ts"
 import * as Cluster from "../../support/Cluster.ts"
+import type { Reply } from "../../support/Http.ts"
 import { has } from "../../support/Prerequisite.ts"
 
 /** Opens the dashboard of one node with real locks, after the node has applied `commands`. */
@@ -128,6 +129,53 @@ describe.runIf(has(Browser.program))("A force-release in the dashboard", () => {
       yield* waitForText(page, "h2", /By label/)
       assert.strictEqual(yield* countOf(page, "#clients tbody tr"), 1)
     }))
+})
+
+describe.runIf(has(Browser.program))("Run keys in the dashboard", () => {
+  const rowsOf = (page: Page) =>
+    Effect.map(
+      Effect.promise(() => page.locator("#run-keys tbody tr").allInnerTexts()),
+      (rows) => rows.map((row) => row.replaceAll(/\s+/g, " ").replace(/ ann .*/, "").trim())
+    )
+
+  it.live("a lock's page shows each key once, as complete, running or ended without completing", () =>
+    Effect.gen(function*() {
+      const { nodes: [node] } = yield* Cluster.start({ releases: ["current"] })
+      const post = (action: string, body: object) => node.request("POST", `/v1/locks/deploy/${action}`, body)
+      const start = (runKey: string) => post("acquire", { ttlMs: halfHour, label: "ann", runKey })
+      const finish = ({ body: { session, token } }: Reply, isComplete: boolean) =>
+        post("release", { session, token, ...isComplete && { complete: true } })
+      for (const runKey of ["forgotten", "retried"]) {
+        for (const isComplete of [false, true]) yield* finish(yield* start(runKey), isComplete)
+      }
+      yield* post("forget", { runKey: "forgotten" })
+      yield* finish(yield* start("<b>failed</b>"), false)
+      const running = yield* start("today")
+      yield* Effect.forkChild(post("acquire", { ttlMs: halfHour, waitMs: 120_000, label: "bob", runKey: "today" }))
+      const { page } = yield* Browser.open(`http://127.0.0.1:${node.httpPort}/#/locks/deploy`)
+      yield* waitForText(page, "#queue", /bob\s*run key today/)
+      yield* waitForText(page, "#holders", /ann\s*run key today/)
+      yield* waitForText(page, "#history [data-key='3']", /run key retried.*released\s*not completed/s)
+      yield* waitForText(page, "#history [data-key='4']", /run key retried.*released\s*completed/s)
+      const earlier = ["<b>failed</b> ended without completing released", "retried complete"]
+      assert.deepStrictEqual(yield* rowsOf(page), ["today running", ...earlier])
+      assert.deepStrictEqual(yield* axeViolations(page), [])
+      yield* finish(running, true)
+      yield* waitForText(page, "h2", /Run keys 2 complete/)
+      assert.deepStrictEqual(yield* rowsOf(page), ["today complete", ...earlier])
+      yield* waitForText(page, "#feed", /released deploy ann, run key today, completed, token 6/)
+    }).pipe(Effect.scoped))
+
+  it.live("all completed keys can be listed, also those whose grants have left the history", () =>
+    Effect.gen(function*() {
+      const runs = Array.from({ length: 40 }, (_, at) => [
+        acquire(`a${at}`, "ann", { ...deploy, runKey: `day-${at + 1}` }),
+        complete(`r${at}`, "ann", at + 1, deploy)
+      ])
+      const { page } = yield* openAfter("#/locks/deploy", [open("ann", halfHour), ...runs.flat()])
+      yield* click(page, "button", "Show all 40")
+      yield* waitForText(page, "#run-keys tbody tr:last-child", /day-1\s*complete/)
+    }).pipe(Effect.scoped))
 })
 
 describe.runIf(has(Browser.program))("The health in the dashboard", () => {
@@ -254,11 +302,14 @@ describe.runIf(has(Browser.program))("Navigation in the dashboard", () => {
       }
     }).pipe(Effect.scoped))
 
-  it.live.each([".", ".."])("the page of the invalid lock name %j shows the rule for names", (name) =>
-    Effect.gen(function*() {
-      const { page } = yield* openAfter(`#/locks/${name}`, heldByAnn)
-      yield* waitForText(page, "main", /other than "\." and "\.\.".*History\s*Unknown, for the reason above/s)
-    }).pipe(Effect.scoped))
+  it.live.each([".", ".."])(
+    "the page of the invalid lock name %j shows the rule for names",
+    (name) =>
+      Effect.gen(function*() {
+        const { page } = yield* openAfter(`#/locks/${name}`, heldByAnn)
+        yield* waitForText(page, "main", /other than "\." and "\.\.".*History\s*Unknown, for the reason above/s)
+      }).pipe(Effect.scoped)
+  )
 
   it.live("a page that fails to render shows the error, and other pages still work", () =>
     Effect.gen(function*() {

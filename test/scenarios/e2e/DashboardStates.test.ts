@@ -123,7 +123,10 @@ const setUp = Effect.fnUntraced(function*(isSecure: boolean) {
   return { errors, holdfast, nodes, page }
 })
 
-/** The node names the reason for a rejected key, and a key without lock permissions gets an explanation. */
+/**
+ * The node names the reason for a rejected key, and a key without lock permissions gets an explanation. Returns the
+ * login cookie of a revoked key.
+ */
 const checkKeys = Effect.fnUntraced(function*({ holdfast, page }: Effect.Success<ReturnType<typeof setUp>>) {
   const expired = yield* holdfast("key", "new", "former", "--allow=see", "--expires=1s")
   const backup = yield* holdfast("key", "new", "backups", "--allow=backup")
@@ -137,7 +140,10 @@ const checkKeys = Effect.fnUntraced(function*({ holdfast, page }: Effect.Success
     sessions: /backups may not/,
     clients: /backups may not/
   })
-  yield* Effect.promise(() => page.getByRole("button", { name: "Log out" }).click())
+  const cookies = yield* Effect.promise(() => page.context().cookies())
+  yield* holdfast("key", "revoke", "backups")
+  yield* Effect.promise(() => page.reload())
+  return cookies
 })
 
 describe.runIf(has(Browser.program))("The dashboard in each state of the cluster", () => {
@@ -152,11 +158,10 @@ describe.runIf(has(Browser.program))("The dashboard in each state of the cluster
 
         yield* holdfast("init")
         yield* holdfast("acquire", "deploy", "--ttl=1h", "--label=ann")
-        if (isSecure) {
-          yield* checkKeys(setup)
-          yield* logIn(page, yield* holdfast("key", "new", "viewer", "--allow=see", "--allow=look:*"))
-          yield* waitForText(page, ".account", /viewer/)
-        }
+        const revokedLogin = isSecure ? yield* checkKeys(setup) : []
+        const key = isSecure ? yield* holdfast("key", "new", "viewer", "--allow=see", "--allow=look:*") : ""
+        const logInAsViewer = Effect.andThen(logIn(page, key), waitForText(page, ".account", /viewer/))
+        if (isSecure) yield* logInAsViewer
         yield* checkPages(page, healthy)
         yield* checkUnresponsive(page)
 
@@ -165,6 +170,12 @@ describe.runIf(has(Browser.program))("The dashboard in each state of the cluster
         for (const node of others) yield* node.kill("SIGKILL")
         yield* waitForText(page, ".interruption", /node1 has no leader/)
         assert.notInclude(yield* Effect.promise(() => page.locator("main").innerText()), "closed the stream")
+        if (isSecure) {
+          yield* Effect.promise(() => page.context().addCookies(revokedLogin))
+          yield* checkPages(page, unidentified("Missing: node2, node3"))
+          yield* Effect.promise(() => page.getByRole("link", { name: "log in" }).click())
+          yield* logInAsViewer
+        }
         yield* checkPages(page, { ...stale("has been out of date", "No leader"), clients: /node2 did not respond/ })
 
         yield* shown.kill("SIGKILL")
