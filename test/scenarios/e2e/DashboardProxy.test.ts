@@ -33,7 +33,7 @@ const makeNode = Effect.gen(function*() {
   }
   const start = Effect.gen(function*() {
     const scope = yield* Effect.acquireRelease(Scope.make(), (scope) => Scope.close(scope, Exit.void))
-    yield* Layer.buildWithScope(HttpTestServer.layer({ eventLog, port }), scope)
+    yield* Layer.buildWithScope(HttpTestServer.layer({ eventLog, port, ready: true }), scope)
     return Scope.close(scope, Exit.void)
   })
   return { address: `127.0.0.1:${port}`, grant, start }
