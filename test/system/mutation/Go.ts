@@ -13,7 +13,8 @@ import { equivalents } from "./equivalents/Go.ts"
 import { copyOf, prepareTests, withReplacement } from "./PackageCopy.ts"
 
 const gremlins = "github.com/go-gremlins/gremlins/cmd/gremlins@v0.6.0"
-const files = ["block.go", "client.go", "clock.go", "lock.go", "renewer.go", "session.go", "session_pool.go"]
+const files = ["block", "client", "clock", "lock", "renewer", "session", "session_end", "session_pool"]
+  .map((name) => `${name}.go`)
 
 /** The report has only the type and the position of a mutation. */
 const replacements: Readonly<Record<string, Readonly<Record<string, string>>>> = {

@@ -16,9 +16,10 @@ const files = ["acquisition", "lock", "renewer", "session", "session_pool"].map(
 /** The fastest tests are first, because a run ends at its first failure. */
 const testFiles = [
   ["acquisition", "session", "renewer", "session_reuse", "ownership", "diagnosis", "lease", "lease_rules"],
+  ["outage", "completion"],
   ["acquire_window", "driver", "failover", "streaming", "client", "async_client", "blocks", "cancellation"]
 ].flat().map((name) => `tests/test_${name}.py`)
-const publicTestFiles = ["client", "async_client", "blocks", "reentrancy", "abort"]
+const publicTestFiles = ["client", "async_client", "blocks", "reentrancy", "abort", "once"]
   .map((name) => `tests/public/test_${name}.py`)
 
 /** Ends an infinite loop long before the timeout of the whole run. The slowest test takes a few seconds. */
