@@ -119,6 +119,11 @@ public interface HoldfastClient extends AutoCloseable {
      * interrupted. That interrupt is cleared before this method returns. A thread has one interrupt status, so an
      * interrupt by the application between the loss and the return is cleared with it.
      *
+     * <p>While the work runs and the cluster still has the grant, the client renews it, even after it has reported a
+     * loss. Work that ignores the interrupt and hangs therefore keeps its lock; to prevent that, set {@link
+     * LockOptions.Builder#progress} or {@link LockOptions.Builder#maxHold}. Work that returns normally keeps its minimum
+     * hold. The same applies to every other method that takes a lock for a function.
+     *
      * <p>To nest calls for the same lock, set {@link LockOptions.Builder#reentrant}.
      *
      * @throws LockLostException if the lock was lost before the work ended; an exception of the work is suppressed
@@ -362,8 +367,8 @@ public interface HoldfastClient extends AutoCloseable {
 
         /**
          * Sets an access key or identity token. It is sent only over TLS, and only to a node that was verified. The
-         * default is {@code HOLDFAST_KEY}, or the file that {@code HOLDFAST_KEY_FILE} names. With an access key from any
-         * of these sources, the client rejects {@code http://} nodes.
+         * default is {@code HOLDFAST_KEY}, or the file that {@code HOLDFAST_KEY_FILE} names. With a key or token from
+         * any of these sources, the client rejects {@code http://} nodes.
          */
         public Builder key(String key) {
             Objects.requireNonNull(key, "key");
@@ -389,7 +394,7 @@ public interface HoldfastClient extends AutoCloseable {
 
         /**
          * Sets a PEM file with CAs to trust. With an identity token, the file can contain the cluster's certificate
-         * instead, and the client rejects {@code http://} nodes. The default is {@code HOLDFAST_CA_FILE}.
+         * instead. The default is {@code HOLDFAST_CA_FILE}.
          */
         public Builder caFile(Path caFile) {
             this.caFile = caFile.toAbsolutePath().toString();

@@ -176,7 +176,7 @@ public final class LockOptions {
          * <p>The default wait is then zero, because a host that waited would repeat the job. Elections and semaphores
          * still wait. A hold above the cluster's maximum TTL is rejected before the lock is requested.
          *
-         * <p>A shorter {@link #maxHold} takes precedence, and the acquire then logs a warning.
+         * <p>It must not exceed {@link #maxHold}.
          */
         public Builder atLeast(Duration atLeast) {
             this.atLeast = requireNonNegative("atLeast", atLeast);
@@ -199,9 +199,9 @@ public final class LockOptions {
         }
 
         /**
-         * Declares that the work cannot be stopped. The client then renews the lock even after an outage and after {@link
+         * Renews a lock from {@code acquire} like the lock of a block: even after an outage and after {@link
          * HoldfastClient#close}, until the lock is released, the whole maximum hold has passed, or the cluster has ended
-         * the grant. The minimum hold applies in these cases too.
+         * the grant. The minimum hold applies in these cases too. The option has no effect on a block.
          *
          * <p>The holder is still notified of a possible loss, and {@link HoldfastLock#isHeld} stays false afterward. This
          * option cannot be combined with {@link #progress}.
@@ -248,6 +248,10 @@ public final class LockOptions {
             }
             if (shared && permits > 1) {
                 throw new IllegalArgumentException("a shared lock cannot be a semaphore");
+            }
+            if (maxHold != null && maxHold.compareTo(atLeast) < 0) {
+                throw new IllegalArgumentException(
+                        "maxHold (" + maxHold + ") must not be shorter than atLeast (" + atLeast + ")");
             }
             if (renewUntilReleased && progress != null) {
                 throw new IllegalArgumentException("renewUntilReleased cannot be combined with progress");

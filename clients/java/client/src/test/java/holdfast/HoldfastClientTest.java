@@ -405,6 +405,15 @@ class HoldfastClientTest {
     }
 
     @Test
+    void maximumHoldMustCoverTheMinimumHold() {
+        var job = LockOptions.builder().atLeast(ofHours(1));
+        assertThat(job.maxHold(ofHours(1)).build().maxHold()).contains(ofHours(1));
+        assertThatIllegalArgumentException()
+                .isThrownBy(job.maxHold(ofHours(1).minusMillis(1))::build)
+                .withMessageContainingAll("maxHold", "atLeast");
+    }
+
+    @Test
     void heldLockDoesNotKeepTheJvmAlive() throws InterruptedException {
         client.acquire("x", LONG);
         assertThat(Thread.getAllStackTraces().keySet())

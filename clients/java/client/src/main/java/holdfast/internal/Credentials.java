@@ -60,9 +60,9 @@ record Credentials(String key, boolean isToken, List<Trust> trusts) {
         return new Credentials(key == null ? "" : key.text, isToken, List.copyOf(trusts));
     }
 
-    /** An access key pins its cluster, so the client must not use a node that it cannot verify. */
-    boolean isAccessKey() {
-        return !key.isEmpty() && !isToken;
+    /** A node that cannot be verified may belong to another cluster, whose locks would exclude nobody. */
+    boolean requiresTls() {
+        return !key.isEmpty();
     }
 
     private static @Nullable Key readKey(Settings settings) throws IOException {

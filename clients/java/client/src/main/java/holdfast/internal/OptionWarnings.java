@@ -14,7 +14,7 @@ final class OptionWarnings {
         this.scheduler = scheduler;
     }
 
-    /** Checks a minimum hold, which counts from the grant, against the claim's maximum hold. */
+    /** Checks a hold that is set after the grant, and counts from the grant, against the claim's maximum hold. */
     void checkMinimumHold(Claim claim, String option, long hold) {
         long maxHold = claim.maxHold();
         if (maxHold > 0 && hold > maxHold && isNew(option + maxHold)) {

@@ -324,18 +324,10 @@ class HttpTransportTest {
     }
 
     @Test
-    void keysNeverTravelInPlaintext() throws Exception {
-        Node node = plain();
-        environment.put("HOLDFAST_KEY", TOKEN);
-        send(node);
-        assertThat(authorizations).containsExactly("null");
+    void configuredKeyRejectsAPlaintextNode() {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> settings("http://a", () -> TOKEN).urls())
                 .withMessageContaining("only over TLS");
-        environment.put("HOLDFAST_CA_FILE", pemFile("named"));
-        assertThatIllegalArgumentException()
-                .isThrownBy(() -> transport(node))
-                .withMessageContaining("cannot be verified");
     }
 
     @Test
@@ -376,7 +368,6 @@ class HttpTransportTest {
     void onlyADefiniteResponseToTheHandshakeIsARefusal(int response, Failure failure) throws Exception {
         Node node = plain();
         status = response;
-        environment.put("HOLDFAST_KEY", TOKEN);
         assertThat(HttpTransport.classify(dialFailure(transport(node), node))).isEqualTo(failure);
         assertThat(authorizations).containsExactly("null");
     }
@@ -555,9 +546,9 @@ class HttpTransportTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"HOLDFAST_KEY", "HOLDFAST_KEY_FILE"})
-    void accessKeyFromTheEnvironmentRejectsAnyPlaintextNode(String variable) throws IOException {
-        String key = accessKey(1, "ab".repeat(16));
+    @CsvSource({"HOLDFAST_KEY, false", "HOLDFAST_KEY_FILE, false", "HOLDFAST_KEY, true", "HOLDFAST_KEY_FILE, true"})
+    void keyOrTokenFromTheEnvironmentRejectsAnyPlaintextNode(String variable, boolean isToken) throws IOException {
+        String key = isToken ? TOKEN : accessKey(1, "ab".repeat(16));
         Path file = Files.writeString(directory.resolve("pinning"), key);
         environment.put(variable, variable.endsWith("FILE") ? file.toString() : key);
         for (var urls : List.of(List.of("http://a"), List.of("https://a", "http://b"))) {
@@ -568,15 +559,16 @@ class HttpTransportTest {
         }
     }
 
-    @Test
-    void emptyKeyFileAllowsAPlaintextNodeUntilItGetsAnAccessKey() throws IOException {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void emptyKeyFileAllowsAPlaintextNodeUntilItGetsAKeyOrToken(boolean isToken) throws IOException {
         Path file = Files.writeString(directory.resolve("mounted"), "\n");
         environment.put("HOLDFAST_KEY", "");
         environment.put("HOLDFAST_KEY_FILE", file.toString());
         Node node = plain();
         var transport = transport(node);
         assertThat(transport.send(node, Request.READY).join().status()).isEqualTo(200);
-        Files.writeString(file, accessKey(1, "ab".repeat(16)));
+        Files.writeString(file, isToken ? TOKEN : accessKey(1, "ab".repeat(16)));
         transport.credentials.reload();
         assertThatThrownBy(transport.send(node, Request.READY)::join).hasMessageContaining("must start with https://");
         assertThat(authorizations).containsExactly("null");

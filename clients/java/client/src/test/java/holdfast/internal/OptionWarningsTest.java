@@ -14,19 +14,6 @@ class OptionWarningsTest {
     private final LockOptions.Builder limited = LockOptions.builder().maxHold(ofSeconds(2));
 
     @Test
-    void minimumHoldAboveTheMaximumHoldIsLoggedOnceAndEndsAtTheMaximum() {
-        sim.hold(client, "unlimited", LockOptions.builder().atLeast(ofSeconds(9)));
-        sim.hold(client, "equal", limited.atLeast(ofSeconds(2)));
-        sim.hold(client, "x", limited.atLeast(ofSeconds(9))).releaseAsync();
-        sim.hold(client, "y", limited);
-        assertThat(sim.warnings).singleElement().asString().contains("\"x\"", "minimum hold", "maximum hold");
-        sim.advance(1_999);
-        assertThat(sim.isTaken("x")).isTrue();
-        sim.advance(1);
-        assertThat(sim.isTaken("x")).isFalse();
-    }
-
-    @Test
     void reservationBeyondTheRestOfTheMaximumHoldIsLogged() {
         sim.advance(5_000);
         var lock = (DefaultLock) sim.hold(client, "x", limited);
@@ -45,11 +32,10 @@ class OptionWarningsTest {
     }
 
     @Test
-    void conflictIsLoggedAgainAfter1000Others() {
-        limited.atLeast(ofSeconds(9));
-        for (int i = 0; i <= 1_000; i++) {
-            client.acquireAsync(
-                    "x", limited.maxHold(ofMillis(2_000 + i % 1_000)).build());
+    void conflictIsLoggedOnceAndAgainAfter1000Others() {
+        for (int i = 0; i <= 1_001; i++) {
+            var lock = (DefaultLock) sim.hold(client, "x" + i, limited.maxHold(ofMillis(2_000 + Math.max(0, i - 1) % 1_000)));
+            lock.reservation(ofSeconds(9));
         }
         assertThat(sim.warnings).hasSize(1_001);
     }

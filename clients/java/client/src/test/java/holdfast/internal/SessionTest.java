@@ -117,15 +117,6 @@ class SessionTest {
         assertThat(sim.isTaken("x")).isFalse();
     }
 
-    @Test
-    void leaderThatResignsAfterALossIsNotRenewed() {
-        var lock = hold();
-        sim.suspend(13_500);
-        lock.session.resign();
-        sim.advance(10_000);
-        assertThat(sim.sent(Op.RENEW)).isEmpty();
-    }
-
     @ParameterizedTest
     @CsvSource({"14000, 0", "14001, 1"})
     void reservationNeedsARequestOnlyIfItOutlastsTheSession(long millis, int requests) {

@@ -58,7 +58,7 @@ final class ClientConfiguration {
 
     /**
      * Spring also binds the client's environment variables to properties. Those values are left to the client, which
-     * tolerates an identity token or an empty key file with {@code http://} nodes.
+     * tolerates an empty key file with {@code http://} nodes.
      */
     private static Optional<String> ownValue(@Nullable String value, String variable) {
         return Optional.ofNullable(value).filter(text -> !text.isBlank() && !text.equals(System.getenv(variable)));

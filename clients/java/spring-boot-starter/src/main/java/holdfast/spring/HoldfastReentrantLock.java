@@ -21,6 +21,8 @@ import java.util.function.Function;
  * HoldfastException}. During an outage, {@code tryLock} does so too, but {@code lock} and {@code lockInterruptibly}
  * wait until the cluster is available.
  *
+ * <p>The lock is renewed until it is unlocked, even after an outage and after the client is closed.
+ *
  * <p>After a loss, the holder's next {@code tryLock} returns false, which is how {@code LockRegistryLeaderInitiator}
  * learns of it. A nested {@code lock} and the last {@code unlock} throw {@link LockLostException}. Keep the initiator's
  * heartbeat below a tenth of the TTL, so that it steps down in time.
@@ -62,7 +64,7 @@ public class HoldfastReentrantLock implements Lock {
 
     final void lock(LockOptions.Builder options) {
         if (!reenter()) {
-            holds.add(join(client.acquireAsync(name, withHolding(options)), Optional::of));
+            holds.add(join(client.acquireAsync(name, optionsFrom(options)), Optional::of));
         }
     }
 
@@ -70,14 +72,14 @@ public class HoldfastReentrantLock implements Lock {
     public void lockInterruptibly() throws InterruptedException {
         checkInterrupt();
         if (!reenter()) {
-            holds.add(client.acquire(name, withHolding(LockOptions.builder())));
+            holds.add(client.acquire(name, optionsFrom(LockOptions.builder())));
         }
     }
 
     @Override
     public boolean tryLock() {
         return !reportLoss()
-                && (reenter() || enter(join(client.tryAcquireAsync(name, LockOptions.defaults()), grant -> grant)));
+                && (reenter() || enter(join(client.tryAcquireAsync(name, optionsFrom(LockOptions.builder())), grant -> grant)));
     }
 
     @Override
@@ -89,7 +91,7 @@ public class HoldfastReentrantLock implements Lock {
         checkInterrupt();
         options.maxWait(waitTime.isNegative() ? Duration.ZERO : waitTime);
         try {
-            return !reportLoss() && (reenter() || enter(client.tryAcquire(name, withHolding(options))));
+            return !reportLoss() && (reenter() || enter(client.tryAcquire(name, optionsFrom(options))));
         } catch (RejectedException e) {
             // The leader initiator calls this method in a loop, and logs its failures only at the debug level.
             REJECTIONS.log("Cannot acquire " + this + ": " + e.getMessage());
@@ -163,8 +165,8 @@ public class HoldfastReentrantLock implements Lock {
         return hold;
     }
 
-    private LockOptions withHolding(LockOptions.Builder options) {
-        return options.holding(holds.grants()).build();
+    private LockOptions optionsFrom(LockOptions.Builder options) {
+        return options.renewUntilReleased().holding(holds.grants()).build();
     }
 
     @Override

@@ -31,6 +31,7 @@ final class ThreadHolds {
         private final Thread owner = Thread.currentThread();
         private final Timer ownerCheck = new Timer();
         private volatile boolean isExposed;
+        private volatile boolean isRemoved;
 
         private Hold(HoldfastLock grant) {
             this.grant = grant;
@@ -51,18 +52,22 @@ final class ThreadHolds {
         private void checkOwner() {
             // This is read first, because the owner may unlock and end between the two reads.
             boolean isAlive = owner.isAlive();
-            if (!grant.isHeld()) {
+            if (isRemoved) {
                 return;
             }
             if (isAlive) {
                 ownerCheck.set(OWNER_CHECK_INTERVAL, this::checkOwner);
                 return;
             }
+            if (isReplaceable()) {
+                grant.releaseAsync(); // The leader initiator has stepped down, and was then stopped.
+                return;
+            }
             String problem = "Thread \"" + owner.getName() + "\" has ended without unlocking " + grant;
             if (!releaseOnThreadExit) {
                 LOGGER.log(
                         Level.WARNING,
-                        problem + ". The lock stays held until the client is closed."
+                        problem + ". The lock stays held until the process exits."
                                 + " To release such locks, set holdfast.integration.release-on-thread-exit");
             } else if (isExposed) {
                 LOGGER.log(
@@ -92,6 +97,7 @@ final class ThreadHolds {
     }
 
     void remove(Hold hold) {
+        hold.isRemoved = true;
         hold.ownerCheck.cancel();
         Map<String, Hold> own = own();
         own.remove(hold.grant.name());

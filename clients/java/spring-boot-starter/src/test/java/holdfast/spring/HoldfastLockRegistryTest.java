@@ -9,8 +9,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import holdfast.HoldfastClient;
 import holdfast.HoldfastLock;
 import holdfast.LockLostException;
+import holdfast.LockOptions;
 import holdfast.RejectedException;
 import holdfast.testing.FakeCluster;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.util.ArrayList;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -223,5 +227,42 @@ class HoldfastLockRegistryTest {
                     .isInstanceOf(RejectedException.class);
         }
         assertThat(warnings).singleElement().asString().contains("app/x", "invalid-request");
+    }
+
+    @Test
+    void everyLockMethodRenewsUntilTheUnlock() throws InterruptedException {
+        var requested = new ArrayList<LockOptions>();
+        InvocationHandler recording = (proxy, method, arguments) -> {
+            requested.add((LockOptions) arguments[1]);
+            return method.invoke(client, arguments);
+        };
+        var recorded = new HoldfastLockRegistry(
+                (HoldfastClient) Proxy.newProxyInstance(
+                        getClass().getClassLoader(), new Class<?>[] {HoldfastClient.class}, recording),
+                "");
+        recorded.obtain("a").lock();
+        recorded.obtain("b").lock(ofHours(1));
+        recorded.obtain("c").lockInterruptibly();
+        assertThat(recorded.obtain("d").tryLock()).isTrue();
+        assertThat(recorded.obtain("e").tryLock(1, MILLISECONDS)).isTrue();
+        assertThat(recorded.obtain("f").tryLock(ofHours(1), ofHours(1))).isTrue();
+        assertThat(requested).hasSize(6).allMatch(LockOptions::renewsUntilReleased);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void lostLockOfAnEndedThreadIsReleasedIfTheLossWasReportedOrThePropertyIsSet(boolean isReported)
+            throws InterruptedException {
+        var lock = new HoldfastLockRegistry(client, "", !isReported).obtain("x");
+        var owner = Thread.ofPlatform().start(() -> {
+            lock.lock();
+            Thread.currentThread().interrupt(); // The client would wait for this lock, which is asynchronous.
+            client.close();
+            if (isReported) {
+                assertThat(lock.tryLock()).isFalse();
+            }
+        });
+        owner.join();
+        cluster.client("rival", ofHours(1)).acquire("x").close();
     }
 }

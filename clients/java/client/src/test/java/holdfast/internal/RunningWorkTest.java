@@ -10,10 +10,11 @@ import holdfast.LockOptions;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests the lock of a block that is still running when its client is closed. */
-class CloseUnderWorkTest {
+/** Tests the lock of a block that is still running after an outage, or when its client is closed. */
+class RunningWorkTest {
     private final Simulation sim = new Simulation();
     private final DefaultClient client = sim.client("a");
     private final LockOptions.Builder options = LockOptions.builder();
@@ -48,11 +49,15 @@ class CloseUnderWorkTest {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void blockKeepsItsMinimumHoldOnlyIfItSucceeds(boolean succeeds) {
-        options.atLeast(ofMillis(10 * TTL));
+    @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+    void blockKeepsItsMinimumHoldOnlyIfItSucceeds(boolean succeeds, boolean isClosed) {
+        options.atLeast(ofMillis(11 * TTL));
         startBlock(client);
-        sim.result(client.stop());
+        if (isClosed) {
+            sim.result(client.stop());
+        } else {
+            sim.outage(() -> {}, TTL);
+        }
         sim.advance(2 * TTL);
         if (succeeds) {
             work.complete(true);
@@ -79,11 +84,73 @@ class CloseUnderWorkTest {
         assertThat(sim.isTaken("x")).isFalse();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void blockKeepsItsLockAfterAnOutageUntilItEnds(boolean isClosed) {
+        var result = startBlock(client);
+        sim.outage(() -> {}, 4 * TTL);
+        if (isClosed) {
+            sim.result(client.stop());
+        }
+        var successor = sim.rival.acquireAsync("x");
+        sim.advance(10 * TTL);
+        assertThat(granted.join().isHeld()).isFalse();
+        assertThat(successor).isNotDone();
+        work.complete(true);
+        assertThat(sim.failure(result)).isInstanceOf(LockLostException.class);
+        assertThat(successor).isCompleted();
+    }
+
     @Test
-    void closeDoesNotResumeTheRenewalsOfALostLock() {
+    void blockThatStopsAtTheLossDelaysNoSuccessor() {
+        startBlock(client);
+        granted.join().onLost(work::completeExceptionally);
+        sim.outage(() -> {}, TTL);
+        sim.advance(TTL / 3);
+        assertThat(sim.isTaken("x")).isFalse();
+    }
+
+    @Test
+    void renewalsOfABlockEndWithItsSession() {
         startBlock(client);
         sim.outage(() -> {}, TTL);
-        sim.result(client.stop());
+        sim.server.expire("x");
+        sim.advance(TTL);
+        sim.sent.clear();
+        sim.advance(10 * TTL);
+        assertThat(sim.sent(Op.RENEW)).isEmpty();
+    }
+
+    @Test
+    void beatAfterTheLossForMissingProgressDoesNotResumeTheRenewals() {
+        options.progress(ofMillis(900));
+        startBlock(client);
+        sim.advance(Millis.usable(TTL));
+        for (long left = TTL / 10; left > 0; left -= 500) {
+            granted.join().beat();
+            sim.advance(500);
+        }
+        assertThat(sim.isTaken("x")).isFalse();
+    }
+
+    @Test
+    void blockWithProgressKeepsItsLockAfterAnOutageOnlyWhileItBeats() {
+        options.progress(ofMillis(2 * TTL));
+        startBlock(client);
+        sim.outage(() -> {}, TTL);
+        for (int i = 0; i < 5; i++) {
+            granted.join().beat();
+            sim.advance(TTL);
+        }
+        assertThat(sim.isTaken("x")).isTrue();
+        sim.advance(2 * TTL);
+        assertThat(sim.isTaken("x")).isFalse();
+    }
+
+    @Test
+    void lockWithoutABlockIsNotRenewedAfterALoss() {
+        sim.hold(client, "x");
+        sim.outage(() -> {}, TTL);
         sim.advance(TTL);
         assertThat(sim.isTaken("x")).isFalse();
     }
