@@ -28,7 +28,6 @@
     <junit.version>6.1.3</junit.version>
     <shedlock.version>7.12.0</shedlock.version>
     <spring-boot.version>4.2.1</spring-boot.version>
-    <spring-boot3.version>3.5.16</spring-boot3.version>
   </properties>
 
   <dependencies>

@@ -57,31 +57,6 @@
       <artifactId>micrometer-core</artifactId>
       <optional>true</optional>
     </dependency>
-    <!-- Spring Boot 3 has its health API in other packages, so one jar can have an indicator for each version. -->
-    <dependency>
-      <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator</artifactId>
-      <version>${spring-boot3.version}</version>
-      <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
-    <dependency>
-      <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator-autoconfigure</artifactId>
-      <version>${spring-boot3.version}</version>
-      <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
     <!-- The classes of spring-boot-health refer to these annotations. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
@@ -126,16 +101,6 @@
               <version>${spring-boot.version}</version>
             </path>
           </annotationProcessorPaths>
-        </configuration>
-      </plugin>
-      <plugin>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <!-- The unit tests run on Spring Boot 4. -->
-          <classpathDependencyExcludes>
-            <exclude>org.springframework.boot:spring-boot-actuator</exclude>
-            <exclude>org.springframework.boot:spring-boot-actuator-autoconfigure</exclude>
-          </classpathDependencyExcludes>
         </configuration>
       </plugin>
       <plugin>

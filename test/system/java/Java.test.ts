@@ -14,7 +14,6 @@ import { previousRelease } from "../../support/Release.ts"
 import { isShort } from "../Options.ts"
 import { assertRecordedIn } from "../RecordedApi.ts"
 import { assertJobRunsOnce } from "./application.ts"
-import { versionOf } from "./boot.ts"
 import { assertSameAsJdbc } from "./comparison.ts"
 import { assertJavaFakeMatches } from "./fake.ts"
 import { assertKotlinRuns } from "./kotlin.ts"
@@ -46,7 +45,7 @@ describe.runIf(has(java))("Java", () => {
       it.effect("a Kotlin program compiles and runs", () => Effect.flatMap(Project, assertKotlinRuns))
 
       it.effect("jobs run as with ShedLock's JDBC provider, except as documented", () =>
-        Effect.flatMap(build(versionOf("spring-boot3")), assertSameAsJdbc))
+        Effect.flatMap(build(), assertSameAsJdbc))
     }
 
     // This test replaces the unit tests of the project.
@@ -56,12 +55,10 @@ describe.runIf(has(java))("Java", () => {
     )
 
     it.layer(SharedCluster.layer)("on a cluster", (it) => {
-      for (const version of [versionOf("spring-boot"), ...isShort ? [] : [versionOf("spring-boot3")]]) {
-        it.effect(`the starter's README and integrations work on Spring Boot ${version}`, () =>
-          Effect.gen(function*() {
-            yield* assertIntegrationsWork(yield* build(version), yield* SharedCluster.healed)
-          }))
-      }
+      it.effect("the starter's README and integrations work", () =>
+        Effect.gen(function*() {
+          yield* assertIntegrationsWork(yield* build(), yield* SharedCluster.healed)
+        }))
 
       it.effect("three Spring Boot instances run a job once per period, and exclude holdfast run", () =>
         Effect.gen(function*() {

@@ -15,7 +15,7 @@ import { tempDir } from "../../support/TempDir.ts"
 export const readme = readFileSync(join(root, "clients/java/spring-boot-starter/README.md"), "utf8")
 
 /** Returns the version of a library that the starter is compiled against. */
-export const versionOf = (library: "spring-boot" | "spring-boot3" | "shedlock"): string =>
+export const versionOf = (library: "spring-boot" | "shedlock"): string =>
   new RegExp(`<${library}.version>(.+?)<`).exec(readFileSync(join(root, "clients/java/pom.xml"), "utf8"))![1]!
 
 const dependencyOf = (coordinates: string): string => {
@@ -24,10 +24,9 @@ const dependencyOf = (coordinates: string): string => {
   return `<dependency>${elements.join("")}</dependency>`
 }
 
-/** Returns the directory of the project. Without a version and dependencies, the README's POM is unchanged. */
+/** Returns the directory of the project, which uses the ShedLock that the starter is compiled against. */
 export const build = Effect.fnUntraced(function*(
   packages: ReadonlyArray<string>,
-  bootVersion = versionOf("spring-boot"),
   dependencies: ReadonlyArray<string> = []
 ) {
   const directory = yield* tempDir
@@ -39,7 +38,7 @@ export const build = Effect.fnUntraced(function*(
   assert.ok(pom.includes(versionOf("spring-boot")), "the README has another version of Spring Boot")
   writeFileSync(
     join(directory, "pom.xml"),
-    pom.replace(versionOf("spring-boot"), bootVersion)
+    pom.replace(/(?<=shedlock-spring<\/artifactId>\s*<version>)[^<]+/, versionOf("shedlock"))
       .replace("</dependencies>", `${dependencies.map(dependencyOf).join("")}$&`)
   )
   for (const sources of packages.map((name) => `src/main/java/${name}`)) {

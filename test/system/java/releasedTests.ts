@@ -13,14 +13,6 @@ import { reportSkips } from "./surefire.ts"
 
 const modules = ["client", "spring-boot-starter"]
 
-/** The tests that expect an earlier behavior. */
-const outdated = [
-  // ShedLock's default mode shortened a `lockAtLeastFor` above the cluster's limit, and so repeated the job.
-  "HoldfastLockProviderTest#durationsAboveTheClusterLimitsAreLoggedOnceAndTheJobRuns",
-  // A `lockAtMostFor` above that limit no longer keeps a job from starting in `reserve` mode.
-  "HoldfastLockProviderTest#reservationAboveTheClusterLimitFailsAndFreesTheLock"
-]
-
 /** Replaces the tests of a project from `copyJavaSources` that was built. */
 export const assertReleasedTestsPass = Effect.fnUntraced(function*(project: string) {
   const tests = modules.map((module) => `${module}/src/test`)
@@ -30,14 +22,14 @@ export const assertReleasedTestsPass = Effect.fnUntraced(function*(project: stri
   const archive = join(project, "tests.tar")
   yield* runIn(root)("git", "archive", "--output", archive, `${previous.commit}:clients/java`, ...tests)
   yield* runIn(project)("tar", "--extract", "--exclude", "internal", "--file", archive)
-  removeTestOfOldConstructor(project)
-  const selection = ["*Test", ...outdated.map((test) => `!${test}`)]
-  yield* maven(project, "-DfailIfNoTests", "-Dmaven.main.skip", `-Dtest=${selection.join()}`, "test")
+  removeOutdatedTests(join(project, "spring-boot-starter/src/test/java/holdfast/spring"))
+  yield* maven(project, "-DfailIfNoTests", "-Dmaven.main.skip", "test")
   reportSkips(project)
 })
 
-/** `HoldfastProperties` is not public API, and the test of its deleted constructor would not compile. */
-const removeTestOfOldConstructor = (project: string): void => {
-  const file = join(project, "spring-boot-starter/src/test/java/holdfast/spring/HoldfastAutoConfigurationTest.java")
-  writeFileSync(file, readFileSync(file, "utf8").replace(/@Test\s+void propertiesConstructorWithoutSpare[^}]*}/, ""))
+/** These tests use classes that were deleted with the support for Spring Boot 3.5, and would not compile. */
+const removeOutdatedTests = (directory: string): void => {
+  rmSync(join(directory, "HealthReportTest.java"))
+  const file = join(directory, "HoldfastLockRegistryTest.java")
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^.*HoldfastBoot3LockRegistry.*$/m, ""))
 }

@@ -11,8 +11,8 @@ import type { Cluster } from "../../scenarios/conformance/Cluster.ts"
 import * as Boot from "./boot.ts"
 
 /** Builds a project with all optional libraries, for this module and for `comparison.ts`. */
-export const build = (bootVersion: string) =>
-  Boot.build(["integrations", "comparison"], bootVersion, [
+export const build = () =>
+  Boot.build(["integrations", "comparison"], [
     "org.springframework.boot:spring-boot-starter-actuator",
     "org.springframework.boot:spring-boot-starter-jdbc",
     "org.springframework.integration:spring-integration-core",

@@ -40,7 +40,6 @@ final class StreamConnection extends Connection {
     /** Empty unless the node is in a cluster that has a leader. */
     String clusterId = "";
 
-    boolean acceptsBacklogReports;
     /** When the latest message arrived. */
     long receivedAt;
 
@@ -241,7 +240,6 @@ final class StreamConnection extends Connection {
         limits = event.object("limits");
         long idleLimit = limits.number("idleMs") > 0 ? limits.number("idleMs") : NEVER;
         state = new NodeState(event.string("nodeId"), leader, event.isTrue("ready"), idleLimit);
-        acceptsBacklogReports = event.isTrue("backlogReports");
         clusterId = ClusterCheck.clusterOf(event);
         cluster.outage.onState(this);
         cluster.clusterCheck.record(node, clusterId);

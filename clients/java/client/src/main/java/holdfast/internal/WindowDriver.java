@@ -208,7 +208,7 @@ final class WindowDriver {
             return;
         }
         var fields = new Json();
-        if (report != null && stream.acceptsBacklogReports) {
+        if (report != null) {
             fields.with("heldBack", report.heldBack()).with("failed", report.failed());
         }
         var sent = new Ping(stream, scheduler.now());

@@ -34,7 +34,8 @@ class OptionWarningsTest {
     @Test
     void conflictIsLoggedOnceAndAgainAfter1000Others() {
         for (int i = 0; i <= 1_001; i++) {
-            var lock = (DefaultLock) sim.hold(client, "x" + i, limited.maxHold(ofMillis(2_000 + Math.max(0, i - 1) % 1_000)));
+            var lock = (DefaultLock) sim.hold(
+                    client, "x" + i, limited.maxHold(ofMillis(2_000 + Math.max(0, i - 1) % 1_000)));
             lock.reservation(ofSeconds(9));
         }
         assertThat(sim.warnings).hasSize(1_001);

@@ -46,7 +46,6 @@ final class ScriptedStreams implements Transport, Dialer {
 
     boolean isHttpDown;
     boolean acceptsReports = true;
-    boolean acceptsBacklogReports;
     boolean keepsSpare = true;
     String leader = "a";
     String sessionLimit = "null";
@@ -193,9 +192,6 @@ final class ScriptedStreams implements Transport, Dialer {
                     .formatted(MESSAGE_BYTES, MESSAGE_REQUESTS, sessionLimit, acceptsReports ? ", losses: 16" : ""));
             if (clusterIds.containsKey(nodeId)) {
                 event.with("clusterId", clusterIds.get(nodeId));
-            }
-            if (acceptsBacklogReports) {
-                event.with("backlogReports", true);
             }
             push(event.with("event", "node")
                     .with("nodeId", nodeId)

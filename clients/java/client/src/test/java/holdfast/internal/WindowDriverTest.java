@@ -237,10 +237,8 @@ class WindowDriverTest {
         assertThat(failureAfter(WindowDriver.MAX_SILENCE + 2_010, call)).isInstanceOf(UnavailableException.class);
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void pingReportsTheBacklogOnlyToANodeThatAcceptsIt(boolean isAccepted) {
-        nodes.acceptsBacklogReports = isAccepted;
+    @Test
+    void pingReportsTheBacklog() {
         congest();
         sim.advance(OVERLOAD_MILLIS);
         acquireWithin(1);
@@ -250,8 +248,8 @@ class WindowDriverTest {
                 .filter(ping -> ping.has("heldBack") || ping.has("failed"))
                 .toList();
         assertThat(reports.stream().mapToLong(ping -> ping.number("failed")).sum())
-                .isEqualTo(isAccepted ? 1 : 0);
-        assertThat(reports).hasSize(isAccepted ? 5 : 0).allMatch(ping -> ping.number("heldBack") >= SIZE_INITIAL);
+                .isEqualTo(1);
+        assertThat(reports).hasSize(5).allMatch(ping -> ping.number("heldBack") >= SIZE_INITIAL);
     }
 
     /** Returns the most first locks that a burst of pairs holds at once. */

@@ -1,16 +1,19 @@
 package holdfast.spring;
 
 import holdfast.HoldfastClient;
+import holdfast.HoldfastException;
+import holdfast.RejectedException;
+import java.time.Duration;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 
 /**
  * Reports the status {@code UP} if any node is ready within 3 seconds, which is enough for an election, and the cluster
  * accepts the client's credentials. A missing permission appears only in the detail {@code rejection}.
- *
- * <p>This class requires Spring Boot 4. For Spring Boot 3.5, see {@link HoldfastBoot3HealthIndicator}.
  */
 public final class HoldfastHealthIndicator implements HealthIndicator {
+    private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
     private final HoldfastClient client;
 
     /** Creates the indicator. */
@@ -20,12 +23,27 @@ public final class HoldfastHealthIndicator implements HealthIndicator {
 
     @Override
     public Health health() {
-        var report = HealthReport.of(client);
-        var builder = switch (report.status()) {
-            case UP -> Health.up();
-            case DOWN -> Health.down();
-            case UNKNOWN -> Health.unknown();
-        };
-        return builder.withDetails(report.details()).build();
+        try {
+            var up = Health.up()
+                    .withDetail("node", client.ping(TIMEOUT))
+                    .withDetail("heldLocks", client.statistics().held());
+            RejectedException failure = client.accessFailure().orElse(null);
+            if (failure == null) {
+                return up.build();
+            }
+            // A missing permission affects one lock, and the caller has received the error.
+            return failure.reason() == RejectedException.Reason.FORBIDDEN
+                    ? up.withDetail("rejection", failure.toString()).build()
+                    : down(failure);
+        } catch (HoldfastException e) {
+            return down(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return Health.unknown().build();
+        }
+    }
+
+    private static Health down(HoldfastException error) {
+        return Health.down().withDetail("error", error.toString()).build();
     }
 }

@@ -9,8 +9,6 @@ import org.springframework.integration.support.locks.LockRegistry;
 /**
  * A Spring Integration registry of reentrant locks, which are renewed for as long as they are held. The threads of all
  * processes wait in one FIFO queue. The registry stores only the locks that are held, so it needs no expiry.
- *
- * <p>This class requires Spring Boot 4. For Spring Boot 3.5, see {@link HoldfastBoot3LockRegistry}.
  */
 public final class HoldfastLockRegistry implements LockRegistry<DistributedLock> {
     private final HoldfastClient client;

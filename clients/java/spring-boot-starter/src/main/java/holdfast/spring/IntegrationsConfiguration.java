@@ -8,7 +8,6 @@ import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.boot.autoconfigure.condition.AnyNestedCondition;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
 import org.springframework.boot.health.contributor.HealthIndicator;
@@ -76,18 +75,6 @@ final class IntegrationsConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(LockRegistry.class)
-    @ConditionalOnMissingClass("org.springframework.integration.support.locks.DistributedLock")
-    static class Boot3RegistryConfiguration {
-        @Bean
-        @ConditionalOnMissingBean(LockRegistry.class)
-        HoldfastBoot3LockRegistry holdfastLockRegistry(HoldfastClient client, HoldfastProperties properties) {
-            var settings = properties.integration();
-            return new HoldfastBoot3LockRegistry(client, settings.prefix(), settings.releaseOnThreadExit());
-        }
-    }
-
-    @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(HealthIndicator.class)
     static class HealthConfiguration {
         @Bean
@@ -95,18 +82,6 @@ final class IntegrationsConfiguration {
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         HoldfastHealthIndicator holdfastHealthIndicator(HoldfastClient client) {
             return new HoldfastHealthIndicator(client);
-        }
-    }
-
-    @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
-    @ConditionalOnMissingClass("org.springframework.boot.health.contributor.HealthIndicator")
-    static class Boot3HealthConfiguration {
-        @Bean
-        @org.springframework.boot.actuate.autoconfigure.health.ConditionalOnEnabledHealthIndicator("holdfast")
-        @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
-        HoldfastBoot3HealthIndicator holdfastHealthIndicator(HoldfastClient client) {
-            return new HoldfastBoot3HealthIndicator(client);
         }
     }
 

@@ -122,6 +122,13 @@ class HoldfastAutoConfigurationTest {
     }
 
     @Test
+    void springBootBefore4PreventsTheStart() {
+        HoldfastAutoConfiguration.requireSupported("10.0.0-M1");
+        assertThatThrownBy(() -> HoldfastAutoConfiguration.requireSupported("3.5.16"))
+                .hasMessageContainingAll("requires Spring Boot 4", "3.5.16");
+    }
+
+    @Test
     void annotatedMethodRunsOnceWithinLockAtLeastFor() {
         faked.withUserConfiguration(Scheduling.class)
                 .withBean(Job.class)

@@ -185,7 +185,6 @@ class HoldfastLockRegistryTest {
             var bean = context.getBean(HoldfastLockRegistry.class);
             assertKeptAfterThreadExit("app/bean", () -> bean.obtain("bean").lock());
             assertKeptAfterThreadExit("app/ttl", () -> registry.obtain("ttl").lock(ofHours(1)));
-            assertKeptAfterThreadExit("boot3", new HoldfastBoot3LockRegistry(client, "").obtain("boot3")::lock);
         });
     }
 

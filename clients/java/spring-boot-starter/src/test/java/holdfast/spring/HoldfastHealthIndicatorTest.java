@@ -12,20 +12,20 @@ import java.util.Optional;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class HealthReportTest {
+class HoldfastHealthIndicatorTest {
     @ParameterizedTest
     @CsvSource({"forbidden, UP, rejection", "unauthenticated, DOWN, error"})
-    void statusIsDownForRejectedCredentialsButNotForAMissingPermission(
-            String type, HealthReport.Status status, String detail) {
+    void statusIsDownForRejectedCredentialsButNotForAMissingPermission(String type, String status, String detail) {
         try (var client = new FakeCluster().client("test")) {
             InvocationHandler rejected =
                     (proxy, method, arguments) -> method.getName().equals("accessFailure")
                             ? Optional.of(new RejectedException(type, "rejected", "", List.of()))
                             : method.invoke(client, arguments);
-            var report = HealthReport.of((HoldfastClient) Proxy.newProxyInstance(
+            var indicator = new HoldfastHealthIndicator((HoldfastClient) Proxy.newProxyInstance(
                     getClass().getClassLoader(), new Class<?>[] {HoldfastClient.class}, rejected));
-            assertThat(report.status()).isEqualTo(status);
-            assertThat(String.valueOf(report.details().get(detail))).contains(type);
+            var health = indicator.health();
+            assertThat(health.getStatus().getCode()).isEqualTo(status);
+            assertThat(String.valueOf(health.getDetails().get(detail))).contains(type);
         }
     }
 }
