@@ -1,6 +1,7 @@
 // Uses the client as Kotlin programs do. `withLockSuspending` is the recipe of the README.
 import holdfast.LockLostException
 import holdfast.LockOptions
+import holdfast.OnceResult
 import holdfast.testing.FakeCluster
 import java.time.Duration
 import kotlinx.coroutines.CompletableDeferred
@@ -28,6 +29,10 @@ private fun lambdasCompileWithAndWithoutTypeArguments() {
     client.runWithLock("a") { it.check() }
     client.runWithLock("a", options) { it.check() }
     client.lead("a", options) { it.check() }
+    check(client.once("a", "first") { it.name() } == OnceResult.Ran("a"))
+    check(client.once("a", "first", options) { it.name() } is OnceResult.AlreadyDone)
+    check(client.runOnce("a", "second") { it.check() }.ran())
+    check(!client.runOnce("a", "second", options) { it.check() }.ran())
 }
 
 private fun lazyResultsAreRejected() {

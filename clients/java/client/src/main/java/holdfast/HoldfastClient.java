@@ -169,6 +169,56 @@ public interface HoldfastClient extends AutoCloseable {
     <T extends @Nullable Object> CompletableFuture<T> withLockAsync(
             String name, LockOptions options, Function<HoldfastLock, ? extends CompletionStage<T>> work);
 
+    /** Runs work once for a key. See {@link #once(String, String, LockOptions, Work)}. */
+    @LowPriorityInOverloadResolution
+    default <T extends @Nullable Object, E extends Exception> OnceResult<T> once(
+            String name, String key, Work<HoldfastLock, T, E> work) throws E, InterruptedException {
+        return once(name, key, LockOptions.defaults(), work);
+    }
+
+    /**
+     * Like {@link #withLock(String, LockOptions, Work)}, but skips the work if the lock has completed the key, such as
+     * the scheduled date of a job. Work that returns normally completes the key. If it fails or its process crashes, the
+     * next caller runs it. A lock remembers its last 256 completed keys.
+     *
+     * <p>Work that was stopped may be half done, so a loss, a revocation notice, a release, closing the client, or an
+     * interrupt status at its return prevents the completion. Work that catches an interrupt must therefore restore the
+     * status, or throw. After the work, this method waits up to 60 seconds for the cluster, even if the thread is
+     * interrupted.
+     *
+     * <p>A crash between the work and the completion repeats the work, so it must be idempotent or fenced.
+     *
+     * @param key 1 to 128 bytes of UTF-8
+     * @throws CompletionUnconfirmedException if the work returned normally, but was stopped, or the cluster has not
+     *     confirmed the completion
+     * @throws IllegalArgumentException if the key is invalid, or the options have {@code permits}, {@code shared}, {@code
+     *     reentrant} or {@code atLeast}
+     */
+    @LowPriorityInOverloadResolution
+    default <T extends @Nullable Object, E extends Exception> OnceResult<T> once(
+            String name, String key, LockOptions options, Work<HoldfastLock, T, E> work)
+            throws E, InterruptedException {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement once");
+    }
+
+    /** Like {@link #once(String, String, Work)}, for work without a result. */
+    @LowPriorityInOverloadResolution
+    default <E extends Exception> OnceResult<@Nullable Void> runOnce(String name, String key, Task<E> task)
+            throws E, InterruptedException {
+        return runOnce(name, key, LockOptions.defaults(), task);
+    }
+
+    /** Like {@link #once(String, String, LockOptions, Work)}, for work without a result. */
+    @LowPriorityInOverloadResolution
+    @SuppressWarnings("NullAway") // It ignores the nullness of type arguments.
+    default <E extends Exception> OnceResult<@Nullable Void> runOnce(
+            String name, String key, LockOptions options, Task<E> task) throws E, InterruptedException {
+        return this.<@Nullable Void, E>once(name, key, options, lock -> {
+            task.run(lock);
+            return null;
+        });
+    }
+
     /**
      * Campaigns for leadership, and runs the task when elected. A loss interrupts the task; when the task has ended,
      * the client campaigns again. This method returns or throws when a term ends without a loss.
@@ -209,8 +259,8 @@ public interface HoldfastClient extends AutoCloseable {
     CompletableFuture<Boolean> checkAsync(String name, long token);
 
     /**
-     * Streams the events of all locks whose names start with the prefix. Every event after this method has returned is
-     * delivered, or reported by a {@code gap} event.
+     * Streams the events of all locks whose names start with the prefix. This method returns when the watch has started:
+     * every later event is delivered, or reported by a {@code gap} event. To miss no change, read the state afterward.
      */
     Watch<LockEvent> watch(String prefix) throws InterruptedException;
 
@@ -279,6 +329,29 @@ public interface HoldfastClient extends AutoCloseable {
     /** The Kotlin variant of {@link #runWithLock(String, LockOptions, Task)}. */
     default void runWithLock(String name, LockOptions options, Action task) throws Exception {
         runWithLock(name, options, (Task<Exception>) task::run);
+    }
+
+    /** The Kotlin variant of {@link #once(String, String, Work)}. */
+    default <T extends @Nullable Object> OnceResult<T> once(String name, String key, Block<HoldfastLock, T> work)
+            throws Exception {
+        return once(name, key, (Work<HoldfastLock, T, Exception>) work::call);
+    }
+
+    /** The Kotlin variant of {@link #once(String, String, LockOptions, Work)}. */
+    default <T extends @Nullable Object> OnceResult<T> once(
+            String name, String key, LockOptions options, Block<HoldfastLock, T> work) throws Exception {
+        return once(name, key, options, (Work<HoldfastLock, T, Exception>) work::call);
+    }
+
+    /** The Kotlin variant of {@link #runOnce(String, String, Task)}. */
+    default OnceResult<@Nullable Void> runOnce(String name, String key, Action task) throws Exception {
+        return runOnce(name, key, (Task<Exception>) task::run);
+    }
+
+    /** The Kotlin variant of {@link #runOnce(String, String, LockOptions, Task)}. */
+    default OnceResult<@Nullable Void> runOnce(String name, String key, LockOptions options, Action task)
+            throws Exception {
+        return runOnce(name, key, options, (Task<Exception>) task::run);
     }
 
     /** The Kotlin variant of {@link #lead(String, LockOptions, Task)}. */

@@ -170,8 +170,8 @@ public final class LockOptions {
         }
 
         /**
-         * Keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner. With it,
-         * a job that is scheduled on several hosts runs only once. See also {@link HoldfastLock#reserve}.
+         * Keeps the lock taken for this long after the grant, even if the holder releases it and exits sooner. It limits
+         * how often work runs; to run a job once, use {@link HoldfastClient#once}. See also {@link HoldfastLock#reserve}.
          *
          * <p>The default wait is then zero, because a host that waited would repeat the job. Elections and semaphores
          * still wait. A hold above the cluster's maximum TTL is rejected before the lock is requested.

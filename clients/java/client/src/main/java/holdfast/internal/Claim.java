@@ -6,11 +6,13 @@ import java.util.List;
 /**
  * A request for a lock.
  *
+ * @param runKey the key of {@code once}, or an empty string
  * @param maxWait the wait limit, which replaces that of the options
  * @param holding the sessions of the locks that the caller holds while it waits, newest first
  * @param locksHeld how many locks the caller holds, including those that deadlock detection does not see
  */
-record Claim(String name, LockOptions options, long ttl, long maxWait, List<Session> holding, int locksHeld) {
+record Claim(
+        String name, String runKey, LockOptions options, long ttl, long maxWait, List<Session> holding, int locksHeld) {
     /** After waiting this long, an acquire reports the caller's locks for deadlock detection. Most end sooner. */
     static final long DEADLOCK_CHECK_AFTER = 1_000;
 
@@ -28,6 +30,10 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
             count = Math.max(count, session.claim.locksHeld + 1);
         }
         return Math.min(count, MAX_HOLDING);
+    }
+
+    Claim withRunKey(String key) {
+        return new Claim(name, key, options, ttl, maxWait, holding, locksHeld);
     }
 
     long atLeast() {
@@ -62,6 +68,9 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
                 .with("session", session)
                 .with("seq", seq)
                 .with("seqDone", seq - 1);
+        if (!runKey.isEmpty()) {
+            body.with("runKey", runKey);
+        }
         if (!options.value().isEmpty()) {
             body.with("value", options.value());
         }

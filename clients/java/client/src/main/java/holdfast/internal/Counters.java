@@ -50,7 +50,7 @@ final class Counters {
 
     void onFailure(Throwable error, boolean isCanceled) {
         waiting.decrement();
-        if (isContention(error)) {
+        if (isContention(error) || error instanceof KeyedRun.AlreadyDoneException) {
             contended.increment();
         } else if (!isCanceled) {
             failed.increment();

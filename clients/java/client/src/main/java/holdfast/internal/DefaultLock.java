@@ -149,6 +149,13 @@ final class DefaultLock implements HoldfastLock {
         return new Operation<>(session.cluster, timeout, () -> session.reserve(until));
     }
 
+    /** Completes the run key. The operation fails unless the cluster confirms that. */
+    Operation<Boolean> completion() {
+        long timeout = KeyedRun.COMPLETION_TIMEOUT;
+        return new Operation<>(session.cluster, timeout, () -> session.complete(scheduler.now() + timeout))
+                .outlastingClose();
+    }
+
     @Override
     public void close() {
         release(false);

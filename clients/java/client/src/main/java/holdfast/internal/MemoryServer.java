@@ -4,8 +4,10 @@ import holdfast.internal.Scheduler.Timer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -16,12 +18,16 @@ final class MemoryServer implements Transport {
     // A cluster's default limits for a TTL and for a maximum hold.
     private static final long MIN_DURATION = 1_000;
     private static final long MAX_DURATION = 86_400_000;
+    private static final int COMPLETIONS_KEPT = 256;
 
     private final Scheduler scheduler;
     private final MemoryEvents events;
     private final Map<String, ServerSession> sessions = new HashMap<>();
     /** The holders and then the waiters of each lock, in order of arrival. */
     private final Map<String, List<Member>> queues = new HashMap<>();
+
+    /** The completed keys of each lock, oldest first. */
+    private final Map<String, SequencedMap<String, Completion>> completions = new HashMap<>();
 
     private long lastSession;
     private long lastToken;
@@ -71,6 +77,10 @@ final class MemoryServer implements Transport {
         /** The type of the problem with which the wait has ended, or empty. */
         String rejection = "";
 
+        /** The run that has completed this claim's key, if that has ended the wait. */
+        @Nullable
+        Completion completion;
+
         List<Json> holding = List.of();
         String revocationReason = "";
         /** When the grant ends, regardless of renewals. */
@@ -87,6 +97,10 @@ final class MemoryServer implements Transport {
 
         String name() {
             return claim.string("name");
+        }
+
+        String runKey() {
+            return claim.string("runKey");
         }
 
         Grant grant() {
@@ -113,6 +127,8 @@ final class MemoryServer implements Transport {
             return new Grant(fields.string("name"), fields.number("token"));
         }
     }
+
+    private record Completion(long token, String label, long completedAt) {}
 
     private record Reply(int status, Json body) {
         static Reply problem(int status, String type) {
@@ -207,7 +223,7 @@ final class MemoryServer implements Transport {
                 }
                 yield new Reply(204, new Json());
             }
-            case RELEASE -> release(fields);
+            case RELEASE -> fields.isTrue("complete") ? complete(fields) : release(fields);
             case CHECK -> {
                 boolean isValid = holders(fields.string("name")).stream()
                         .map(Member::grant)
@@ -275,11 +291,43 @@ final class MemoryServer implements Transport {
         Member holder = session.members.get(grant.name);
         if (holder != null && holder.token == grant.token) {
             session.lastReleased = grant;
+            if (fields.isTrue("complete") && !holder.runKey().isEmpty()) {
+                recordCompletion(holder);
+            }
             endGrant(holder, "released");
         }
         return grant.equals(session.lastReleased)
                 ? new Reply(200, new Json().with("released", true))
                 : Reply.problem(409, "not-holder");
+    }
+
+    /** A record decides the outcome, so a retry reports it even after the end of the session. */
+    private Reply complete(Json fields) {
+        Reply release = release(fields);
+        boolean isCompleted = completionsOf(fields.string("name")).values().stream()
+                .anyMatch(completion -> completion.token == fields.number("token"));
+        return isCompleted || release.status == 200
+                ? new Reply(200, new Json().with("released", true).with("completed", isCompleted))
+                : release;
+    }
+
+    private void recordCompletion(Member holder) {
+        var completion = new Completion(holder.token, holder.session.label, System.currentTimeMillis());
+        var kept = completions.computeIfAbsent(holder.name(), _ -> new LinkedHashMap<>());
+        kept.put(holder.runKey(), completion);
+        if (kept.size() > COMPLETIONS_KEPT) {
+            kept.pollFirstEntry();
+        }
+        for (Member waiter : List.copyOf(queue(holder.name()))) {
+            if (waiter.token == 0 && waiter.runKey().equals(holder.runKey())) {
+                waiter.completion = completion;
+                endWait(waiter, "already-done", "already-done");
+            }
+        }
+    }
+
+    private Map<String, Completion> completionsOf(String name) {
+        return completions.containsKey(name) ? completions.get(name) : Map.of();
     }
 
     private CompletableFuture<Reply> acquire(Json claim) {
@@ -301,7 +349,11 @@ final class MemoryServer implements Transport {
     private Member enqueue(ServerSession session, Json claim) {
         String name = claim.string("name");
         Member member = session.members.getOrDefault(name, new Member(session, claim));
-        if (queue(name).stream().anyMatch(other -> other.claim.number("permits") != member.claim.number("permits"))) {
+        member.completion = completionsOf(name).get(claim.string("runKey"));
+        if (member.completion != null) {
+            member.rejection = "already-done";
+        } else if (queue(name).stream()
+                .anyMatch(other -> other.claim.number("permits") != member.claim.number("permits"))) {
             member.rejection = "mode-conflict";
         } else if (session.members.putIfAbsent(name, member) == null) {
             queues.computeIfAbsent(name, _ -> new ArrayList<>()).add(member);
@@ -339,6 +391,13 @@ final class MemoryServer implements Transport {
             Reply problem = Reply.problem(member.rejection.equals("session-expired") ? 404 : 409, member.rejection);
             if (member.rejection.equals("lock-held")) {
                 problem.body.with("holders", describeHolders(member.name()));
+            }
+            if (member.completion != null) {
+                problem.body
+                        .with("runKey", member.runKey())
+                        .with("token", member.completion.token)
+                        .with("label", member.completion.label)
+                        .with("completedAtMs", member.completion.completedAt);
             }
             return problem;
         }

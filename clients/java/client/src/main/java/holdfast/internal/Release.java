@@ -83,13 +83,12 @@ final class Release {
     }
 
     private void releaseForReuse() {
-        long seq = session.nextSeq();
-        var body = new Json()
-                .with("session", session.id)
-                .with("name", session.claim.name())
-                .with("token", session.token)
-                .with("seq", seq)
-                .with("seqDone", seq - 1);
+        Response completion = session.completion();
+        if (completion != null) {
+            reuse(completion);
+            return;
+        }
+        Json body = session.releaseFields();
         Supplier<Request> request = () -> {
             mayReuse &= cluster.driver.stream() != null;
             return mayReuse ? new Request(Op.RELEASE, body) : Request.end(session.id);
@@ -98,12 +97,16 @@ final class Release {
             if (response.status() == 204) {
                 finish(response);
             } else if (mayReuse && response.body().isTrue("released") && session.isReusable()) {
-                finish(response); // First, so that no recovery can end the session of a later lock.
-                cluster.idleSessions.add(session.toIdle());
+                reuse(response);
             } else {
                 end();
             }
         });
+    }
+
+    private void reuse(Response release) {
+        finish(release); // First, so that no recovery can end the session of a later lock.
+        cluster.idleSessions.add(session.toIdle());
     }
 
     private void end() {

@@ -46,7 +46,8 @@ record Response(
 
     /** Returns whether a node, and not a proxy, has rejected the request, and a retry would not change that. */
     boolean isFinalRejection() {
-        return status / 100 == 4 && status != 429 && isProblem();
+        // Only an operator can free the space of run keys.
+        return status / 100 == 4 && isProblem() && (status != 429 || limit().equals("run-keys"));
     }
 
     boolean isProblem() {
@@ -82,6 +83,11 @@ record Response(
     }
 
     RejectedException rejection() {
+        // The client validates these fields, so only a node that lacks them rejects them.
+        if (is("invalid-request") && List.of("runKey", "complete").contains(body.string("field"))) {
+            String detail = "The node at " + node.url() + " runs a release without run keys. Upgrade it to 0.10.0.";
+            return new RejectedException("node-too-old", detail, "", List.of());
+        }
         return rejection(problem(), "");
     }
 

@@ -16,8 +16,8 @@ import java.time.Duration;
  * }
  * }</pre>
  *
- * <p>It has queues, tokens, TTLs, shared locks, semaphores, minimum and maximum holds, deadlock detection and events.
- * It ignores the lock delay. Of a request, it validates only the TTL and the maximum hold, with the default limits.
+ * <p>It has queues, tokens, TTLs, shared locks, semaphores, minimum and maximum holds, run keys, deadlock detection and
+ * events. It ignores the lock delay. Of a request, it validates only the TTL and the maximum hold, with the default limits.
  */
 public final class FakeCluster {
     private final MemoryCluster cluster = new MemoryCluster();

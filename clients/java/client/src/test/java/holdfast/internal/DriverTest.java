@@ -77,7 +77,7 @@ class DriverTest {
     @ValueSource(booleans = {true, false})
     void canceledAcquireStopsAwaitingItsWithdrawalAfter100MillisecondsOnlyIfTheNodeHasSentNothing(boolean isSilent) {
         var engine = new Engine(Simulation.urls("a"), "test", sim, nodes);
-        var claim = new Claim("x", LockOptions.defaults(), TTL, Millis.FOREVER, List.of(), 0);
+        var claim = new Claim("x", "", LockOptions.defaults(), TTL, Millis.FOREVER, List.of(), 0);
         sim.result(sim.result(engine.acquire(claim).start()).releaseAsync()); // The next acquire reuses the session.
         nodes.withheld.addAll(List.of("acquire", "end"));
         var acquire = engine.acquire(claim);
