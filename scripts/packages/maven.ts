@@ -38,7 +38,8 @@ export const classPathOf = (module: string): string => readFileSync(join(module,
 
 /** Copies the Java sources into the directory, and returns the root of the Maven project there. */
 export const copyJavaSources = (directory: string): string => {
-  for (const folder of [javaPackage, javaPrograms, "clients/transcripts", "clients/window-transcripts"]) {
+  const vectors = ["clients/transcripts", "clients/window-transcripts", "clients/partition-vectors"]
+  for (const folder of [javaPackage, javaPrograms, ...vectors]) {
     const filter = (path: string) => basename(path) !== "target"
     cpSync(join(root, folder), join(directory, folder), { recursive: true, filter })
   }

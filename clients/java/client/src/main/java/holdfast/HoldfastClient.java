@@ -232,11 +232,39 @@ public interface HoldfastClient extends AutoCloseable {
     /**
      * Ends all current and later calls of {@code lead} with {@link ClosedException}, and does not wait for them. The
      * task of a leader is interrupted as after a loss, but its lock is renewed until the task ends. With {@link
-     * LockOptions.Builder#progress}, the task must keep calling {@link HoldfastLock#beat}.
+     * LockOptions.Builder#progress}, the task must keep calling {@link HoldfastLock#beat}. Calls of {@code
+     * partitions} stop their tasks in the same way, and then return.
      *
      * <p>Other locks are not affected, so a shutdown can call this method before it waits for its executors.
      */
     default void stopLeading() {}
+
+    /** Divides partitions among workers. See {@link #partitions(String, int, LockOptions, PartitionTask)}. */
+    default void partitions(String name, int count, PartitionTask task) throws InterruptedException {
+        partitions(name, count, LockOptions.defaults(), task);
+    }
+
+    /**
+     * Divides the partitions 0 to {@code count - 1} evenly among all calls with this name, in any process or language,
+     * and runs the task for each partition of this call. Each has its own lock and its own platform thread.
+     *
+     * <p>When a partition must move or its lock is lost, the thread is interrupted, and {@link HoldfastLock#isHeld}
+     * becomes false. The partition moves only after the task has ended. A task that returns or fails runs again after a
+     * delay. Failures are logged, and a worker whose task keeps failing for all its partitions gives them up for a while.
+     *
+     * <p>This method returns after {@link #close} or {@link #stopLeading}, and never because of an outage. It returns or
+     * throws only when all tasks have ended.
+     *
+     * @param count from 1 to 16,384; a worker whose count differs from the oldest worker's gets no partitions
+     * @param options may only set the TTL, which is how long a crashed worker keeps its partitions, and how long a new
+     *     worker waits to join others
+     * @throws RejectedException if no retry could succeed, for example because a permission is missing
+     * @throws InterruptedException if the thread is interrupted, which stops all tasks
+     */
+    default void partitions(String name, int count, LockOptions options, PartitionTask task)
+            throws InterruptedException {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement partitions");
+    }
 
     /** Returns the current leader of an election. */
     default Optional<Holder> leader(String name) throws InterruptedException {
@@ -401,6 +429,13 @@ public interface HoldfastClient extends AutoCloseable {
     interface Task<E extends Exception> extends Action {
         @Override
         void run(HoldfastLock lock) throws E, InterruptedException;
+    }
+
+    /** The work of one partition. */
+    @FunctionalInterface
+    interface PartitionTask {
+        /** Works until the thread is interrupted. */
+        void run(int partition, HoldfastLock lock) throws Exception;
     }
 
     /** Configures a client. Every setting is optional. */

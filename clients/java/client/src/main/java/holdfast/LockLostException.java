@@ -21,7 +21,7 @@ public final class LockLostException extends HoldfastException {
         MAX_HOLD,
         /** The work did not call {@link HoldfastLock#beat} in time. */
         NO_PROGRESS,
-        /** The client was closed. */
+        /** The client was closed, has stopped leading, or is giving up a partition. */
         CLOSED,
         /** The holder released the lock. */
         RELEASED

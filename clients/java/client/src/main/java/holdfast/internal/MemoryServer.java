@@ -128,7 +128,17 @@ final class MemoryServer implements Transport {
         }
     }
 
-    private record Completion(long token, String label, long completedAt) {}
+    private record Completion(String key, long token, String label, long completedAt) {
+        Reply reply() {
+            Reply problem = Reply.problem(409, "already-done");
+            problem.body
+                    .with("runKey", key)
+                    .with("token", token)
+                    .with("label", label)
+                    .with("completedAtMs", completedAt);
+            return problem;
+        }
+    }
 
     private record Reply(int status, Json body) {
         static Reply problem(int status, String type) {
@@ -312,7 +322,8 @@ final class MemoryServer implements Transport {
     }
 
     private void recordCompletion(Member holder) {
-        var completion = new Completion(holder.token, holder.session.label, System.currentTimeMillis());
+        var completion =
+                new Completion(holder.runKey(), holder.token, holder.session.label, System.currentTimeMillis());
         var kept = completions.computeIfAbsent(holder.name(), _ -> new LinkedHashMap<>());
         kept.put(holder.runKey(), completion);
         if (kept.size() > COMPLETIONS_KEPT) {
@@ -326,6 +337,10 @@ final class MemoryServer implements Transport {
         }
     }
 
+    private @Nullable Completion completionOf(Json claim) {
+        return completionsOf(claim.string("name")).get(claim.string("runKey"));
+    }
+
     private Map<String, Completion> completionsOf(String name) {
         return completions.containsKey(name) ? completions.get(name) : Map.of();
     }
@@ -333,7 +348,9 @@ final class MemoryServer implements Transport {
     private CompletableFuture<Reply> acquire(Json claim) {
         ServerSession session = sessions.get(claim.string("session"));
         if (session == null || session.isKept) {
-            return CompletableFuture.completedFuture(Reply.problem(404, "session-expired"));
+            Completion completion = completionOf(claim);
+            return CompletableFuture.completedFuture(
+                    completion != null ? completion.reply() : Reply.problem(404, "session-expired"));
         }
         Object request = session.isStale(claim)
                 ? null
@@ -349,11 +366,14 @@ final class MemoryServer implements Transport {
     private Member enqueue(ServerSession session, Json claim) {
         String name = claim.string("name");
         Member member = session.members.getOrDefault(name, new Member(session, claim));
-        member.completion = completionsOf(name).get(claim.string("runKey"));
-        if (member.completion != null) {
-            member.rejection = "already-done";
-        } else if (queue(name).stream()
-                .anyMatch(other -> other.claim.number("permits") != member.claim.number("permits"))) {
+        Completion completion = completionOf(claim);
+        if (completion != null || !member.runKey().equals(claim.string("runKey"))) {
+            var rejected = new Member(session, claim);
+            rejected.completion = completion;
+            rejected.rejection = completion != null ? "already-done" : "mode-conflict";
+            return rejected;
+        }
+        if (queue(name).stream().anyMatch(other -> other.claim.number("permits") != member.claim.number("permits"))) {
             member.rejection = "mode-conflict";
         } else if (session.members.putIfAbsent(name, member) == null) {
             queues.computeIfAbsent(name, _ -> new ArrayList<>()).add(member);
@@ -387,17 +407,13 @@ final class MemoryServer implements Transport {
     }
 
     private Reply outcome(Member member) {
+        if (member.completion != null) {
+            return member.completion.reply();
+        }
         if (member.token == 0) {
             Reply problem = Reply.problem(member.rejection.equals("session-expired") ? 404 : 409, member.rejection);
             if (member.rejection.equals("lock-held")) {
                 problem.body.with("holders", describeHolders(member.name()));
-            }
-            if (member.completion != null) {
-                problem.body
-                        .with("runKey", member.runKey())
-                        .with("token", member.completion.token)
-                        .with("label", member.completion.label)
-                        .with("completedAtMs", member.completion.completedAt);
             }
             return problem;
         }

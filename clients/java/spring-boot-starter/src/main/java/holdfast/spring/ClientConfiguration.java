@@ -80,7 +80,7 @@ final class ClientConfiguration {
     }
 
     /**
-     * Ends the {@code lead} calls when the shutdown begins. An executor would otherwise wait for such a call, which
+     * Ends the calls of {@code lead} and {@code partitions} when the shutdown begins. An executor would otherwise wait for such a call, which
      * waits for the client to close.
      */
     @Bean

@@ -79,7 +79,9 @@ public class HoldfastReentrantLock implements Lock {
     @Override
     public boolean tryLock() {
         return !reportLoss()
-                && (reenter() || enter(join(client.tryAcquireAsync(name, optionsFrom(LockOptions.builder())), grant -> grant)));
+                && (reenter()
+                        || enter(join(
+                                client.tryAcquireAsync(name, optionsFrom(LockOptions.builder())), grant -> grant)));
     }
 
     @Override
