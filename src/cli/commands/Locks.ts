@@ -1,14 +1,17 @@
 /**
- * `holdfast locks`: lists the locks that have holders or waiters, sorted by name.
+ * `holdfast locks`: lists the locks that have holders or waiters, sorted by name. If the prefix names partitions
+ * that workers divide, it also shows which worker has which.
  */
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import type { LockView } from "../../api/LockEndpoints.ts"
 import type { AdminClient } from "../../client/AdminClient.ts"
+import { countMax } from "../../client/partitions/Planner.ts"
 import { prefixArgument, warnOfWildcard } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
 import { duration, expiry } from "../output/Format.ts"
+import { hasMembers, partitionTable } from "../output/PartitionTable.ts"
 import { show } from "../output/Print.ts"
 import { type Style, styleFor } from "../output/Style.ts"
 import { accountColumn, clientName, type Row, table } from "../output/Table.ts"
@@ -36,7 +39,9 @@ export const locks = Command.make(
         Effect.gen(function*() {
           const prefix = Option.getOrElse(given, () => "")
           const { locks, more } = yield* readPages(client, prefix, limit)
-          yield* show(json, { locks, more }, textOf(locks, more, prefix, styleFor(process.stdout)))
+          const style = styleFor(process.stdout)
+          const workers = json ? "" : yield* workersOf(client, locks, prefix, style)
+          yield* show(json, { locks, more }, textOf(locks, more, prefix, style) + workers)
           if (locks.length === 0) yield* warnOfWildcard(prefix)
         }))
     )
@@ -59,6 +64,15 @@ const readPages = Effect.fnUntraced(function*(client: AdminClient["Service"], pr
   } while (cursor !== null && locks.length < limit)
   return { locks, more: cursor !== null }
 })
+
+/** Reads the partitions separately, so that `--limit` makes none appear to lack a worker. */
+const workersOf = (client: AdminClient["Service"], locks: ReadonlyArray<LockView>, prefix: string, style: Style) => {
+  const name = prefix.replace(/\/$/, "")
+  const members = locks.find((lock) => lock.name === `${name}/members` && hasMembers(lock))
+  if (members === undefined) return Effect.succeed("")
+  const partitions = readPages(client, `${name}/partitions/`, 2 * countMax)
+  return Effect.map(partitions, ({ locks }) => `\n\n${partitionTable(members, locks, style)}`)
+}
 
 const textOf = (locks: ReadonlyArray<LockView>, more: boolean, prefix: string, style: Style): string => {
   if (locks.length === 0) return `No lock${prefix === "" ? "" : ` with the prefix ${prefix}`} has holders or waiters.`
