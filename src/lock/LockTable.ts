@@ -41,6 +41,7 @@ import type {
   Totals
 } from "./LockView.ts"
 import { bytesOfState, checkQuota, type QuotaExceeded } from "./MemoryQuota.ts"
+import { adoptMinimumHolds, type MinimumHolds, minimumHoldsOf } from "./MinimumHoldTransfer.ts"
 import { lockKeys } from "./MultiLockTransactions.ts"
 import type { LockExplanation, LockHolds } from "./QueueAndHistoryViews.ts"
 import * as QueueAndHistoryViews from "./QueueAndHistoryViews.ts"
@@ -177,6 +178,9 @@ export interface LockTable extends TableReads {
   readonly delayGrants: (millis: number) => void
   /** Prepares a state loaded from a backup for a new cluster (see `AfterRestore`). Call before applying any entry. */
   readonly afterRestore: (options: RestoreOptions) => AfterRestore
+  readonly minimumHolds: () => MinimumHolds
+  /** Adds the minimum holds of a newer state. Call only right after `afterRestore`. */
+  readonly adoptMinimumHolds: (holds: MinimumHolds) => void
 }
 
 export interface SnapshotReader {
@@ -257,6 +261,8 @@ const tableOf = (initial: LockState): LockTable => {
     requireFormat: (format) => state.uses(format),
     highWaterMarks: () => ({ lastToken: state.lastToken, wallMillis: state.recorder.wallMillis }),
     longestTtl: () => longestTtl(state),
+    minimumHolds: () => minimumHoldsOf(state),
+    adoptMinimumHolds: (holds) => adoptMinimumHolds(state, holds),
     delayGrants: (millis) => {
       state.grantsAfter = Math.max(state.grantsAfter, state.time + millis)
     },

@@ -28,7 +28,11 @@ const snapshot: Snapshot = {
 
 export const backupBytes = (pieces = snapshotChunksOf(tableOf().snapshot())): Buffer => {
   const { block, end, header } = makeEncoder()
-  return Buffer.concat([header({ snapshot, release: "0.0.9" }), ...pieces.map((bytes) => block(bytes).slice()), end()])
+  return Buffer.concat([
+    header({ snapshot, release: "0.0.9" }),
+    ...pieces.map((bytes) => Buffer.from(block(bytes))),
+    end()
+  ])
 }
 
 /** `parts` are the snapshots of other state machines. */
