@@ -95,7 +95,7 @@ export type AccessReply = typeof AccessReply.Type
 
 /**
  * Queries the leader's count of access changes. A node that has applied that many changes knows every access key.
- * `withState` also requests the table. Releases before 0.4.0 ignore that field.
+ * `withState` also requests the table.
  */
 export const AccessQuery = Schema.TaggedUnion({ AccessChanges: { withState: Schema.optionalKey(Schema.Boolean) } })
 export type AccessQuery = typeof AccessQuery.Type

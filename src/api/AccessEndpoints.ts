@@ -138,7 +138,7 @@ const ActView = Schema.Struct({
   at: Schema.NullOr(Schema.String),
   by: Schema.String,
   from: Schema.String,
-  does: openEnum(AccessLogEntry.fields.does.literals),
+  does: openEnum([...AccessLogEntry.fields.does.literals, "restore"]),
   account: Schema.NullOr(Schema.String),
   may: Schema.NullOr(Schema.Array(Schema.String)),
   keys: Schema.Array(Schema.String),

@@ -4,12 +4,14 @@
  */
 import { Context, Effect, Layer } from "effect"
 import { Limits } from "../api/Limits.ts"
-import { NodeConfig } from "../config/NodeConfig.ts"
+import { NodeConfig, rejectsGuests } from "../config/NodeConfig.ts"
 import { clientMemoryFor, CurrentClientMemory } from "../net/ClientMemory.ts"
 import { UnreadRequests } from "../node/admission/UnreadRequests.ts"
 import { LockStore } from "../node/LockStore.ts"
 import { MemoryLimit } from "../node/MemoryQuota.ts"
 import { RaftNode } from "../node/RaftNode.ts"
+import * as RestoreConfirmation from "../node/succession/RestoreConfirmation.ts"
+import * as Supersession from "../node/succession/Supersession.ts"
 import * as EtcdPort from "../ports/etcd/EtcdPort.ts"
 import { OwnOrigins } from "../ports/http/CrossOriginCheck.ts"
 import { HostCheck } from "../ports/http/HostCheck.ts"
@@ -19,7 +21,7 @@ import { StreamingEnabled } from "../ports/http/streaming/WebSocketRoute.ts"
 import * as RedisPort from "../ports/redis/RedisPort.ts"
 import * as RpcServerLayer from "../ports/rpc/RpcServerLayer.ts"
 import { AccessAdmin } from "../server/access/AccessAdmin.ts"
-import { Guard } from "../server/access/AuthorizationGuard.ts"
+import { Guard, RejectsGuests } from "../server/access/AuthorizationGuard.ts"
 import { PlainHttp } from "../server/access/Caller.ts"
 import * as CertificateNameWarning from "../server/access/CertificateNameWarning.ts"
 import * as ExpiryWarnings from "../server/access/ExpiryWarnings.ts"
@@ -97,7 +99,19 @@ const etcd = fromConfig(({ connectionsMax, etcdPort, host }) =>
     : EtcdPort.layer({ host, port: etcdPort, connectionsMax })
 )
 
+/** Keeps a restored cluster and the cluster that it replaces from both serving. Built before the node listens. */
+const succession = fromConfig(({ dataDir, host, raftPort }) =>
+  Layer.effect(
+    Supersession.RecordSupersession,
+    Supersession.checkStored(dataDir).pipe(
+      Effect.andThen(RestoreConfirmation.confirm(TransportTcp.tcpMedium({ host, port: raftPort }))),
+      Effect.as(Supersession.recordIn(dataDir))
+    )
+  )
+)
+
 const node = RaftNode.layer.pipe(
+  Layer.provide(succession),
   Layer.provideMerge(fromConfig(StoreOrigin.layer)),
   Layer.provide([LockStore.layer, Layer.provideMerge(stores, logStore), transport])
 )
@@ -121,11 +135,13 @@ const services = Layer.mergeAll(
   Layer.provide(Layer.merge(DashboardOverview.layer, Clients.layer), PeerHttp.layer)
 ).pipe(Layer.provideMerge(status))
 
+const guard = Layer.provide(Guard.layer, Layer.effect(RejectsGuests, Effect.map(NodeConfig, rejectsGuests)))
+
 /** The services that the client ports use, wrapped in permission checks. */
 const guarded = GuardedServices.layer.pipe(
   Layer.provide(services),
   Layer.provideMerge(layerClientRegistry),
-  Layer.provideMerge(Guard.layer)
+  Layer.provideMerge(guard)
 )
 
 const warnings = Layer.mergeAll(CertificateNameWarning.layer, ExpiryWarnings.layer, NoAuthWarning.layer)

@@ -4,6 +4,7 @@
 import { Predicate, Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
 import { matchInstanceofByName } from "../api/ErrorInstanceOf.ts"
+import { noData } from "../api/NoData.ts"
 import { Forbidden, InvalidRequest, type NotAllowed, Unauthenticated } from "../api/Problems.ts"
 import type { Problem } from "../api/rpc/StreamProtocol.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
@@ -44,10 +45,12 @@ export const isProxyRejection = (problem: Problem): boolean =>
   problem._tag === "InvalidRequest" && problem.field === "request"
 
 /** Combines the failures of all nodes into one error. A denial of access takes precedence. */
-export const unreachableError = (nodes: ReadonlyArray<NoAnswer>): NoNodeAnswers | NotAllowed =>
-  nodes.find(({ refusal }) => refusal !== undefined)?.refusal ?? new NoNodeAnswers({
-    message: `no node is reachable at ${nodes.map(({ address, why }) => `${address} (${why})`).join(", ")}`
-  })
+export const unreachableError = (nodes: ReadonlyArray<NoAnswer>): NoNodeAnswers | NotAllowed => {
+  const list = nodes.map(({ address, why }) => `${address} (${why})`).join(", ")
+  const isWaiting = nodes.some(({ why }) => why === noData)
+  return nodes.find(({ refusal }) => refusal !== undefined)?.refusal ??
+    new NoNodeAnswers({ message: isWaiting ? `the cluster has no data at ${list}` : `no node is reachable at ${list}` })
+}
 
 /**
  * The reason why a lock is no longer held:

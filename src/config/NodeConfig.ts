@@ -14,7 +14,7 @@ import { timings, type Values } from "./Settings.ts"
 import { SettingsError } from "./SettingsError.ts"
 import { read } from "./SettingsReader.ts"
 import { checkExposure, checkTls, type Tls, tlsOf } from "./TlsSettings.ts"
-import { joinedLines, listenAddressOf, type Resolve, unknownNames, warningsOf } from "./Warnings.ts"
+import { isLoopback, joinedLines, listenAddressOf, type Resolve, unknownNames, warningsOf } from "./Warnings.ts"
 
 /** The values of the timing settings. */
 export type Timings = { readonly [Key in keyof typeof timings]: number }
@@ -82,6 +82,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly dataDir: string
   /** The path of the cluster key file. The key itself is not part of the configuration. */
   readonly clusterKeyFile: string | null
+  /** See `rejectsGuests`. Default: false. */
+  readonly insecure?: boolean
   readonly tls: Tls
   /** Null without `oidcIssuers`. The node then contacts no issuer and ignores identity tokens. */
   readonly identity: IdentitySettings | null
@@ -158,6 +160,13 @@ export class NodeConfig extends Context.Service<NodeConfig, {
 export const mayJoin = ({ bootstrap, joins }: Pick<NodeConfig["Service"], "bootstrap" | "joins">): boolean =>
   joins || bootstrap === "manual"
 
+/**
+ * Whether a node rejects clients and peers without credentials even while authentication is disabled. A cluster key
+ * alone does not protect a node, because that state is part of the data, which may come from a backup.
+ */
+export const rejectsGuests = ({ host, insecure }: Pick<NodeConfig["Service"], "host" | "insecure">): boolean =>
+  !isLoopback(host) && insecure !== true
+
 const complete = (values: Values, { joins, nodeId, peers, self }: Cluster): NodeConfig["Service"] => ({
   nodeId,
   host: values.host,
@@ -175,6 +184,7 @@ const complete = (values: Values, { joins, nodeId, peers, self }: Cluster): Node
   shutdownDrainMillis: values.shutdownDrainMillis,
   dataDir: values.dataDir ?? `.holdfast/${nodeId}`,
   clusterKeyFile: values.clusterKeyFile,
+  insecure: values.insecure,
   tls: tlsOf(values),
   identity: values.oidcIssuers === null ? null : identityOf(values.oidcIssuers, values),
   peers,

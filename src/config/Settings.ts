@@ -65,7 +65,7 @@ const node = {
   ),
   insecure: toggle(
     "insecure",
-    "Whether a node without clusterKeyFile or tlsCaFile may listen beyond loopback, and serve anyone who reaches it"
+    "Whether a node that listens beyond loopback serves anyone who reaches it while authentication is disabled"
   ),
   runtimeTuning: choice(
     "runtimeTuning",

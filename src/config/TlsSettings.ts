@@ -59,6 +59,6 @@ export const checkExposure = ({ describe, values }: ParsedSettings): ReadonlyArr
   return [
     `host ${describe("host", host)}, so anyone who can reach this node could use its locks and read its data. ` +
     "Set clusterKeyFile (--cluster-key-file, HOLDFAST_CLUSTER_KEY_FILE) to a file from `holdfast cluster-key new`, " +
-    "or allow it with --insecure or HOLDFAST_INSECURE=true"
+    "after which every client needs a key, or allow it with --insecure or HOLDFAST_INSECURE=true"
   ]
 }

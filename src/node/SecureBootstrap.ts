@@ -11,6 +11,8 @@ const prefix = "closed-"
 export const newClusterIdOf = (randomId: string, hasKey: boolean): ClusterId =>
   ClusterId.make(hasKey ? prefix + randomId : randomId)
 
+export const randomPartOf = (id: ClusterId): string => id.startsWith(prefix) ? id.slice(prefix.length) : id
+
 /** Whether this entry bootstraps a cluster that requires authentication. */
 export const isSecureBootstrap = ({ index, payload }: Entry): boolean =>
   index === 1 && payload._tag === "Config" && payload.membership.clusterId.startsWith(prefix)

@@ -16,6 +16,7 @@ import type { Outbox } from "./peers/Outbox.ts"
 import type { Replicators } from "./peers/Replicators.ts"
 import * as ShutdownOnRejection from "./peers/ShutdownOnRejection.ts"
 import type { Replica } from "./ReplicaAssembly.ts"
+import * as Supersession from "./succession/Supersession.ts"
 import { type Task, type TaskOf, turn } from "./Turn.ts"
 
 /** Handles to the fibers that the leader role owns. */
@@ -42,6 +43,7 @@ export function* runTurn(
   const { env: { metrics, now }, housekeeping, proposer, renewalMerger, staleStores, state: before } = replica
   const startedAt = now()
   const batch = dispatch(replica, events)
+  if (batch.sightings.length > 0) yield* Supersession.check(replica, before, batch.sightings)
   if (batch.rejections.length > 0 || staleStores.hasNewMarks) {
     yield* ShutdownOnRejection.check(replica, before, batch.rejections)
   }

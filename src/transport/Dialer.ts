@@ -101,7 +101,7 @@ const connect = Effect.fnUntraced(
   Effect.catchDefect((defect) => Effect.as(Effect.logError("Internal error while dialing a peer", defect), false))
 )
 
-const withConnectTimeout = (openWire: OpenWire, { timeouts }: LinkOptions): OpenWire =>
+export const withConnectTimeout = (openWire: OpenWire, { timeouts }: Pick<LinkOptions, "timeouts">): OpenWire =>
   Effect.timeoutOrElse(openWire, {
     duration: timeouts.connectMillis,
     orElse: () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code: "timed out" }))

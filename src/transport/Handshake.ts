@@ -9,7 +9,7 @@
  * offers, so they reach the same result. The dialer sends the last frame, so a node that receives a message knows that
  * the sender considers this direction established.
  */
-import { Data, Effect } from "effect"
+import { Data, Effect, Struct } from "effect"
 import { oldestSupportedRelease } from "../data/Releases.ts"
 import type { ClusterKey } from "../net/ClusterKeyFile.ts"
 import type { NodeId } from "../raft/Membership.ts"
@@ -27,7 +27,7 @@ export interface LinkOptions extends OpenOptions {
   readonly keys?: Effect.Effect<ReadonlyArray<ClusterKey>>
 }
 
-type LocalNode = Pick<LinkOptions, "admit" | "hello" | "keys" | "needsKey" | "versions">
+export type LocalNode = Pick<LinkOptions, "admit" | "hello" | "keys" | "needsKey" | "versions">
 
 export interface HandshakeResult {
   /** The remote node's hello. */
@@ -41,6 +41,8 @@ export class HandshakeRejected extends Data.TaggedError("HandshakeRejected")<{
   /** The remote node's ID, or null if it is not known yet. */
   readonly peer: NodeId | null
   readonly refusal: Refusal
+  /** Set if the node that was dialed has sent the rejection, after it authenticated with the cluster key. */
+  readonly isAuthentic?: true
 }> {}
 
 type Handshake = Effect.fn.Return<HandshakeResult, ConnectionEnded | HandshakeRejected>
@@ -63,11 +65,12 @@ export const asDialer = Effect.fnUntraced(function*(
     return yield* new HandshakeRejected({ by: "peer", peer, refusal: versionMismatch(local.versions, theirs) })
   }
   yield* negotiateTls(connection, local, offer, "dialer", peer)
-  connection.send(Frame.Hello({ hello: yield* local.hello }))
+  sendHello(connection, version, yield* local.hello)
   const hello = yield* readHello(connection, peer)
   const refusal = hello.nodeId === peer ? yield* local.admit(hello) : wrongNode(peer, hello)
   if (refusal === null) return { hello, version }
-  return yield* isObserved ? new HandshakeRejected({ by: "us", peer, refusal }) : reject(connection, peer, refusal)
+  if (isObserved) return yield* new HandshakeRejected({ by: "us", peer, refusal })
+  return yield* reject(connection, version, peer, refusal)
 })
 
 /** Runs the acceptor's side of the handshake, and returns when the dialer has sent `Ready`. */
@@ -82,8 +85,8 @@ export const asAcceptor = Effect.fnUntraced(function*(connection: Connection, lo
   yield* negotiateTls(connection, local, offer, "acceptor", null)
   const hello = yield* readHello(connection, null)
   const refusal = yield* local.admit(hello)
-  if (refusal !== null) return yield* reject(connection, hello.nodeId, refusal)
-  connection.send(Frame.Hello({ hello: yield* local.hello }))
+  if (refusal !== null) return yield* reject(connection, version, hello.nodeId, refusal)
+  sendHello(connection, version, yield* local.hello)
   const last = yield* connection.readFrame(smallBodyBytesMax)
   if (last._tag === "Refusal") {
     return yield* new HandshakeRejected({ by: "peer", peer: hello.nodeId, refusal: last.refusal })
@@ -95,7 +98,7 @@ export const asAcceptor = Effect.fnUntraced(function*(connection: Connection, lo
 /** Applies the handshake timeout, so that an idle connection cannot occupy a handshake slot for long. */
 export const withHandshakeTimeout = <A, E>(
   handshake: Effect.Effect<A, E>,
-  { timeouts }: LinkOptions
+  { timeouts }: Pick<LinkOptions, "timeouts">
 ): Effect.Effect<A, E | ConnectionEnded> =>
   Effect.timeoutOrElse(handshake, {
     duration: timeouts.handshakeMillis,
@@ -108,13 +111,21 @@ const readHello = Effect.fnUntraced(function*(connection: Connection, peer: Node
   const frame = yield* connection.readFrame(smallBodyBytesMax)
   if (frame._tag === "Hello") return frame.hello
   // A rejection responds to a hello, and so far only the dialer has sent one.
-  return yield* (frame._tag === "Refusal" && peer !== null
-    ? new HandshakeRejected({ by: "peer", peer, refusal: frame.refusal })
-    : unexpectedFrame)
+  if (frame._tag !== "Refusal" || peer === null) return yield* unexpectedFrame
+  const { refusal } = frame
+  return yield* new HandshakeRejected({ by: "peer", peer, refusal, ...connection.isEncrypted && { isAuthentic: true } })
 })
 
-const reject = (connection: Connection, peer: NodeId, refusal: Refusal): Effect.Effect<never, HandshakeRejected> => {
-  connection.send(Frame.Refusal({ refusal }))
+const sendHello = (connection: Connection, version: number, hello: Hello): void =>
+  connection.send(Frame.Hello({ hello: version < 9 ? Struct.omit(hello, ["rejectsGuests"]) : hello }))
+
+const reject = (
+  connection: Connection,
+  version: number,
+  peer: NodeId,
+  refusal: Refusal
+): Effect.Effect<never, HandshakeRejected> => {
+  connection.send(Frame.Refusal({ refusal: version < 9 ? Struct.omit(refusal, ["cluster"]) : refusal }))
   return Effect.fail(new HandshakeRejected({ by: "us", peer, refusal }))
 }
 
@@ -127,7 +138,7 @@ const wrongNode = (dialed: NodeId, hello: Hello): Refusal => ({
 interface Offer {
   readonly keys: ReadonlyArray<ClusterKey>
   /**
-   * Whether the peer must have the cluster key. True if the cluster requires authentication. Also true on a node that
+   * Whether the peer must have the cluster key. True if this node requires authentication. Also true on a node that
    * has a key and an empty log, because that node would otherwise accept the log of any cluster.
    */
   readonly isStrict: boolean

@@ -131,7 +131,8 @@ export class Peer {
   reportRejection(rejected: HandshakeRejected, annotations: Annotations): Effect.Effect<void> {
     const log = logRejection(rejected, this.warnings, annotations)
     if (rejected.by === "us") return log
-    const event = TransportEvent.Refused({ peer: this.id, refusal: rejected.refusal })
+    const { isAuthentic, refusal } = rejected
+    const event = TransportEvent.Refused({ peer: this.id, refusal, ...isAuthentic && { isAuthentic } })
     return Effect.andThen(log, this.#inOrder(this.#options.deliver(event)))
   }
 

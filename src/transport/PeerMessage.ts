@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { LogIndex, Term } from "../raft/Entry.ts"
-import { NodeId, StoreId } from "../raft/Membership.ts"
+import { ClusterId, NodeId, StoreId } from "../raft/Membership.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import { Snapshot } from "../raft/SnapshotMetadata.ts"
 import { PeerVersion } from "../storage/PeerVersion.ts"
@@ -76,7 +76,9 @@ export const PeerMessage = Schema.TaggedUnion({
   /** A follower reports to its leader that `peer` has requested a pre-vote. */
   CampaignReport: { peer: NodeId },
   /** The `ip:port` at which the sender reaches each of its linked peers. */
-  Addresses: { reached: Schema.Array(Schema.Struct({ peer: NodeId, address: Schema.String })) }
+  Addresses: { reached: Schema.Array(Schema.Struct({ peer: NodeId, address: Schema.String })) },
+  /** The sender stops, because the restored cluster `by` has replaced its own. Since version 9. */
+  Superseded: { by: ClusterId }
 })
 export type PeerMessage = typeof PeerMessage.Type
 

@@ -19,9 +19,9 @@ export const Hello = Schema.Struct({
   clusterId: Schema.NullOr(ClusterId),
   /** Whether the sender's log has any entries. */
   hasEntries: Schema.Boolean,
-  /** The last index of the sender's log; 0 if the log is empty or the index is not reported. */
+  /** The last index of the sender's log; 0 if the log is empty. */
   lastIndex: LogIndex,
-  /** How many times the sender's log store has been opened; 0 if not reported. */
+  /** How many times the sender's log store has been opened. */
   boots: Schema.Natural,
   /** Whether the sender was started on an empty data directory and asks to join the cluster. */
   joins: Schema.Boolean,
@@ -42,7 +42,9 @@ export const Hello = Schema.Struct({
   /** The sender's memory limit for lock state, in bytes; 0 if not reported. */
   memoryLimit: Schema.Natural.pipe(withWireName("room")),
   /** A random ID for each process start, which distinguishes cloned nodes; empty if not reported. */
-  processId: Schema.String
+  processId: Schema.String,
+  /** Set if the sender rejects callers without credentials even while authentication is disabled. Since version 9. */
+  rejectsGuests: Schema.optionalKey(Schema.Literal(true))
 })
 export type Hello = typeof Hello.Type
 
@@ -61,7 +63,9 @@ export const Refusal = Schema.Struct({
   ]),
   message: Schema.String,
   /** The high-water mark that shows a data directory to be stale (`gone-back`). The rejected node verifies the mark. */
-  mark: Schema.optionalKey(PeerMark)
+  mark: Schema.optionalKey(PeerMark),
+  /** The sender's cluster (`wrong-cluster`). Since version 9. */
+  cluster: Schema.optionalKey(Schema.Struct({ id: ClusterId, hasLeader: Schema.Boolean }))
 })
 export type Refusal = typeof Refusal.Type
 
@@ -87,7 +91,12 @@ export type TransportEvent = Data.TaggedEnum<{
   Disconnected: { readonly peer: NodeId }
   Received: { readonly peer: NodeId; readonly messages: ReadonlyArray<PeerMessage> }
   /** A peer has rejected this node. */
-  Refused: { readonly peer: NodeId; readonly refusal: Refusal }
+  Refused: {
+    readonly peer: NodeId
+    readonly refusal: Refusal
+    /** Set if this node dialed the peer's own address, and the peer authenticated with the cluster key. */
+    readonly isAuthentic?: true
+  }
 }>
 export const TransportEvent = Data.taggedEnum<TransportEvent>()
 

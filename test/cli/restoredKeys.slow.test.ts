@@ -10,6 +10,7 @@ import { join } from "node:path"
 import type { AccessCommand } from "../../src/access/AccessCommand.ts"
 import { initialWithAuthentication } from "../../src/access/AccessState.ts"
 import { AccessTable } from "../../src/access/AccessTable.ts"
+import { actionOf } from "../../src/access/RestoreRecord.ts"
 import { restoreLockTable } from "../../src/lock/LockTable.ts"
 import { accessIn, partsOf } from "../../src/node/LockStore.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
@@ -21,7 +22,7 @@ import { writeBackup } from "./support/BackupFile.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
-/** The access state that a node would load from `dataDir`. */
+/** The access state that a node would load from `dataDir`, less the record of the restore. */
 const accessOf = Effect.fnUntraced(function*(dataDir: string) {
   const stores = yield* Layer.build(
     SnapshotStoreFile.layer({ dataDir }).pipe(
@@ -32,7 +33,9 @@ const accessOf = Effect.fnUntraced(function*(dataDir: string) {
   const restoring = restoreLockTable()
   const { blocks } = Context.get(stores, SnapshotStore)
   yield* Stream.runForEach(blocks, (piece) => Effect.sync(() => restoring.add(piece)))
-  return accessIn(restoring.parts())
+  const { acts, changes, ...state } = accessIn(restoring.parts()).state
+  assert.strictEqual(actionOf(acts.at(-1)!), "restore")
+  return new AccessTable({ ...state, changes: changes - 1, acts: acts.slice(0, -1) })
 }, Effect.scoped)
 
 const origin = { request: "a/b/1", by: "operator", from: "::1" }
@@ -46,7 +49,7 @@ const backupAfter = Effect.fnUntraced(function*(...commands: ReadonlyArray<Acces
   writeBackup(join(path, "backup"), partsOf(access))
   const restore = Effect.fnUntraced(function*(name: string, ...flags: ReadonlyArray<string>) {
     const dataDir = join(path, name)
-    const where = ["--node-id=solo", "--raft=h:9081", "--grant-now", `--data-dir=${dataDir}`]
+    const where = ["--node-id=solo", "--raft=h:9082", "--grant-now", `--data-dir=${dataDir}`]
     const { code, stderr, stdout } = yield* holdfast("snapshot", "restore", join(path, "backup"), ...where, ...flags)
     assert.strictEqual(code, 0, stderr)
     return { dataDir, stdout }
@@ -58,7 +61,7 @@ describe("Restoring a backup with access keys", () => {
   it.live("a restore without a decision about the keys lists them, and creates nothing", () =>
     Effect.gen(function*() {
       const { path } = yield* backupAfter()
-      const flags = ["--node-id=solo", "--raft=h:9081", "--grant-now", `--data-dir=${join(path, "data")}`]
+      const flags = ["--node-id=solo", "--raft=h:9082", "--grant-now", `--data-dir=${join(path, "data")}`]
       const { code, stderr } = yield* holdfast("snapshot", "restore", join(path, "backup"), ...flags)
       assert.deepStrictEqual([code, existsSync(join(path, "data"))], [64, false])
       assert.match(stderr, /key aa of account ann \(see\)\n.*--keep-keys.*--forget-keys/)
@@ -84,8 +87,8 @@ describe("Restoring a backup with access keys", () => {
         new AccessTable(initialWithAuthentication).digest()
       )
       for (const { stdout } of [kept, forgotten]) {
-        assert.match(stdout, /^Authentication is enabled, as in the old cluster: /m)
-        assert.match(stdout, / --peers solo@h:9081 --cluster-key-file FILE; /)
+        assert.match(stdout, /^Authentication is enabled, as in the backup: /m)
+        assert.match(stdout, / --peers solo@h:9082 --cluster-key-file FILE; /)
       }
     }))
 

@@ -65,7 +65,7 @@ describe("holdfast snapshot save --data-dir", () => {
       const commands = { OpenSession: 1, Acquire: 1, EndSession: 1 }
       assert.deepInclude(JSON.parse(stdout), { nodeId, index: 4, unconfirmed: { fromIndex: 3, toIndex: 4, commands } })
       assert.include(stderr, "entries 3 to 4, which may never have been committed (1 OpenSession, 1 Acquire, 1 End")
-      const flags = ["--node-id=a", "--raft=h:9081", `--data-dir=${join(path, "new")}`, "--longest-ttl=1s", "--json"]
+      const flags = ["--node-id=a", "--raft=h:1", `--data-dir=${join(path, "new")}`, "--longest-ttl=1s", "--json"]
       const restored = yield* holdfast("snapshot", "restore", file, ...flags)
       assert.deepInclude(JSON.parse(restored.stdout), { sessionsEnded: 1, locksFreed: 1, grantsAfterMs: 900_000 })
     }))

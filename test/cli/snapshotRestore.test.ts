@@ -10,9 +10,10 @@ import fs, { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { join } from "node:path"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
+import { CurrentHostNames, HostNames } from "../../src/net/HostNames.ts"
 import * as Backup from "../../src/node/backup/Backup.ts"
 import { restore as restoreBackup } from "../../src/node/backup/Restore.ts"
-import { LogIndex } from "../../src/raft/Entry.ts"
+import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as IncompleteRestoreMarker from "../../src/storage/log/IncompleteRestoreMarker.ts"
 import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
@@ -48,7 +49,7 @@ interface Paths {
 const restore = (at: Paths, ...flags: Array<string>) => restoreWith(at, "--longest-ttl=1s", ...flags)
 
 const restoreWith = ({ dataDir, file }: Paths, ...flags: Array<string>) =>
-  holdfast("snapshot", "restore", file, "--node-id=a", "--raft=h:9081", `--data-dir=${dataDir}`, ...flags)
+  holdfast("snapshot", "restore", file, "--node-id=a", "--raft=h:9082", `--data-dir=${dataDir}`, ...flags)
 
 /** What a node would load from `dataDir`. */
 const open = Effect.fnUntraced(function*(dataDir: string) {
@@ -74,12 +75,15 @@ describe("holdfast snapshot restore", () => {
       const pattern = /^(.+) is the data directory of a, the only member of the new cluster [0-9a-f]{32},$/
       assert.strictEqual(pattern.exec(first ?? "")?.[1], at.dataDir)
       assert.deepStrictEqual(rest, [
-        `restored from ${at.file} at entry 42.`,
+        `restored from ${at.file} at entry 42, whose age is unknown.`,
+        "This is an independent copy, which stops no old node: h:9082 is not the address of a member " +
+        "(10.0.0.1:9081, 10.0.0.2:9081).",
         "Sessions ended: 2; locks freed: 1.",
+        "Completed run keys kept: 0. Later completions are forgotten, and can run again.",
         `Tokens continue above ${micros}; the last token in the backup is 1.`,
         "No locks are granted until the cluster has run for 1m, the longest known TTL.",
-        "Authentication is disabled, as in the old cluster: clients need no key.",
-        `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081 --cluster-key-file FILE; ` +
+        "Authentication is disabled in the backup. Beyond loopback, clients need a key unless --insecure is set.",
+        `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9082 --cluster-key-file FILE; ` +
         "start additional nodes on empty data directories."
       ])
     }))
@@ -100,7 +104,9 @@ describe("holdfast snapshot restore", () => {
       assert.deepStrictEqual(expected, {
         nodeId: "a",
         dataDir: at.dataDir,
+        replaces: null,
         index: 42,
+        backupAgeMs: null,
         sessionsEnded: 2,
         locksFreed: 1,
         lastToken: { backup: 1, restored: micros },
@@ -112,7 +118,7 @@ describe("holdfast snapshot restore", () => {
       assert.deepEqual<unknown>(recovered.start, position)
       assert.deepEqual<unknown>(recovered.hardState, { term: 7, votedFor: null })
       assert.isEmpty(recovered.entries)
-      const member = { nodeId: "a", raft: "h:9081", voter: true, storeId: recovered.storeId }
+      const member = { nodeId: "a", raft: "h:9082", voter: true, storeId: recovered.storeId }
       assert.deepEqual<unknown>(stored?.snapshot, {
         ...position,
         configIndex: 42,
@@ -163,6 +169,70 @@ describe("holdfast snapshot restore", () => {
     }))
 })
 
+describe("The address of a restored node", () => {
+  const hostNames = new HostNames((host, done) =>
+    host === "node2.internal" ? done(null, ["10.0.0.2"]) : done(new Error("ENOTFOUND"), [])
+  )
+
+  it.effect.each(
+    [
+      ["10.0.0.1:9081", "old"],
+      ["node2.internal:9081", "old"],
+      ["10.0.0.1:9082", null],
+      ["10.0.0.3:9081", null],
+      ["gone.internal:9081", null]
+    ] as const
+  )("a node at %s replaces the cluster %s", ([raft, expected]) =>
+    Effect.gen(function*() {
+      const { dataDir, file } = yield* makePaths
+      const flags = ["--node-id=a", `--raft=${raft}`, `--data-dir=${dataDir}`, "--grant-now", "--json"]
+      const { clusterId, replaces } = JSON.parse((yield* holdfast("snapshot", "restore", file, ...flags)).stdout)
+      assert.strictEqual(replaces, expected)
+      assert.strictEqual(clusterId.endsWith("-replaces-old"), expected !== null)
+      assert.strictEqual(existsSync(join(dataDir, "restore-unconfirmed")), expected !== null)
+    }).pipe(Effect.provideService(CurrentHostNames, hostNames)))
+})
+
+describe("A restore into the directory of a node", () => {
+  /** Opens the stores as a node does, until the scope closes. */
+  const startNode = (dataDir: string) =>
+    SnapshotStoreFile.layer({ dataDir }).pipe(
+      Layer.provideMerge(LogStoreSqlite.layer({ dataDir, nodeId: NodeId.make("a") })),
+      Layer.provide(SecureRandom.layerWebCrypto),
+      Layer.build,
+      Effect.map(Context.get(LogStore))
+    )
+  const hardState = { term: Term.make(1), votedFor: null }
+
+  it.effect("succeeds if the node has stopped, and has never had an entry", () =>
+    Effect.gen(function*() {
+      const at = yield* makePaths
+      yield* Effect.scoped(
+        Effect.flatMap(startNode(at.dataDir), ({ write }) => write({ hardState, reset: null, entries: [] }))
+      )
+      assert.deepInclude(yield* restore(at), { code: 0, stderr: "" })
+      assert.strictEqual((yield* open(at.dataDir)).recovered.start.index, 42)
+    }))
+
+  it.effect.each(["is running", "has an entry", "has a corrupt log", "is rejoining"])(
+    "fails without a change if the node %s",
+    (state) =>
+      Effect.gen(function*() {
+        const at = yield* makePaths
+        const entry = { index: LogIndex.make(1), term: Term.make(1), time: 0, payload: { _tag: "Noop" } } as const
+        const entries = state === "has an entry" ? [entry] : []
+        const run = Effect.flatMap(startNode(at.dataDir), ({ write }) => write({ hardState, reset: null, entries }))
+        yield* state === "is running" ? run : Effect.scoped(run)
+        if (state === "has a corrupt log") writeFileSync(join(at.dataDir, "log.sqlite"), "x".repeat(8192))
+        if (state === "is rejoining") mkdirSync(join(at.dataDir, "rejoining"))
+        const before = readdirSync(at.dataDir)
+        const { code, stderr } = yield* restore(at)
+        assert.deepStrictEqual([code, readdirSync(at.dataDir)], [1, before])
+        assert.match(stderr, state === "is running" ? /in use/ : /already contains a node's data/)
+      })
+  )
+})
+
 describe("A second restore of a backup", () => {
   it.effect("a second restore starts its tokens above those of the first, without any flag", () =>
     Effect.gen(function*() {
@@ -177,13 +247,13 @@ describe("A second restore of a backup", () => {
 
 describe("An interrupted restore", () => {
   const mark = (dataDir: string) => join(dataDir, "restoring")
-  const made = ["LOCK", "log.sqlite", "log.watermark", "snapshots"]
+  const made = ["LOCK", "created-by", "log.sqlite", "log.watermark", "snapshots"]
 
   /** Runs in this process. */
   const restoreHere = Effect.fnUntraced(
     function*({ dataDir, file }: Paths, change: Partial<Backup.Backup>) {
       const backup = yield* Backup.read(file)
-      const options = { nodeId: NodeId.make("a"), raft: "h:9081", dataDir, tokensAbove: 0, grantNow: false }
+      const options = { nodeId: NodeId.make("a"), raft: "h:9082", dataDir, tokensAbove: 0, grantNow: false }
       return yield* restoreBackup({ ...backup, ...change }, { ...options, forgetKeys: false })
     },
     Effect.provide([NodeServices.layer, SecureRandom.layerWebCrypto])
@@ -258,7 +328,7 @@ describe("An interrupted restore", () => {
     Effect.gen(function*() {
       const at = yield* makePaths
       yield* restore(at)
-      assert.match((yield* restore(at)).stderr, / already contains a node's data .* start that node, or choose/)
+      assert.match((yield* restore(at)).stderr, / already contains a node's data .* start that node, move the/)
       const error = Effect.try({
         try: () => IncompleteRestoreMarker.clear(at.dataDir),
         catch: (thrown) => thrown as LogStoreError
@@ -289,6 +359,16 @@ describe("A failing restore", () => {
       assert.include(stderr, "correct the clock, or pass --tokens-above")
       yield* TestClock.adjust(1)
       assert.strictEqual((yield* restore(at)).code, 0)
+    }))
+
+  it.effect("a restore creates nothing while the clock is years ahead, unless the operator accepts that age", () =>
+    Effect.gen(function*() {
+      const at = yield* makePaths
+      const table = makeLockTable()
+      table.apply(1, [], { wallMillis: now - 3650 * 86_400_000, historyMax: 0 })
+      writeFileSync(at.file, backupBytes(snapshotChunksOf(table.snapshot())))
+      assert.deepStrictEqual([(yield* restore(at)).code, existsSync(at.dataDir)], [64, false])
+      assert.include((yield* restore(at, "--accept-old-backup")).stdout, "at entry 42, which is 3650d old.")
     }))
 
   it.effect("a restore leaves a non-empty directory untouched", () =>

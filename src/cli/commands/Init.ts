@@ -49,7 +49,7 @@ export const init = Command.make(
 
 const retryMillis = 250
 
-/** A node with a key and no data cannot know yet whether it serves callers without a key, so it disconnects them. */
+/** A node with a key and no data cannot know yet whether it serves callers without a key, so it rejects them. */
 const withKeyHint = Effect.fnUntraced(function*(error: NoNodeAnswers) {
   if ((yield* Effect.flatten(CurrentCredentials)).length > 0) return yield* error
   const message = `${error.message}. If the nodes have a cluster key, set HOLDFAST_CLUSTER_KEY_FILE`

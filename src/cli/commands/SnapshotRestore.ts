@@ -4,7 +4,7 @@
  * The old cluster kept running after the backup, and may still be running. The new fencing tokens therefore start at
  * the clock, and no lock is granted until the leases of all old holders have expired.
  */
-import { Effect, Option } from "effect"
+import { Clock, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { SecureRandom } from "effect/crypto"
 import { parseAddress } from "../../config/PeerList.ts"
@@ -13,7 +13,7 @@ import * as Backup from "../../node/backup/Backup.ts"
 import { type Options, restore as restoreBackup, type Restored } from "../../node/backup/Restore.ts"
 import { addressFlag, nodeFlag } from "../flags/MemberArguments.ts"
 import { jsonFlag } from "../flags/NodesFlag.ts"
-import { decide } from "../flags/RestoreDecisions.ts"
+import { ageOf, decide } from "../flags/RestoreDecisions.ts"
 import { decisionFlags, tokensAboveFlag } from "../flags/RestoreFlags.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
@@ -24,7 +24,7 @@ const flags = {
   nodeId: nodeFlag.pipe(Flag.withDescription("The ID of the new cluster's first node")),
   raft: addressFlag.pipe(Flag.withDescription("The node's Raft address, as other nodes will reach it")),
   dataDir: Flag.String("data-dir").pipe(
-    Flag.withDescription("The node's data directory, which must be empty or not exist yet"),
+    Flag.withDescription("The node's data directory, which must not have a cluster's data"),
     Flag.withMetavar("directory")
   ),
   tokensAbove: tokensAboveFlag,
@@ -38,18 +38,26 @@ export const restore = Command.make(
   ({ file, json, ...given }) =>
     Effect.gen(function*() {
       const backup = yield* Backup.read(file)
-      const options = { ...given, ...yield* decide(given, backup.access) }
+      const state = { access: backup.access, ...backup.table.highWaterMarks() }
+      const options = { ...given, ...yield* decide(given, state) }
       backup.table.delayGrants(options.longestTtl)
-      const restored = yield* restoreBackup(backup, options)
+      const restored = { ...yield* restoreBackup(backup, options), age: ageOf(state, yield* Clock.currentTimeMillis) }
       yield* show(json, jsonOf(restored, backup, options), textOf(restored, backup, options))
     }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 ).pipe(Command.withDescription("Create the first node of a new cluster from a backup"))
 
-const jsonOf = (restored: Restored, { snapshot: { index } }: Backup.Backup, { dataDir, nodeId }: Options) => ({
+interface Result extends Restored {
+  /** The age of the backup in milliseconds, if it is known. */
+  readonly age: number | null
+}
+
+const jsonOf = (restored: Result, { snapshot: { index } }: Backup.Backup, { dataDir, nodeId }: Options) => ({
   nodeId,
   dataDir,
   clusterId: restored.clusterId,
+  replaces: restored.replaces,
   index,
+  backupAgeMs: restored.age,
   sessionsEnded: restored.sessionsEnded,
   locksFreed: restored.locksFreed,
   ...(restored.locksKept === 0 ? undefined : { locksKept: restored.locksKept }),
@@ -58,33 +66,41 @@ const jsonOf = (restored: Restored, { snapshot: { index } }: Backup.Backup, { da
   closed: restored.isClosed
 })
 
-const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir, nodeId, raft }: Options): string => {
-  const { clusterId, grantsAfterMillis, isClosed, locksFreed, locksKept, sessionsEnded, tokensBefore, tokensFrom } =
-    restored
+const textOf = (restored: Result, backup: Backup.Backup, { dataDir, nodeId, raft }: Options): string => {
+  const { age, clusterId, grantsAfterMillis, isClosed, locksFreed, locksKept, sessionsEnded, tokensFrom } = restored
   const host = hostFlag(raft)
   const grants = grantsAfterMillis === 0
     ? "Locks are granted immediately."
     : `No locks are granted until the cluster has run for ${duration(grantsAfterMillis)}, the longest known TTL.`
   return [
     `${dataDir} is the data directory of ${nodeId}, the only member of the new cluster ${clusterId},`,
-    `restored from ${path} at entry ${snapshot.index}.`,
+    `restored from ${backup.path} at entry ${backup.snapshot.index}, ` +
+    (age === null ? "whose age is unknown." : `which is ${duration(age)} old.`),
+    successionOf(restored, backup, raft),
     `Sessions ended: ${sessionsEnded}; locks freed: ${locksFreed}.`,
     ...(locksKept === 0
       ? []
       : [
         `Locks still held: ${locksKept}. Each has a minimum hold or no expiry; \`holdfast free\` ends one.`
       ]),
-    `Tokens continue above ${tokensFrom}; the last token in the backup is ${tokensBefore}.`,
+    `Completed run keys kept: ${restored.completionsKept}. Later completions are forgotten, and can run again.`,
+    `Tokens continue above ${tokensFrom}; the last token in the backup is ${restored.tokensBefore}.`,
     ...restored.isAheadOfClock ? ["That is ahead of the clock, so a later restore needs --tokens-above too."] : [],
     grants,
     isClosed
-      ? "Authentication is enabled, as in the old cluster: every client needs a key."
-      : "Authentication is disabled, as in the old cluster: clients need no key.",
+      ? "Authentication is enabled, as in the backup: every client needs a key."
+      : "Authentication is disabled in the backup. Beyond loopback, clients need a key unless --insecure is set.",
     `Start with --node-id ${nodeId}${host} --data-dir ${quoteIfNeeded(dataDir)} --peers ${nodeId}@${raft}${
       isClosed || host !== "" ? " --cluster-key-file FILE" : ""
     }; start additional nodes on empty data directories.`
   ].join("\n")
 }
+
+const successionOf = ({ replaces }: Restored, { snapshot: { membership } }: Backup.Backup, raft: string): string =>
+  replaces === null
+    ? `This is an independent copy, which stops no old node: ${raft} is not the address of a member ` +
+      `(${membership.members.map((member) => member.raft).join(", ")}).`
+    : `It supersedes the cluster ${replaces}, unless that is still serving when this node first starts.`
 
 /** Returns the `--host` flag for the suggested start command, unless the host is loopback or `HOLDFAST_HOST` is set. */
 const hostFlag = (raft: string): string => {

@@ -78,7 +78,7 @@ export const restoreKubernetes = Command.make(
       (yield* FileSystem.FileSystem).access(`${exportDir}/`, { writable: true }),
       () => new UsageError({ message: `--export-dir must be a writable directory; got ${exportDir}` })
     )
-    const decisions = yield* decide(options, backup?.access ?? null)
+    const decisions = yield* decide(options, backup)
     const installation = yield* StatefulSet.find(yield* connect(options), name, exportDir)
     const request = { ...options, ...decisions, backup, replace: replace?.split(",") ?? [] }
     const { plan, warnings } = yield* makePlan(installation, request)
@@ -88,6 +88,7 @@ export const restoreKubernetes = Command.make(
     }
     const { clusterId, lastToken } = yield* restore(installation, plan)
     const text = `The restored cluster ${clusterId} is running, and its tokens continue above ${lastToken}.\n` +
+      "Run keys that were completed after the backup are forgotten, so their work can run again.\n" +
       "`holdfast status` shows whether the cluster grants locks yet."
     yield* show(json, { clusterId, lastToken }, text)
   }, (command) => interruptOnSignal(command))

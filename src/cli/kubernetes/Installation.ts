@@ -57,8 +57,11 @@ export interface Volume {
   readonly claim: string
   /** Copies the node's data to the operator's machine. */
   readonly export: Step<Contents>
-  /** Creates a new cluster next to the node's data. No node uses it before `activate`. */
-  readonly stage: (backup: Backup, options: StageOptions) => Step<TokenCounter>
+  /**
+   * Creates a new cluster next to the node's data, from the backup and the minimum holds of the `later` exports. No
+   * node uses it before `activate`.
+   */
+  readonly stage: (backup: Backup, options: StageOptions, later: ReadonlyArray<Backup>) => Step<TokenCounter>
   /** Replaces the node's data with the staged cluster. */
   readonly activate: Step
   /** Deletes the node's data. */

@@ -14,7 +14,7 @@ import { fail, type NodeData, type Step } from "./Installation.ts"
 import type { Plan } from "./Plan.ts"
 
 /** A volume that was scaled away may belong to a cluster that was replaced long ago. */
-const inUse = ({ journal }: Plan, data: ReadonlyArray<NodeData>): ReadonlyArray<NodeData> =>
+export const inUse = ({ journal }: Plan, data: ReadonlyArray<NodeData>): ReadonlyArray<NodeData> =>
   data.filter(({ ordinal }) => ordinal < journal.replicas)
 
 export const requireOwnCluster = (plan: Plan, data: ReadonlyArray<NodeData>): Step => {

@@ -2,7 +2,9 @@
  * Plans a restore without changing the installation: inspects the target, prints the plan, and runs every check that is
  * possible while the nodes run.
  */
-import { Console, Effect } from "effect"
+import { Clock, Console, Effect } from "effect"
+import { ageOf } from "../flags/RestoreDecisions.ts"
+import { duration } from "../output/Format.ts"
 import { warn } from "../output/Print.ts"
 import { type Backup, newestByCluster } from "./Backup.ts"
 import { fail, type Installation, replicasMin, type Step, type Target, type TokenCounter } from "./Installation.ts"
@@ -18,7 +20,7 @@ export const makePlan = (installation: Installation, request: Request) =>
 
 const planAndCheck = Effect.fnUntraced(function*(installation: Installation, request: Request) {
   const plan = yield* inspect(installation, request)
-  yield* Console.error(describe(installation.target, plan))
+  yield* Console.error(describe(installation.target, plan, yield* Clock.currentTimeMillis))
   if (plan.isRunning) return { plan, warnings: [] }
   const { running } = plan
   yield* installation.requireRetention
@@ -74,7 +76,7 @@ const requireNoEarlierRestore = ({ journal: { restored }, request, resumed }: Pl
   )
 }
 
-const describe = ({ context, name, namespace }: Target, plan: Plan): string => {
+const describe = ({ context, name, namespace }: Target, plan: Plan, now: number): string => {
   const { journal: { restored }, request: { backup }, running, size: { ready, replicas } } = plan
   const clusters = running.length === 0
     ? ["unknown until the volumes are exported"]
@@ -88,7 +90,11 @@ const describe = ({ context, name, namespace }: Target, plan: Plan): string => {
     ...clusters.map((cluster) => row("current cluster", cluster)),
     ...backup === null
       ? [row("backup", "the volume with the newest data")]
-      : [row("backup's cluster", describeCluster(backup)), row("backup", backup.file)],
+      : [
+        row("backup's cluster", describeCluster(backup)),
+        row("backup", backup.file),
+        row("backup's age", describeAge(backup, now))
+      ],
     ...restored === null
       ? []
       : [row("latest restore", `${restored.clusterId}, ${restored.isComplete ? "complete" : "unfinished"}`)],
@@ -99,6 +105,11 @@ const describe = ({ context, name, namespace }: Target, plan: Plan): string => {
 }
 
 const row = (label: string, value: string): string => label.padEnd(18) + value
+
+export const describeAge = (backup: Backup, now: number): string => {
+  const age = ageOf(backup, now)
+  return age === null ? "unknown" : duration(age)
+}
 
 const describeCluster = ({ access, clusterId, index }: Backup): string =>
   `${clusterId} at entry ${index}, authentication ${access.requiresAuthentication ? "enabled" : "disabled"}`

@@ -6,7 +6,7 @@
  * - The journal records the token counter before any node can use it, and every later restore must start above it.
  * - A resumed restore reads the volumes to find out what remains to be done, and keeps the new cluster's data.
  */
-import { Console, Effect } from "effect"
+import { Clock, Console, Effect } from "effect"
 import { duration } from "../output/Format.ts"
 import { warn } from "../output/Print.ts"
 import { type Backup, isQuorum, newestByCluster, newestFirst } from "./Backup.ts"
@@ -21,9 +21,9 @@ import {
   type Volume
 } from "./Installation.ts"
 import type { Plan, Request } from "./Plan.ts"
-import { checkAccess, requireNewTokens, requireOwnCluster } from "./RestoreChecks.ts"
+import { checkAccess, inUse, requireNewTokens, requireOwnCluster } from "./RestoreChecks.ts"
 import { describeState, missingClaims, type Progress, rollBack } from "./RestoreFailure.ts"
-import { continues, identify } from "./RestorePlanner.ts"
+import { continues, describeAge, identify } from "./RestorePlanner.ts"
 
 /** Returns the token counter of the running cluster. */
 export const restore = Effect.fnUntraced(function*(installation: Installation, plan: Plan) {
@@ -68,7 +68,7 @@ const prepareVolumes = Effect.fnUntraced(function*(installation: Installation, p
     return yield* Effect.as(clear(installation, obsolete), resumed)
   }
   const first = volumes[0]!
-  const restored = yield* stage(first, plan, source, data)
+  const restored = yield* stage(first, plan, source, exports)
   yield* requireStopped(installation)
   progress.isUnfinished = true
   yield* installation.writeJournal({ ...journal, restored })
@@ -139,16 +139,25 @@ const findResumable = Effect.fnUntraced(
   }
 )
 
-const stage = Effect.fnUntraced(function*(volume: Volume, plan: Plan, backup: Backup, data: ReadonlyArray<NodeData>) {
-  const { request } = plan
-  // The nodes may have holders that are newer than the backup.
-  const longestTtl = Math.max(request.longestTtl, ...[backup, ...data].map(({ longestTtlMs }) => longestTtlMs))
-  const grants = request.grantNow || longestTtl === 0 ? "immediately" : `after ${duration(longestTtl)}`
-  yield* Console.error(`Restoring ${backup.file} to ${volume.claim}. The new cluster will grant locks ${grants}.`)
-  const counter = yield* volume.stage(backup, { ...request, longestTtl })
-  yield* requireNewTokens(plan, counter.lastToken, [backup, ...data])
-  return { ...counter, request: identify(request), longestTtl, isComplete: false } satisfies Restored
-})
+const stage = Effect.fnUntraced(
+  function*(volume: Volume, plan: Plan, backup: Backup, exports: ReadonlyArray<NodeData>) {
+    const { request, running } = plan
+    const data = [...exports, ...running]
+    // The nodes may have holders that are newer than the backup.
+    const longestTtl = Math.max(request.longestTtl, ...[backup, ...data].map(({ longestTtlMs }) => longestTtlMs))
+    const grants = request.grantNow || longestTtl === 0 ? "immediately" : `after ${duration(longestTtl)}`
+    yield* Console.error(`Restoring ${backup.file} to ${volume.claim}. The new cluster will grant locks ${grants}.`)
+    if (request.backup === null) {
+      yield* Console.error(`Its age is ${describeAge(backup, yield* Clock.currentTimeMillis)}.`)
+    }
+    const later = newestByCluster(inUse(plan, exports)).filter((each) =>
+      each.clusterId !== backup.clusterId || newestFirst(each, backup) < 0
+    )
+    const counter = yield* volume.stage(backup, { ...request, longestTtl }, later)
+    yield* requireNewTokens(plan, counter.lastToken, [backup, ...data])
+    return { ...counter, request: identify(request), longestTtl, isComplete: false } satisfies Restored
+  }
+)
 
 const newestOf = (exports: ReadonlyArray<Backup>): Step<Backup> => {
   const [newest, ...others] = newestByCluster(exports)

@@ -4,6 +4,8 @@
  * The pods' `node.sh` starts a node in the directory `restored` if that exists.
  */
 import { DateTime, Effect, FileSystem, Path, Schema, Stream } from "effect"
+import { withMinimumHolds } from "../../node/backup/MinimumHolds.ts"
+import { unconfirmed } from "../../storage/SuccessionMarkers.ts"
 import { writeAtomically } from "../AtomicFile.ts"
 import { type Backup, readBackup } from "./Backup.ts"
 import { type Contents, RestoreStopped, type StageOptions, type Volume } from "./Installation.ts"
@@ -31,7 +33,7 @@ export const makeFactory = Effect.fnUntraced(function*(kubectl: Kubectl, exportD
       ordinal,
       claim,
       export: Effect.provideContext(exportData(kubectl, mount, file), services),
-      stage: (backup, options) => Effect.provideContext(stage(kubectl, mount, backup, options), services),
+      stage: (...args) => Effect.provideContext(stage(kubectl, mount, ...args), services),
       activate: change(activateScript),
       clear: change("delete_data")
     }
@@ -78,25 +80,31 @@ const exportData = Effect.fnUntraced(function*(kubectl: Kubectl, { ordinal, pod 
   return { _tag: "Exported", data: { ...facts, file, ordinal } } satisfies Contents
 }, orStop)
 
+/** The procedure has stopped all old nodes itself, so the restored node need not ask them. */
 const stageScript = `${prelude}
 cat >/tmp/backup
 rm -rf staged
 node_id=$1
 shift
 holdfast snapshot restore /tmp/backup --json --data-dir "$PWD/staged" --node-id "$node_id" \\
-  --raft "$node_id.\${node_id%-*}.$POD_NAMESPACE.svc:9081" "$@"`
+  --raft "$node_id.\${node_id%-*}.$POD_NAMESPACE.svc:9081" "$@"
+rm -f staged/${unconfirmed}`
 
 const Staged = Schema.Struct({ clusterId: Schema.String, lastToken: Schema.Struct({ restored: Schema.Int }) })
 
-const stage = Effect.fnUntraced(function*(kubectl: Kubectl, mount: Mount, backup: Backup, options: StageOptions) {
-  const { forgetKeys, grantNow, longestTtl, tokensAbove } = options
-  const args = [
-    mount.nodeId,
-    `--tokens-above=${tokensAbove}`,
-    grantNow ? "--grant-now" : `--longest-ttl=${longestTtl}ms`,
-    forgetKeys ? "--forget-keys" : "--keep-keys"
-  ]
-  const bytes = yield* (yield* FileSystem.FileSystem).readFile(backup.file)
-  const staged = yield* Effect.flatMap(kubectl.exec(mount.pod, stageScript, args, bytes), parse(Staged))
-  return { clusterId: staged.clusterId, lastToken: staged.lastToken.restored }
-}, orStop)
+const stage = Effect.fnUntraced(
+  function*(kubectl: Kubectl, mount: Mount, backup: Backup, options: StageOptions, later: ReadonlyArray<Backup>) {
+    const { acceptOldBackup, forgetKeys, grantNow, longestTtl, tokensAbove } = options
+    const args = [
+      mount.nodeId,
+      `--tokens-above=${tokensAbove}`,
+      grantNow ? "--grant-now" : `--longest-ttl=${longestTtl}ms`,
+      forgetKeys ? "--forget-keys" : "--keep-keys",
+      ...acceptOldBackup ? ["--accept-old-backup"] : []
+    ]
+    const bytes = yield* withMinimumHolds(backup.file, later.map(({ file }) => file))
+    const staged = yield* Effect.flatMap(kubectl.exec(mount.pod, stageScript, args, bytes), parse(Staged))
+    return { clusterId: staged.clusterId, lastToken: staged.lastToken.restored }
+  },
+  orStop
+)

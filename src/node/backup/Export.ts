@@ -9,6 +9,7 @@
  */
 import { Effect, Layer } from "effect"
 import { constants, cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { describeError } from "../../config/FileErrors.ts"
 import { ttlsOf } from "../../lock/LockCommand.ts"
@@ -46,11 +47,7 @@ export const fromDataDirectory = Effect.fnUntraced(function*(dataDir: string, wo
   if (!existsSync(SqliteConnection.pathIn(dataDir))) {
     return yield* new BackupRefused({ message: `${dataDir} is not a data directory: it has no log. Check the path.` })
   }
-  const copy = yield* Effect.acquireRelease(
-    orRefused(`cannot write to ${workDir}`, () => mkdtempSync(join(workDir, ".holdfast-export-"))),
-    (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
-  )
-  yield* Effect.scoped(Effect.andThen(DataDirectory.acquireToRead(dataDir), copyStores(dataDir, copy)))
+  const copy = yield* copyOf(dataDir, workDir)
   const stores = Layer.provideMerge(
     SnapshotStoreFile.layer({ dataDir: copy }),
     LogStoreSqlite.layer({ dataDir: copy, nodeId: null })
@@ -59,6 +56,25 @@ export const fromDataDirectory = Effect.fnUntraced(function*(dataDir: string, wo
     Effect.flatMap((context) => Effect.provideContext(replay(dataDir), context)),
     Effect.mapError((error) => new BackupRefused({ message: messageOf(error).replaceAll(copy, dataDir) }))
   )
+})
+
+/** Whether the log of a stopped node is intact, and has never had an entry. */
+export const hasEmptyLog = Effect.fnUntraced(function*(dataDir: string) {
+  const store = LogStoreSqlite.layer({ dataDir: yield* copyOf(dataDir, tmpdir()), nodeId: null })
+  return yield* Effect.match(Effect.provide(LogStore, store), {
+    onFailure: () => false,
+    onSuccess: ({ recovered: { entries, start } }) => start.index === 0 && entries.length === 0
+  })
+}, Effect.scoped)
+
+/** Copies the stores to a directory that lasts until the scope closes. */
+const copyOf = Effect.fnUntraced(function*(dataDir: string, workDir: string) {
+  const copy = yield* Effect.acquireRelease(
+    orRefused(`cannot write to ${workDir}`, () => mkdtempSync(join(workDir, ".holdfast-export-"))),
+    (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
+  )
+  yield* Effect.scoped(Effect.andThen(DataDirectory.acquireToRead(dataDir), copyStores(dataDir, copy)))
+  return copy
 })
 
 /** The stores advise a corrupt node to rejoin, which is impossible when a backup is needed most. */

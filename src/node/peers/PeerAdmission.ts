@@ -6,7 +6,7 @@ import { mayJoin, type NodeConfig } from "../../config/NodeConfig.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { ClusterId, Member, NodeId } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
-import { clusterIdOf, configAt, memberOf, type RaftState, wasMember } from "../../raft/RaftState.ts"
+import { clusterIdOf, configAt, leaderOf, memberOf, type RaftState, wasMember } from "../../raft/RaftState.ts"
 import type { Hello, Refusal } from "../../transport/Transport.ts"
 import { mayBeAbandonedBootstrap } from "../AbandonedBootstrap.ts"
 import { decide, type Decision, type MembershipStatus } from "./PeerAdmissionRules.ts"
@@ -61,7 +61,11 @@ export class PeerAdmission {
       claim: hello.joins ? "asks to join" : this.mayBeAhead(state, hello) ? "may be ahead" : "none"
     })
     if (decision === "admitted") return null
-    return decision === "gone-back" ? stale : { reason: decision, message: messages[decision](hello, state) }
+    if (decision === "gone-back") return stale
+    const refusal = { reason: decision, message: messages[decision](hello, state) }
+    return decision === "wrong-cluster" && clusterId !== null
+      ? { ...refusal, cluster: { id: clusterId, hasLeader: leaderOf(state) !== null } }
+      : refusal
   }
 
   /**

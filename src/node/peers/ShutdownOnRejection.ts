@@ -4,10 +4,11 @@
  */
 import { Effect } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
-import { memberOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
+import { clusterIdOf, memberOf, membersOf, quorumOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Refusal } from "../../transport/Transport.ts"
 import type { Environment } from "../Environment.ts"
 import { NodeRefused } from "../NodeErrors.ts"
+import { supersedes } from "../succession/SuccessorId.ts"
 import { type OwnFacts, peersToStop } from "./PeerAdmissionRules.ts"
 import { type Peers, rejectionWindowMillis } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
@@ -15,6 +16,7 @@ import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
 export interface ReceivedRejection {
   readonly peer: NodeId
   readonly refusal: Refusal
+  readonly isAuthentic?: true
 }
 
 interface Dependencies {
@@ -32,7 +34,10 @@ export const check = (
   const { peers, staleStores } = deps
   const stale = staleStores.checkSelf(state)
   if (stale) return Effect.fail(stale)
-  for (const { peer, refusal: { mark, message, reason } } of received) {
+  const own = clusterIdOf(state)
+  for (const { isAuthentic, peer, refusal: { cluster, mark, message, reason } } of received) {
+    // That peer stops as soon as it dials this node.
+    if (isAuthentic && cluster && own !== null && supersedes(own, cluster.id)) continue
     const confirmedStale = staleStores.checkSelfAgainst(state, mark)
     if (confirmedStale) return Effect.fail(confirmedStale)
     peers.rejectedBy(peer, reason)

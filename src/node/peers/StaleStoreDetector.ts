@@ -136,12 +136,8 @@ export class StaleStoreDetector {
 
 const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
 
-/**
- * Explains how a data directory is behind its high-water mark, or returns undefined if it is not behind. Nodes of older
- * releases report a boot count of 0 and are not checked.
- */
+/** Explains how a data directory is behind its high-water mark, or returns undefined if it is not behind. */
 export const staleReason = (mark: PeerMark, reported: Pick<Hello, "boots" | "lastIndex">): string | undefined => {
-  if (reported.boots === 0) return undefined
   if (reported.boots < mark.boots) {
     return `it has been opened ${reported.boots} times, but was previously seen at ${mark.boots}`
   }

@@ -6,6 +6,7 @@ import { Context, Effect, Layer, Queue, Schema, SchemaGetter, type Scope, Stream
 import { RpcSerialization, RpcServer } from "effect/rpc"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
 import { WatchEvent } from "../../api/Events.ts"
+import { noData } from "../../api/NoData.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
 import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
@@ -128,7 +129,8 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   if (key !== null) connection.setCredential(yield* Effect.fromNullishOr(credentialIn(key)))
   const { caller } = connection
   yield* Effect.tapError(guard.catchUpFor(caller), (error) => {
-    if (caller.token === undefined || error._tag !== "Overloaded") return Effect.void
+    const isExplained = error._tag === "Overloaded" ? caller.token !== undefined : error.detail === noData
+    if (!isExplained) return Effect.void
     limiter.setUnauthorized(net, true)
     net.write(Wire.encodeRejection(error.detail))
     // The client closes first. Closing with unread input would reset the connection, which can discard the rejection.

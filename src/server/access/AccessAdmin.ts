@@ -8,6 +8,7 @@ import type { AccessCommand, AccessRejectionReason } from "../../access/AccessCo
 import { type AccessKey, format, hashOf, make as makeKey } from "../../access/AccessKeyFormat.ts"
 import { type AccessLogEntry, type Account, type AccountLimits, anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
+import { actionOf } from "../../access/RestoreRecord.ts"
 import type {
   AccessView,
   Accounts,
@@ -34,7 +35,7 @@ import { audited } from "./Audit.ts"
 import { Guard } from "./AuthorizationGuard.ts"
 import { accountOf, type Caller, CurrentCaller } from "./Caller.ts"
 import { anonymousIsUnrestricted, confusableName, tooManyAccounts } from "./DenialMessages.ts"
-import { enableAuthentication } from "./EnableAuthentication.ts"
+import { checkDisabling, enableAuthentication } from "./EnableAuthentication.ts"
 import { replacingExpiredKey } from "./ExpiredKeys.ts"
 import type { UnauthenticatedCallers } from "./UnauthenticatedCallers.ts"
 
@@ -142,7 +143,9 @@ const make = Effect.gen(function*() {
     closeAccess: withoutNotFound(
       enableAuthentication(node, clusterKeys !== null, (step) => commitAndApply(node, step))
     ),
-    openAccess: withoutNotFound(change({ _tag: "Open" })),
+    openAccess: Effect.suspend(() => checkDisabling(node.keyHolders())).pipe(
+      Effect.andThen(withoutNotFound(change({ _tag: "Open" })))
+    ),
     revoke: (account, key, now) =>
       Effect.catchTag(change({ _tag: "Revoke", account, key, ...(now && { now }) }), "AccessRefused", Effect.die)
   })
@@ -248,10 +251,11 @@ const authStatusView = (
   issuers: issuers.map(({ isFresh, name }) => ({ issuer: name, hasKeys: isFresh }))
 })
 
-const accessLogEntryView = ({ at, keys, ...entry }: AccessLogEntry): ActView => ({
+const accessLogEntryView = (entry: AccessLogEntry): ActView => ({
   ...entry,
-  at: wallTime(at),
-  keys: keys.map((hash) => idOf({ hash }))
+  at: wallTime(entry.at),
+  does: actionOf(entry),
+  keys: entry.keys.map((hash) => idOf({ hash }))
 })
 
 const viewWith =

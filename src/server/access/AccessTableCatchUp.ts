@@ -3,6 +3,7 @@
  * leader, which is sent at most ten times per second. This keeps requests with invalid keys from flooding the leader.
  */
 import { Clock, Deferred, Effect, FiberSet } from "effect"
+import { noData } from "../../api/NoData.ts"
 import { NoLeader, type Overloaded } from "../../api/Problems.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { TokenVerifier } from "../identity/TokenVerifier.ts"
@@ -79,5 +80,14 @@ export const makeAccessSync = Effect.fnUntraced(function*(hasKey: boolean) {
       () => tokenOf(caller) === undefined ? syncForKey(null) : Effect.void
     )
   }
-  return { isCurrent: () => isCurrent, syncFor }
+  // The full diagnosis names the peers, and the caller is not authenticated.
+  const explain = (error: NoLeader) =>
+    Effect.flatMap(status, ({ lastLogIndex }) => lastLogIndex === 0 ? new NoLeader({ detail: noData }) : error)
+  return {
+    isCurrent: () => isCurrent,
+    syncFor: (caller: Caller) => {
+      const sync = syncFor(caller)
+      return sync === Effect.void ? sync : Effect.catchTag(sync, "NoLeader", explain)
+    }
+  }
 })

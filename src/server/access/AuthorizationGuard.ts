@@ -85,11 +85,14 @@ export class Guard extends Context.Service<Guard, {
   static readonly layer = Layer.effect(Guard, Effect.suspend(() => make))
 }
 
+/** Whether callers need credentials even while authentication is disabled: see `rejectsGuests` in `NodeConfig.ts`. */
+export const RejectsGuests = Context.Reference<boolean>("server/access/RejectsGuests", { defaultValue: () => false })
+
 const make = Effect.gen(function*() {
   const { access, needsKey } = yield* RaftNode
   const clock = yield* Clock.Clock
   const now = () => clock.currentTimeMillisUnsafe()
-  const hasKey = (yield* ClusterKeys) !== null
+  const [hasKey, rejectsGuests] = [(yield* ClusterKeys) !== null, yield* RejectsGuests]
   const unauthenticated = hasKey ? new UnauthenticatedCallers(now) : null
   const rateLimiter = new RateLimiter(now)
   const lastUses = new Map<string, number>()
@@ -98,7 +101,7 @@ const make = Effect.gen(function*() {
   const run = yield* FiberSet.makeRuntime()
   const resolve = (caller: Caller): Principal => {
     const table = access()
-    const isOpen = !table.requiresAuthentication && (hasKey ? isCurrent() : !needsKey())
+    const isOpen = !rejectsGuests && !table.requiresAuthentication && (hasKey ? isCurrent() : !needsKey())
     return principalOf(caller, { table, isOpen, now })
   }
   const recordUse = (key: string): void => {

@@ -1,7 +1,7 @@
 /**
  * Enables authentication on a running cluster in two phases. First, every member durably records that it accepts only
  * peers with the cluster key. Then the cluster starts requiring keys from clients. This order ensures that a member
- * that was offline cannot be used to bypass authentication.
+ * that was offline cannot be used to bypass authentication. Also checks whether it may be disabled again.
  */
 import { Effect } from "effect"
 import { AccessRefused } from "../../api/Problems.ts"
@@ -46,9 +46,22 @@ const notReady = (obstacles: ReadonlyArray<string>) =>
 
 const noKey = "has no cluster key: start it with --cluster-key-file"
 
+const down = "is down: start it, or remove it from the cluster"
+
 const obstacleOf = ({ hasKey, isLinked, nodeId }: KeyHolder): string | null => {
-  if (!isLinked) return `${nodeId} is down: start it, or remove it from the cluster`
+  if (!isLinked) return `${nodeId} ${down}`
   return hasKey ? null : `${nodeId} ${noKey}`
+}
+
+/** Fails unless every member is known to serve clients without a key once authentication is disabled. */
+export const checkDisabling = (members: ReadonlyArray<KeyHolder>): Effect.Effect<void, AccessRefused> => {
+  const obstacles = members.flatMap(({ isLinked, nodeId, rejectsGuests }) => {
+    if (!isLinked) return `${nodeId} ${down}`
+    return rejectsGuests ? `${nodeId} listens beyond loopback: restart it with --insecure` : []
+  })
+  const detail = "Authentication cannot be disabled unless every member allows it, and nothing has changed. " +
+    `${obstacles.join(". ")}.`
+  return obstacles.length === 0 ? Effect.void : Effect.fail(new AccessRefused({ reason: "not-ready", detail }))
 }
 
 /**

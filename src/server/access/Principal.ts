@@ -7,8 +7,8 @@
  * | a valid access key | `Account` | those of its account |
  * | a valid identity token that is mapped to an account | `Account` | those of that account |
  * | an expired, revoked or unknown key or token, or one sent in plaintext | `InvalidKey` | none |
- * | none, and authentication is disabled | `Guest` | all except access administration |
- * | none, and authentication is enabled | `Anonymous` | those of the account `anonymous`, if it exists |
+ * | none, with authentication disabled, on loopback or with `insecure` | `Guest` | all except access administration |
+ * | none, otherwise | `Anonymous` | those of the account `anonymous`, if it exists |
  */
 import { type Account, anonymous } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"

@@ -38,7 +38,7 @@ export const parseIdentity = (agent = "", source: Omit<ClientSource, "caller"> =
   return { id: "", label: truncate(source.name, 256), library: truncate(library), version: truncate(version) }
 }
 
-/** Whether `agent` names one of Holdfast's client packages. They identify themselves in this form since 0.5.0. */
+/** Whether `agent` names one of Holdfast's client packages. */
 export const isHoldfastPackage = (agent = ""): boolean => /(?:^|&)library=holdfast-/.test(agent)
 
 const truncate = (text = "", lengthMax = 64): string => text.slice(0, lengthMax).toWellFormed()

@@ -1,6 +1,7 @@
 /** The facts that select the notices of `holdfast status`. Only client RPC reports them, along with the status. */
 import { Context, Effect, Layer } from "effect"
 import type { RpcStatus } from "../../api/rpc/NodeRpcs.ts"
+import { NodeConfig, rejectsGuests } from "../../config/NodeConfig.ts"
 import { CurrentClientMemory } from "../../net/ClientMemory.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { StoreOrigin } from "../../storage/StoreOrigin.ts"
@@ -15,10 +16,11 @@ export const layer = Layer.effect(
   Effect.gen(function*() {
     const { access, status } = yield* RaftNode
     const { wasUpgraded } = yield* StoreOrigin
+    const allowsGuests = !rejectsGuests(yield* NodeConfig)
     const [{ ports }, memory] = [yield* Traffic, yield* CurrentClientMemory]
     const read = Effect.map(status, ({ isCaughtUp, lastApplied }) => {
       // A lagging node may not have applied the entry that enables authentication.
-      const isAuthenticationDisabled = isCaughtUp && lastApplied > 0 && !access().requiresAuthentication
+      const isAuthenticationDisabled = allowsGuests && isCaughtUp && lastApplied > 0 && !access().requiresAuthentication
       const usage = [...ports].map(([name, port]) => ({
         what: `${name} connections`,
         share: port.count / port.countMax

@@ -31,6 +31,8 @@ export class FakeInstallation implements Installation {
   readonly target = { context: "staging", namespace: "locks", name: "holdfast" }
   /** Each operation has two points at which it can fail. */
   pointsUntilFailure = Infinity
+  /** The exports whose minimum holds the latest staged cluster has. */
+  holdSources: ReadonlyArray<Backup> = []
   readonly activated: Array<Backup> = []
   readonly #exported = new Set<Data>(["empty", "corrupt"])
   #journal: Journal | null = null
@@ -85,8 +87,9 @@ export class FakeInstallation implements Installation {
         if (data === "corrupt") return { _tag: "Unreadable", reason: data }
         return data === "empty" ? { _tag: "Empty" } : { _tag: "Exported", data: { ...data, ordinal: at } }
       }),
-      stage: (backup, { longestTtl, tokensAbove }) =>
+      stage: (backup, { longestTtl, tokensAbove }, later) =>
         this.#step(() => {
+          this.holdSources = later
           const lastToken = Math.max(this.clockMicros += tick, tokensAbove)
           return staged = { ...backup, clusterId: `new-${attempt}`, lastToken, longestTtlMs: longestTtl }
         }),

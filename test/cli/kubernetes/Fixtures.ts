@@ -47,7 +47,8 @@ export const defaults: Request = {
   tokensAbove: 0,
   longestTtl: 0,
   grantNow: false,
-  forgetKeys: false
+  forgetKeys: false,
+  acceptOldBackup: false
 }
 
 export const run = (installation: Installation, request: Partial<Request> = {}) =>

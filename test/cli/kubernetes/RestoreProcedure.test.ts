@@ -189,3 +189,12 @@ describe("A Kubernetes restore", () => {
       })
   )
 })
+
+it.effect("A restore takes the minimum holds of the newest export, unless the backup is at least as new", () =>
+  Effect.gen(function*() {
+    for (const [index, expected] of [[50, ["newest"]], [70, []]] as const) {
+      const installation = new FakeInstallation(old({ index: 60 }), old({ index: 70, file: "newest" }), "empty")
+      yield* run(installation, { backup: old({ index, file: "backup" }) })
+      assert.deepStrictEqual<unknown>(installation.holdSources.map(({ file }) => file), expected)
+    }
+  }))

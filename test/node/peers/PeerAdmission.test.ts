@@ -178,11 +178,10 @@ describe("A peer whose store was replaced by an older copy", () => {
     )
   })
 
-  it("a peer is not considered stale if it lacks only uncommitted or unacknowledged entries, or a boot count", () => {
+  it("a peer is not considered stale if it lacks only uncommitted or unacknowledged entries", () => {
     const uncommitted = play(leading, from("n2", appended({ term: leading.term, match: 3 }))).state
     assert.isBelow(uncommitted.commitIndex, 3)
     assert.strictEqual(reasonOf(uncommitted, hello("n2", { lastIndex: 2 })), "admitted")
     assert.strictEqual(reasonOf(acknowledged, hello("n3", { lastIndex: 0 })), "admitted")
-    assert.strictEqual(reasonOf(acknowledged, hello("n2", { lastIndex: 0, boots: 0 })), "admitted")
   })
 })

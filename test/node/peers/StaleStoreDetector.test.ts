@@ -28,8 +28,7 @@ describe("A store that was opened 3 times and has acknowledged entry 20", () => 
   it.each([
     ["reports the same again", 3, 20],
     ["was opened again", 4, 20],
-    ["has more entries", 3, 21],
-    ["reports nothing, like an older release", 0, 0]
+    ["has more entries", 3, 21]
   ])("a data directory is not stale when it %s", (_, boots, lastIndex) => {
     assert.isUndefined(staleReason(mark(3, 20), { boots, lastIndex: LogIndex.make(lastIndex) }))
   })

@@ -10,6 +10,7 @@ import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { noTls } from "../../../src/config/TlsSettings.ts"
 import { defaultLimits } from "../../../src/lock/Limits.ts"
 import type { LockTable } from "../../../src/lock/LockTable.ts"
+import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { Tracing } from "../../../src/node/tracing/Tracing.ts"
@@ -76,6 +77,9 @@ const logFaultsOf = (nodeId: NodeId, log: LogStoreMemory.MemoryDisk) => ({
       return Effect.sleep(added.reduce((sum, entry) => sum + entryBytes(entry), 0) / bytes)
     })
   },
+  hangOnEntries: () => {
+    log.kept = Effect.suspend(() => log.contents!.entries.length > 0 ? Effect.never : Effect.void)
+  },
   damageLog: () => {
     log.isCorrupt = true
   },
@@ -114,7 +118,8 @@ const makeDisk = (nodeId: NodeId) => {
       snapshots.trouble = Effect.sleep(millis)
     },
     /** Stores what `snapshot restore` creates from this state, for a cluster of only this node. */
-    restored: (table: LockTable) => Effect.scoped(Effect.provide(restore(nodeId, table), Layer.fresh(layer))),
+    restored: (table: LockTable, clusterId = ClusterId.make(`restored-on-${nodeId}`)) =>
+      Effect.scoped(Effect.provide(restore(nodeId, table, clusterId), Layer.fresh(layer))),
     /** Replaces the disk with an empty one. */
     wipe: () => {
       log.contents = LogStoreMemory.emptyContents(nodeId, StoreId.make(`new-store-of-${nodeId}`))
@@ -143,10 +148,10 @@ const makeDisk = (nodeId: NodeId) => {
   }
 }
 
-const restore = Effect.fnUntraced(function*(nodeId: NodeId, table: LockTable) {
+const restore = Effect.fnUntraced(function*(nodeId: NodeId, table: LockTable, clusterId: ClusterId) {
   const store = yield* LogStore
   const members = [{ nodeId, raft: "", voter: true, storeId: store.recovered.storeId }]
-  const membership = { clusterId: ClusterId.make(`restored-on-${nodeId}`), members }
+  const membership = { clusterId, members }
   const place = { index: LogIndex.make(42), term: Term.make(7), time: table.time }
   const snapshot = { ...place, configIndex: place.index, membership }
   yield* (yield* SnapshotStore).write(snapshot, Stream.fromIterable(snapshotChunksOf(table.snapshot())))
@@ -181,7 +186,11 @@ const nodeLayer = (
       serverDefaults,
       disk.layer,
       PeerVersionStore.layerMemory(disk.versions),
-      TransportMemory.layer({ versions, ...settings.hasFixedAddresses && { listen: peers.get(id)! } }),
+      TransportMemory.layer({
+        versions,
+        ...settings.peerKey && { keys: Effect.succeed([settings.peerKey]) },
+        ...settings.hasFixedAddresses && { listen: peers.get(id)! }
+      }),
       Layer.succeed(NodeConfig, configOf(id, peers, settings)),
       Layer.succeed(Tracing, settings.tracing?.(id) ?? null),
       Layer.succeed(MemoryNetwork, network)
@@ -196,6 +205,8 @@ export interface Settings {
   readonly bootstrap?: "auto" | "manual"
   /** Whether a node is reachable only at its own entry in `peers`, instead of at every address. */
   readonly hasFixedAddresses?: true
+  /** The key with which peers authenticate. Clients need none. */
+  readonly peerKey?: ClusterKey
   readonly leaderPlacement?: "auto" | "off"
   readonly compareIntervalMillis?: number
   readonly scrubIntervalMillis?: number

@@ -3,6 +3,7 @@ import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
+import { StartupCorruption } from "../../../src/node/integrity/Corruptions.ts"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import { type Cluster, clusterTest, during, makeCluster, votersOn, wanted } from "./Cluster.ts"
@@ -74,6 +75,15 @@ describe("Nodes without data", () => {
     assert.strictEqual((yield* init(cluster, first)).outcome, "created")
   })
 
+  clusterTest("init reports a cluster as created only when its first entry is committed", function*() {
+    const [cluster, first, ...others] = yield* waiting()
+    // The votes are stored, and the followers' disks hang on the first entry.
+    for (const id of others) cluster.disk(id).hangOnEntries()
+    assert.strictEqual((yield* init(cluster, first)).outcome, "waiting")
+    const { commitIndex, lastLogIndex } = yield* cluster.at(first).node.status
+    assert.deepStrictEqual<unknown>([commitIndex, lastLogIndex > 0], [0, true])
+  })
+
   clusterTest("a node that was started with --join refuses init, and prevents it on the others", function*() {
     const [cluster, first, , third] = yield* waiting()
     yield* cluster.crash(third)
@@ -108,6 +118,24 @@ describe("After the loss of disks", () => {
     yield* TestClock.adjust("10 seconds")
     assert.deepStrictEqual(yield* votersOn(cluster, first), cluster.ids)
     assert.strictEqual((yield* during(Effect.flip(cluster.at(first).locks.acquire("job", lock))))._tag, "LockHeld")
+  })
+
+  clusterTest("a wiped node refuses init once a member with corrupt data has contacted it", function*() {
+    const [cluster, first, second, third] = yield* grown
+    for (const id of [second, third]) yield* cluster.crash(id)
+    yield* wipe(cluster, [first], [first])
+    // A corrupt node runs on a new store, and so knows no cluster ID.
+    cluster.disk(second).wipe()
+    yield* Effect.provideService(cluster.join(second, [first]), StartupCorruption, { store: "log", hasRejoined: false })
+    yield* TestClock.adjust("5 seconds")
+    assert.match(JSON.stringify(yield* init(cluster, first)), /"refused".*existing cluster has contacted node1/)
+  })
+
+  clusterTest("a wiped node that lists its peers creates no cluster while they cannot reach it", function*() {
+    const [cluster, first] = yield* grown
+    yield* cluster.network.isolate(first)
+    yield* wipe(cluster, [first])
+    assert.strictEqual((yield* init(cluster, first)).outcome, "waiting")
   })
 
   clusterTest("a wiped node refuses init once a member has contacted it, even after that member is gone", function*() {

@@ -6,7 +6,7 @@ import { AccessTable } from "../../../src/access/AccessTable.ts"
 import type { KeyHolder } from "../../../src/node/peers/MembersRequiringClusterKey.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { enableAuthentication } from "../../../src/server/access/EnableAuthentication.ts"
+import { checkDisabling, enableAuthentication } from "../../../src/server/access/EnableAuthentication.ts"
 
 const member = (id: string, more: Partial<KeyHolder> = {}): KeyHolder => ({
   nodeId: NodeId.make(id),
@@ -31,6 +31,14 @@ const closing = Effect.fnUntraced(function*(members: () => ReadonlyArray<KeyHold
   const result = yield* Fiber.join(fiber)
   return { done, why: result._tag === "Failure" ? result.failure.detail.replace(/^.*? has changed\. /, "") : null }
 })
+
+it.effect("Disabling authentication fails if a member is down or would reject guests, and names each", () =>
+  Effect.gen(function*() {
+    yield* checkDisabling([member("a"), member("b", { hasKey: false })])
+    const members = [member("a"), member("b", { rejectsGuests: true }), member("c", { isLinked: false })]
+    const { detail } = yield* Effect.flip(checkDisabling(members))
+    assert.match(detail, /changed\. b listens beyond loopback: restart it with --insecure\. c is down/)
+  }))
 
 describe("Enabling authentication", () => {
   it.effect("enabling authentication first requires the cluster key on every member", () =>

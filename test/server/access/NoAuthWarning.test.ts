@@ -11,11 +11,11 @@ import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 
 /** A node that listens on this host. A test can change its access state and its readiness. */
-const makeNode = Effect.fnUntraced(function*(host: string) {
+const makeNode = Effect.fnUntraced(function*(host: string, insecure = true) {
   const lines: Array<string> = []
   const now = { access: new AccessTable(empty), isReady: false, lastApplied: 1 }
   const ground = Layer.mergeAll(
-    Layer.succeed(NodeConfig, { host } as NodeConfig["Service"]),
+    Layer.succeed(NodeConfig, { host, insecure } as NodeConfig["Service"]),
     Layer.succeed(
       RaftNode,
       { access: () => now.access, status: Effect.sync(() => ({ lastApplied: now.lastApplied })) } as RaftNode["Service"]
@@ -47,6 +47,14 @@ it.effect("A node with a cluster key warns once when it knows that authenticatio
     yield* warnings
     now.access = new AccessTable(empty)
     assert.strictEqual(yield* warnings, 2)
+  }))
+
+it.effect("A node without `insecure` warns that it rejects clients without a key, and names both remedies", () =>
+  Effect.gen(function*() {
+    const { lines, now, warnings } = yield* makeNode("0.0.0.0", false)
+    now.isReady = true
+    assert.strictEqual(yield* warnings, 1)
+    assert.match(lines[0] ?? "", /rejects clients without a key.*auth enable.*--insecure$/)
   }))
 
 it.effect("A new node that is ready but has not applied the first entry does not warn", () =>

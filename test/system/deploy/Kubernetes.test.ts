@@ -4,7 +4,7 @@
  */
 import { afterAll, assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parse } from "yaml"
@@ -49,7 +49,8 @@ const podOf = (number: number): Container => ({
   names: ["holdfast", "holdfast.locks.svc"].flatMap((service) => [`${nameOf(number)}.${service}`, service]),
   flags: [
     "--env=POD_NAMESPACE=locks",
-    ...existsSync(keyFile) ? [] : ["--env=HOLDFAST_INSECURE=true"],
+    // The cluster starts without a key, and never enables authentication.
+    "--env=HOLDFAST_INSECURE=true",
     `--volume=${script}:/etc/holdfast/node.sh:ro`,
     `--volume=${secret}:/etc/holdfast-key:ro`,
     `--entrypoint=${command[0]}`

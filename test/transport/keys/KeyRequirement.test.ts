@@ -6,9 +6,9 @@ import { Effect, Exit } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import { empty, initialWithAuthentication } from "../../../src/access/AccessState.ts"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
-import * as ClusterKeyStartupCheck from "../../../src/node/ClusterKeyStartupCheck.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { newClusterIdOf } from "../../../src/node/SecureBootstrap.ts"
+import * as StartupChecks from "../../../src/node/StartupChecks.ts"
 import { type Entry, LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { tlsDefaults } from "../../support/TlsDefaults.ts"
@@ -35,7 +35,7 @@ const bootstrapEntry = (hasKey: boolean) =>
   at(1, { _tag: "Config", membership: { clusterId: newClusterIdOf("1", hasKey), members: [] } })
 
 const startsOn = (access: AccessTable, entries: ReadonlyArray<Entry>) =>
-  Effect.map(Effect.exit(ClusterKeyStartupCheck.check(access, entries)), Exit.isSuccess).pipe(
+  Effect.map(Effect.exit(StartupChecks.checkKey(access, entries)), Exit.isSuccess).pipe(
     Effect.provide(tlsDefaults)
   )
 

@@ -1,24 +1,39 @@
 /**
- * Determines at startup whether the node's data requires a cluster key. If a required key is missing, the node fails to
- * start, because the likely cause is a forgotten setting. Without the key, the node could not connect to any peer, and
- * no client would trust it.
+ * Determines at startup whether the node's settings fit the authentication state of its data. If they do not, the node
+ * fails to start, because the likely cause is a forgotten setting.
  */
-import { Effect } from "effect"
+import { Effect, Option } from "effect"
 import { initialWithAuthentication } from "../access/AccessState.ts"
 import { AccessTable } from "../access/AccessTable.ts"
+import { NodeConfig, rejectsGuests } from "../config/NodeConfig.ts"
 import { type Entry, LogIndex } from "../raft/Entry.ts"
+import { StoreOrigin } from "../storage/StoreOrigin.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import * as Codec from "./codec/Codec.ts"
 import { NodeRefused } from "./NodeErrors.ts"
 import { isSecureBootstrap } from "./SecureBootstrap.ts"
 
-/** Fails if a required key is missing. `access` comes from the latest snapshot, and `entries` is the log after it. */
-export const check = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
+/**
+ * Without a required key, the node could not connect to any peer, and no client would trust it. `access` comes from the
+ * latest snapshot, and `entries` is the log after it.
+ */
+export const checkKey = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
   if ((yield* ClusterKeys) !== null || !replayAccess(access, entries).needsKey) return
-  return yield* new NodeRefused({ by: [], message: advice })
+  return yield* new NodeRefused({ by: [], message: missingKey })
 })
 
-const advice = "this cluster requires authentication, but the node has no cluster key. Set --cluster-key-file " +
+/** An earlier release served clients without a key, and a rolling upgrade must not cost all of them their locks. */
+export const checkUpgrade = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
+  const wasUpgraded = Option.exists(yield* Effect.serviceOption(StoreOrigin), (origin) => origin.wasUpgraded)
+  if (!wasUpgraded || !rejectsGuests(yield* NodeConfig) || replayAccess(access, entries).requiresAuthentication) return
+  return yield* new NodeRefused({ by: [], message: wouldRejectGuests })
+})
+
+const wouldRejectGuests = "authentication is disabled in this cluster, and this node listens beyond loopback, so it " +
+  "would now reject every client without a key. To keep serving them, set --insecure or HOLDFAST_INSECURE=true. " +
+  "Or start the previous release again, give each client a key, and run `holdfast auth enable` before you upgrade"
+
+const missingKey = "this cluster requires authentication, but the node has no cluster key. Set --cluster-key-file " +
   "or HOLDFAST_CLUSTER_KEY_FILE. If the key is lost, create a new one with `holdfast cluster-key " +
   "new`, copy that file to all nodes, and create new access keys"
 
