@@ -35,6 +35,7 @@ const outcomesOf = ({ path, response }: Exchange, step: number): Array<string> =
   const outcome = [path, type].map((part) => String(part).split("/").at(-1)).join(" ")
   return [
     response["step"] === step ? outcome : `${outcome} after a wait`,
+    ...response["completed"] === true ? ["completion"] : [],
     ...expiresInMs === 0 ? ["ended grant"] : [],
     ...(notices as Array<Json>).map(({ endsInMs }) => endsInMs === 0 ? "loss notice" : "grace notice")
   ]
@@ -45,12 +46,15 @@ layer(Layer.effect(Recorded, record))("The replay", (it) => {
     Effect.map(Recorded, (recording) => {
       const outcomes = [...new Set(recording.flatMap((exchanges) => exchanges.flatMap(outcomesOf)))]
       assert.includeMembers(outcomes, [
-        ...[200, "lock-held", "mode-conflict", "deadlock", "request-stale"].map((each) => `acquire ${each}`),
-        ...[200, 202, "wait-timeout", "session-expired", "outcome-unknown"].map((each) =>
+        ...[200, "lock-held", "mode-conflict", "deadlock", "request-stale", "already-done"].map((each) =>
+          `acquire ${each}`
+        ),
+        ...[200, 202, "wait-timeout", "session-expired", "outcome-unknown", "already-done"].map((each) =>
           `acquire ${each} after a wait`
         ),
         ...[200, "not-holder", "request-stale"].map((each) => `release ${each}`),
         "renew session-expired",
+        "completion",
         "ended grant",
         "loss notice",
         "grace notice"

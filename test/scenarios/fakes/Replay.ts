@@ -8,9 +8,9 @@
  * times must agree within 3 ms. A failure prints the sequence up to the first difference, and `HOLDFAST_TEST_SEED` sets
  * the first seed.
  *
- * Events, and the times of listed holders and of 202 responses, are not compared. The sequences omit what the Python,
- * Go and Java nodes do not model: lock delays, invalid requests, the withdrawal of an acquire whose connection closes,
- * and the extension of a grace period to the rest of the TTL.
+ * Events, and the times of completions, listed holders and 202 responses, are not compared. The sequences omit what the
+ * Python, Go and Java nodes do not model: lock delays, invalid requests, the withdrawal of an acquire whose connection
+ * closes, and the extension of a grace period to the rest of the TTL.
  *
  * Do not test a lease rule with the scripted nodes of the transport tests, which return fixed responses and have no
  * leases, or under the manual clock of Go's `harness`, where no session expires.
@@ -32,7 +32,9 @@ import { type Exchange, type Json, stepMillis, Workload } from "./Workload.ts"
 
 export type Recording = ReadonlyArray<ReadonlyArray<Exchange>>
 
-const sequenceCount = 40
+const sequenceCount = 52
+/** The last sequences use run keys. */
+const plainSequenceCount = 40
 const firstSeed = Number(process.env["HOLDFAST_TEST_SEED"] ?? 1)
 
 const memoryNode = ClusterLocks.layer.pipe(
@@ -41,7 +43,7 @@ const memoryNode = ClusterLocks.layer.pipe(
 )
 
 const recordSequence = Effect.fnUntraced(function*(seed: number) {
-  const workload = new Workload(new Rng(seed))
+  const workload = new Workload(new Rng(seed), seed - firstSeed >= plainSequenceCount)
   yield* runSteps(yield* Locks, () => workload.next())
   return workload.exchanges
 }, Effect.provide(Layer.fresh(memoryNode)))
@@ -53,7 +55,7 @@ export const record: Effect.Effect<Recording> = Effect.all(
 /** The fields from which a client derives its leases and results. */
 const comparedFields = [
   ["step", "status", "type", "results"],
-  ["token", "expiresInMs", "holdEndsInMs", "released", "valid"],
+  ["token", "expiresInMs", "holdEndsInMs", "released", "valid", "runKey", "completed"],
   ["notices", "lock", "endsInMs", "holders", "label"]
 ].flat()
 

@@ -39,6 +39,8 @@ const kinds = [
   [{ permits: 2 }, { permits: 2 }, { permits: 2, take: 2 }, {}]
 ]
 
+const runs = [{}, { runKey: "monday" }, { runKey: "monday" }, { runKey: "tuesday" }, { runKey: "tuesday" }]
+
 const post = (route: string, body: Json): Exchange => ({ path: `/v1/${route}`, body, response: null })
 
 const grantOf = ({ acquire }: Client) =>
@@ -53,9 +55,9 @@ export class Workload {
   #clients: Array<Client> = []
   #sessionCount = 0
 
-  constructor(rng: Rng) {
+  constructor(rng: Rng, hasRunKeys: boolean) {
     this.#rng = rng
-    this.#kind = rng.pick(kinds)
+    this.#kind = hasRunKeys ? runs : rng.pick(kinds)
   }
 
   /** Returns the next request, which depends on the responses so far. */
@@ -101,8 +103,9 @@ export class Workload {
     const grant = grantOf(client)
     if (grant === null) return client.acquire = this.#number(client, "locks/acquire", this.#claim())
     if (this.#rng.chance(0.3)) return this.#changeTtl(client)
+    const completes = client.acquire!.body["runKey"] !== undefined && this.#rng.chance(0.6)
     client.acquire = null
-    return this.#number(client, "locks/release", grant)
+    return this.#number(client, "locks/release", completes ? { ...grant, complete: true } : grant)
   }
 
   #claim(): Json {
@@ -128,8 +131,10 @@ export class Workload {
 
   /** Sets a TTL, validates a TTL without applying it, or starts a minimum hold. */
   #changeTtl(client: Client): Exchange {
+    if (this.#kind === runs && isWaiting(client)) return this.#advance(client)
     const ttlMs = this.#millis(6, 20)
-    if (isWaiting(client) || this.#rng.chance(0.25)) {
+    // A run key excludes a minimum hold.
+    if (this.#kind !== runs && (isWaiting(client) || this.#rng.chance(0.25))) {
       return post("sessions/renew", { session: client.session, ttlMs, leaves: true })
     }
     return this.#number(client, "sessions/renew", { ttlMs, seqDone: client.numbered.length + this.#rng.between(0, 1) })
