@@ -259,6 +259,23 @@ tests:
               description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
               runbook: docs/operate/runbook.md#holdfastmemoryfills
 
+  - name: HoldfastRunKeysFill fires above 80% of the share
+    interval: 15s
+    input_series:
+      - series: 'holdfast_run_keys_memory_ratio{job="holdfast",instance="n1"}'
+        values: "0.8x8 0.9x20"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastRunKeysFill
+      - eval_time: 5m
+        alertname: HoldfastRunKeysFill
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast }
+            exp_annotations:
+              summary: "Completed run keys use 90% of their share of the memory"
+              description: "At the limit, jobs with a new run key are rejected with 429. Delete the keys of unused locks with holdfast forget, or give the nodes more memory."
+              runbook: docs/operate/runbook.md#holdfastrunkeysfill
+
   - name: HoldfastConnectionsFill fires above 80% of the limit
     interval: 15s
     input_series:

@@ -148,5 +148,5 @@ const addsRecord = ({ completions, locks }: LockState, { lock, params }: Acquire
 
 export const bytesOfState = ({ completions, records }: LockState): number => records.bytes + completions.bytes
 
-const shareOfAccount = 0.5
+export const shareOfAccount = 0.5
 export const shareOfRunKeys = 0.25

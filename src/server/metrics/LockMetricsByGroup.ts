@@ -30,16 +30,18 @@ export interface LockGroup {
  * name that no real account can have.
  */
 export const groupsMax = 100
-const otherAccounts = "(other)"
+export const otherAccounts = "(other)"
+
+/** The prefixes of the groups in the order in which they are matched: longest first, ending with the empty prefix. */
+export const matchOrderOf = (prefixes: ReadonlyArray<string>): ReadonlyArray<string> =>
+  [...new Set([...prefixes, ""])].toSorted((left, right) => right.length - left.length)
 
 /** Reads the lock table in chunks, and yields to other work between chunks. */
 export const groupLocks = Effect.fnUntraced(function*(
   summariesAfter: (name: LockName | undefined) => ReadonlyArray<LockSummary>,
   prefixes: ReadonlyArray<string>
 ): Effect.fn.Return<ReadonlyArray<LockGroup>> {
-  const buckets = [...new Set([...prefixes, ""])]
-    .toSorted((left, right) => right.length - left.length)
-    .map((prefix) => ({ prefix, byAccount: new Map<string, LockGroup>() }))
+  const buckets = matchOrderOf(prefixes).map((prefix) => ({ prefix, byAccount: new Map<string, LockGroup>() }))
   for (let chunk = summariesAfter(undefined); chunk.length > 0; chunk = summariesAfter(chunk.at(-1)!.name)) {
     for (const lock of chunk) {
       const { account = anonymous, name } = lock

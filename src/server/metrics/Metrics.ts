@@ -17,6 +17,7 @@ import { collectIssuers } from "./IssuerCollector.ts"
 import { collectLockGroups, groupLocks } from "./LockMetricsByGroup.ts"
 import { collectLocks, collectNode, collectRaft } from "./NodeCollectors.ts"
 import { collectClientMemory, collectFiles, collectRuntime, collectTraffic } from "./PortCollectors.ts"
+import { collectCompletionGroups, collectRunKeys, groupCompletions } from "./RunKeyMetrics.ts"
 import { RuntimeProbe } from "./RuntimeProbe.ts"
 import { Traffic } from "./TrafficCounters.ts"
 
@@ -28,7 +29,7 @@ export class Metrics extends Context.Service<Metrics, {
 }
 
 const make = Effect.gen(function*() {
-  const { access, lockSummaries } = yield* RaftNode
+  const { access, lockSummaries, table } = yield* RaftNode
   const { readings } = yield* OperatorView.make
   const config = yield* NodeConfig
   const files = yield* FileStates
@@ -42,6 +43,7 @@ const make = Effect.gen(function*() {
   return Metrics.of({
     scrape: Effect.gen(function*() {
       const groups = yield* groupLocks(lockSummaries, config.metricsPrefixes)
+      const completions = yield* groupCompletions((after) => table().lastCompletions(after), config.metricsPrefixes)
       const read = yield* readings
       const exposition = new Exposition()
       const { nodeId } = read.status
@@ -52,6 +54,8 @@ const make = Effect.gen(function*() {
         exposition.counter("lock_losses_total", "Lost locks that clients have reported to this node.", count, { cause })
       }
       collectLockGroups(exposition, groups)
+      collectRunKeys(exposition, table().completionUsage(), read.status.memory.maxBytes)
+      collectCompletionGroups(exposition, completions, clock.currentTimeMillisUnsafe())
       collectTraffic(exposition, traffic)
       if (clientMemory !== null) collectClientMemory(exposition, clientMemory)
       collectFiles(exposition, files, expiriesOf(files, access().state, clock.currentTimeMillisUnsafe()))

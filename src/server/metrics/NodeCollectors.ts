@@ -109,9 +109,9 @@ export const collectLocks = (to: Exposition, readings: Readings): void => {
   to.gauge("locks_held", "Current grants.", totals.held)
   to.gauge("lock_waiters", "Acquires that wait in a queue.", totals.waiting)
   to.gauge("sessions", "Open sessions.", totals.sessions)
-  to.gauge("state_bytes", "Estimated memory used by locks and sessions.", memory.usedBytes)
+  to.gauge("state_bytes", "Estimated memory used by locks, sessions and run keys.", memory.usedBytes)
   if (memory.maxBytes !== null) {
-    to.gauge("state_max_bytes", "Memory quota for locks and sessions.", memory.maxBytes)
+    to.gauge("state_max_bytes", "Memory quota for locks, sessions and run keys.", memory.maxBytes)
   }
   to.counter("state_refusals_total", "Requests that this leader rejected because of the memory quota.", refusals)
   to.counter("sessions_opened_total", "Sessions opened.", metrics.sessionsOpened)

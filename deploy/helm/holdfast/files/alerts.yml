@@ -132,6 +132,16 @@ groups:
           description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
           runbook: docs/operate/runbook.md#holdfastmemoryfills
 
+      - alert: HoldfastRunKeysFill
+        expr: max by (job) (holdfast_run_keys_memory_ratio{job="holdfast"}) > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Completed run keys use {{ $value | humanizePercentage }} of their share of the memory"
+          description: "At the limit, jobs with a new run key are rejected with 429. Delete the keys of unused locks with holdfast forget, or give the nodes more memory."
+          runbook: docs/operate/runbook.md#holdfastrunkeysfill
+
       - alert: HoldfastConnectionsFill
         expr: holdfast_connections{job="holdfast"} / holdfast_connections_max{job="holdfast"} > 0.8
         for: 1m
