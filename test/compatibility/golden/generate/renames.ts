@@ -33,6 +33,7 @@ const names: Readonly<Record<string, string>> = {
   claimKey: "queueKey",
   conversationPreamble: "streamPreamble",
   hashPrefix: "sessionPrefix",
+  latestWords: "requestHeaders",
   mint: "newClusterIdOf",
   textFor: "encodeValue"
 }
