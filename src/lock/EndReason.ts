@@ -18,9 +18,7 @@ export const departures = ["timeout", "withdrawn", "session-ended", "session-exp
 export type Loss = (typeof losses)[number]
 export type EndReason = Loss | (typeof returns)[number] | (typeof departures)[number]
 
-/**
- * All reasons why a grant or wait can end. Snapshots store an index into this list, so add new reasons only at the end.
- */
+/** The end reasons of the history. Snapshots store an index into this list, so add new reasons only at the end. */
 export const endReasons = [
   "released",
   "session-ended",
@@ -28,6 +26,7 @@ export const endReasons = [
   "max-hold",
   "withdrawn",
   "timeout",
-  "freed",
-  "already-done"
+  "freed"
 ] as const satisfies ReadonlyArray<EndReason>
+
+export type StoredEndReason = (typeof endReasons)[number]

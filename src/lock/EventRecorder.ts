@@ -5,7 +5,7 @@
  * before its grant or waiter is removed.
  */
 import type { Claim, Notice } from "./Claim.ts"
-import { type EndReason, losses } from "./EndReason.ts"
+import { type EndReason, losses, type StoredEndReason } from "./EndReason.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import { LockHistory, type PastHold } from "./LockHistory.ts"
 import { accountField, minimumHoldField, runKeyField } from "./ReplyBuilders.ts"
@@ -60,7 +60,7 @@ export class EventRecorder {
   /** Records the end of a grant or a wait. The end of a wait emits an event only if a `queued` event was emitted. */
   ended(claim: Claim, reason: EndReason, time: number): void {
     const millis = time - claim.since
-    if (claim.phase !== "held") {
+    if (claim.phase !== "held" || reason === "already-done") {
       if (hasQueuedEvent(claim)) this.#emit("left", claim, reason, millis)
       return
     }
@@ -94,7 +94,7 @@ export class EventRecorder {
     this.#events.push(isComplete ? event : { ...event, ...accountField(session), ...runKeyField(claim), ...more })
   }
 
-  #addToHistory(claim: Claim, reason: EndReason, heldMs: number, more?: Pick<PastHold, "completed">): void {
+  #addToHistory(claim: Claim, reason: StoredEndReason, heldMs: number, more?: Pick<PastHold, "completed">): void {
     const { grantedWall, lock, mode, owner, session } = claim
     const token = claim.token!
     const endedWall = this.wallMillis

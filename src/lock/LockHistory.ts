@@ -9,7 +9,7 @@
  */
 import { type Created, IntrusiveList } from "../data/IntrusiveList.ts"
 import { ShardedMap } from "../data/ShardedMap.ts"
-import type { EndReason } from "./EndReason.ts"
+import type { StoredEndReason } from "./EndReason.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 
 /** An immutable record of a grant that has ended. */
@@ -23,7 +23,7 @@ export interface PastHold {
   readonly endedWall: number
   /** How long the lock was held, measured on the replicated clock. */
   readonly heldMs: number
-  readonly reason: EndReason
+  readonly reason: StoredEndReason
   /** The client's authenticated account, if any. */
   readonly account?: string
   readonly runKey?: string

@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Redacted } from "effect"
 import { SessionId } from "../../src/api/FieldSchemas.ts"
-import { LockHeld, NoLeader } from "../../src/api/Problems.ts"
+import { AlreadyDone, LockHeld, NoLeader } from "../../src/api/Problems.ts"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Acquire, Group, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
 
@@ -19,6 +19,7 @@ const present = [
   { lockDelayMs: 60_000 },
   { maxHoldMs: 86_400_000 },
   { value: "" },
+  { runKey: "2026-03-14" },
   { value: "x".repeat(4096) },
   { traceparent: `00-${"a".repeat(32)}-${"b".repeat(16)}-01` }
 ] as const satisfies ReadonlyArray<Partial<Acquire>>
@@ -29,6 +30,7 @@ const acquires = present.flatMap((one) => present.map((other): Acquire => ({ ...
 const groups: ReadonlyArray<Group> = [
   { session, seqDone: Number.MAX_SAFE_INTEGER, operations: [bare, ...acquires] },
   { session, operations: [{ _tag: "Release", id: 3, seq: 0, lock: "b", owner: "w/1", token: 2 ** 40 }] },
+  { session, operations: [{ _tag: "Release", id: 3, seq: 1, lock: "b", owner: "", token: 1, complete: true }] },
   { session, seqDone: 0, operations: [{ _tag: "RenewSession", id: 4 }, { _tag: "EndSession", id: 5 }] },
   {
     session,
@@ -51,6 +53,8 @@ const outcomes: ReadonlyArray<Outcome> = [
   { _tag: "Granted", id: 1, token: 2 ** 40, expiresInMs: 0 },
   { _tag: "Granted", id: 2, token: 1, expiresInMs: 14_999, holdEndsInMs: 0 },
   { _tag: "Released", id: 300 },
+  { _tag: "Released", id: 301, completed: false },
+  { _tag: "Failed", id: 302, problem: new AlreadyDone({ runKey: "k", token: 1, label: "w", completedAtMs: 2 ** 41 }) },
   { _tag: "SessionRenewed", id: 70_000 },
   { _tag: "SessionRenewed", id: 70_001, ttlMs: 3_000 },
   { _tag: "Pong", id: Number.MAX_SAFE_INTEGER },
@@ -104,4 +108,13 @@ describe("The batch codec", () => {
     assert.throws(() => BatchCodec.outcomes.decode(Uint8Array.of(1, 99)), /unknown outcome/)
     assert.throws(() => BatchCodec.batch.decode(Uint8Array.of(1, 0, 1, 4, 0xff, 0xbf, 0xf0, 0, 0, 0, 0, 0, 0)), /count/)
   })
+})
+
+it("a run key and a completion start with a kind byte that the nodes of 0.9.0 reject", () => {
+  const knownKindMax = 4
+  const completion = { _tag: "Release", id: 1, seq: 1, lock: "a", owner: "", token: 1, complete: true } as const
+  for (const operation of [completion, ...acquires.map((acquire) => ({ ...acquire, runKey: "k" }))]) {
+    // The group count, the group's flags and the operation count precede the kind.
+    assert.isAbove(BatchCodec.batch.encode([{ operations: [operation] }])[3]!, knownKindMax)
+  }
 })

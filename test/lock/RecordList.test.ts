@@ -7,7 +7,7 @@ import type { AcquireInput } from "../../src/lock/AcquireParams.ts"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
-import { acquire, acquireImplicit, open, queue, release } from "./support/commands.ts"
+import { acquire, acquireImplicit, complete, open, queue, release } from "./support/commands.ts"
 import { heapBytes } from "./support/heap.ts"
 import { restored, snapshotChunksOf } from "./support/snapshots.ts"
 
@@ -42,6 +42,10 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
   ],
   "sessions without locks": [10_000, (at) => [open(long(64, at), hour)]],
   "long names and owners": [5_000, (at) => [held(at, { lock: long(500, at), owner: long(120, at) })]],
+  "completed run keys of different locks": [
+    5_000,
+    (at) => [held(at, { runKey: long(40, at) }), complete(`c${at}`, `s${at % 50}`, at + 1, { lock: `jobs/${at}` })]
+  ],
   "long values": [2_000, (at) => [held(at, { value: long(4_000, at) })]],
   "long values outside Latin-1": [2_000, (at) => [held(at, { value: "€".repeat(1_300) + at })]],
   // This workload is close to the upper bound, so it needs enough iterations to make V8's overhead negligible.

@@ -3,9 +3,9 @@
  * of the work that a fleet of idle holders causes.
  *
  * A token bucket lets a few renewals through immediately, and the rest wait for the next token. *Routine* renewals have
- * a slower bucket: their lease is neither new nor about to end, and their client tolerates the delay. Packages before
- * 0.5.0 hedge on a new connection after 100 ms, and a hand-written client may renew its sessions one at a time, so
- * their renewals are marked as prompt. A delay is safe, because the renewed lease starts with its log entry.
+ * a slower bucket: their lease is neither new nor about to end, and their client tolerates the delay. A hand-written
+ * client may renew its sessions one at a time, so its renewals are marked as prompt. A delay is safe, because the
+ * renewed lease starts with its log entry.
  *
  * A follower marks the prompt renewals that it forwards, in an optional field. With routine renewals, 10,000 sessions
  * with a TTL of 10 s take 10 log entries per second instead of 3,000.

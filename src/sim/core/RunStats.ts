@@ -39,6 +39,7 @@ export class RunStats {
   forceReleases = 0
   notices = 0
   deadlocks = 0
+  skips = 0
   /**
    * Counters of membership changes, nodes that learned of their removal, and leadership transfers with their elections.
    */
@@ -117,12 +118,9 @@ export class RunStats {
     this.recoveryMillisMax = millis
   }
 
-  clients(
-    { deadlocks, grants, cancellations, losses, notices, pauses, releases, sessions, forceReleases, clientCrashes }:
-      Counts
-  ): void {
-    Object.assign(this, { deadlocks, notices, forceReleases })
-    Object.assign(this, { grants, cancellations, losses, clientPauses: pauses, releases, sessions, clientCrashes })
+  clients({ pauses, ...counts }: Counts): void {
+    Object.assign(this, counts, { clientPauses: pauses })
+    const { cancellations, clientCrashes, grants, losses, releases, sessions } = counts
     for (const count of [grants, cancellations, losses, pauses, releases, sessions, clientCrashes]) this.#mix(count)
   }
 
@@ -181,6 +179,7 @@ const counted = [
   "forceReleases",
   "notices",
   "deadlocks",
+  "skips",
   "additions",
   "promotions",
   "demotions",

@@ -17,7 +17,7 @@ import { Lease } from "./ClientLease.ts"
 import type { ClientNetwork } from "./ClientNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 import { type RequestContext, type RequestSpec, SimRequest } from "./SimRequest.ts"
-import { type AcquireSpec, drawAcquire, drawGraceMillis, drawTtl } from "./Workload.ts"
+import { type AcquireSpec, drawAcquire, drawGraceMillis, drawTtl, withRunKey } from "./Workload.ts"
 
 export interface ClientContext {
   readonly scenario: Scenario
@@ -181,9 +181,9 @@ export class SimClient {
 
   /** Acquires a lock. Like the client library, a retry lists the locks that the client already holds. */
   #acquire(lease: Lease, next = (): void => this.#idle(lease), holding: HeldLocks = []): void {
-    const { counts, scenario: { clients } } = this.#context
-    const requestedAt = this.#now()
-    const requested = drawAcquire(this.#rng, this.#context.scenario, this.#acquires += 1)
+    const { counts, scenario, scenario: { clients } } = this.#context
+    const [requestedAt, count] = [this.#now(), this.#acquires += 1]
+    const requested = withRunKey(drawAcquire(this.#rng, scenario, count), scenario.seed, count)
     const { lock, owner } = requested
     const seq = lease.nextSeq()
     const waitsUntil = this.#now() + requested.waitMs
@@ -213,6 +213,7 @@ export class SimClient {
         over()
         if (lease.isOver || this.#expired(lease, reply)) return
         if (reply._tag === "Granted") return this.#granted(lease, requested, { ...reply, sentAt }, next)
+        if (reply._tag === "AlreadyDone") counts.skips += 1
         if (reply._tag === "Deadlock") recordDeadlock(this.#context, this.id, lock, reply)
         next()
       }
@@ -253,7 +254,8 @@ export class SimClient {
     const release = (): void => {
       if (lease.isOver) return
       this.#drop(holding)
-      this.#release(lease, holding, next)
+      // The work of one run in four fails.
+      this.#release(lease, holding, next, params.runKey !== undefined && token % 4 !== 0)
     }
     const wantsMore = clients.powerRate > 0 && this.#holdings.size === 1 && this.#rng.chance(clients.powerRate)
     this.#later(this.#rng.next() * clients.holdMillisMax, () => {
@@ -262,7 +264,12 @@ export class SimClient {
     })
   }
 
-  #release(lease: Lease, { lock, owner, token, until }: Omit<Holding, "isOver">, next: () => void): void {
+  #release(
+    lease: Lease,
+    { lock, owner, token, until }: Omit<Holding, "isOver">,
+    next: () => void,
+    completes = false
+  ): void {
     const seq = lease.nextSeq()
     this.#request({
       make: (request) => ({
@@ -271,6 +278,7 @@ export class SimClient {
         lock,
         owner,
         token: FencingToken.make(token),
+        ...(completes && { complete: true }),
         ...lease.numbered(seq)
       }),
       isOver: () => lease.isOver,
@@ -414,6 +422,8 @@ export class Counts {
   forceReleases = 0
   notices = 0
   deadlocks = 0
+  /** Acquires whose run key was already complete. */
+  skips = 0
 }
 
 /** All clients of a run. A crashed client is replaced. After `close`, each client finishes its work and exits. */

@@ -7,6 +7,7 @@ import type { NodeConfig } from "../../config/NodeConfig.ts"
 import type { RequestId } from "../../lock/Identifiers.ts"
 import { type LockCommand, renewalsFirst } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
+import { formatVersions } from "../../lock/snapshot/Format.ts"
 import { isLockCommand } from "../../node/Command.ts"
 import type { Environment } from "../../node/Environment.ts"
 import type { NodeEvent } from "../../node/Inbox.ts"
@@ -83,7 +84,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   },
   table: () => machine().table,
   // All nodes run the current release, although no handshake has reported that.
-  format: () => 4,
+  format: () => formatVersions.at(-1)!,
   answer: unsupported,
   access: unsupported,
   delayGrants: unsupported,

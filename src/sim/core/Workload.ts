@@ -17,6 +17,7 @@ export interface AcquireSpec {
   readonly take?: number
   readonly resize?: boolean
   readonly takeBackMs?: number
+  readonly runKey?: string
 }
 
 export const drawAcquire = (
@@ -37,6 +38,15 @@ export const drawAcquire = (
     ...(clients.powerRate > 0 ? drawAdvancedOptions(rng, clients, kind, acquireNumber) : {})
   }
 }
+
+/** With one seed in four, turns most acquires into runs of one job. All clients work through the same keys. */
+export const withRunKey = (acquire: AcquireSpec, seed: number, acquireNumber: number): AcquireSpec => {
+  if (seed % 4 !== 1 || acquireNumber % 4 === 0) return acquire
+  const { resize: _, take: __, ...others } = acquire
+  return { ...others, lock: jobLock, mode: "exclusive", permits: 1, runKey: `key ${Math.floor(acquireNumber / 2)}` }
+}
+
+const jobLock = LockName.make("job")
 
 const kinds = ["exclusive", "rw", "semaphore"] as const
 

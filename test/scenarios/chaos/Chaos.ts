@@ -10,6 +10,7 @@
  * A run must meet these conditions, and otherwise prints where it saved the history, the findings and the logs:
  *
  * - The history of all requests is linearizable, and tokens increase.
+ * - No run key is granted after its completion, or completed twice.
  * - No session expired within its TTL of its last successful renewal.
  * - Every response is one that the API description allows.
  * - No node exited by itself.
@@ -39,6 +40,7 @@ import type { ChaosContext } from "./load/HttpClient.ts"
 import { libraryWorker } from "./load/LibraryWorkers.ts"
 import { Recorder, vacuousRunFaults } from "./load/Recorder.ts"
 import { redisWorker } from "./load/RedisWorkers.ts"
+import { runner, Runs } from "./load/Runners.ts"
 import { checkRun, keepEvidence } from "./load/Verdict.ts"
 import { keeper, lastRound, reader, worker } from "./load/Workers.ts"
 import { faults } from "./nemesis/Faults.ts"
@@ -67,6 +69,7 @@ const responseMillisMax = 2_000
 const workers = 12
 const keepers = 4
 const readers = 2
+const runners = 3
 const libraryWorkers = 4
 const redisWorkers = 4
 const calmShare = 0.35
@@ -82,7 +85,13 @@ interface CompatPorts {
   readonly etcd: ReadonlyArray<Cluster.PortAddress>
 }
 
-const builtInWorkers = (context: ChaosContext, nodes: ReadonlyArray<TestNode>, { etcd, redis }: CompatPorts) => [
+const builtInWorkers = (
+  context: ChaosContext,
+  nodes: ReadonlyArray<TestNode>,
+  { etcd, redis }: CompatPorts,
+  runs: Runs | null
+) => [
+  ...runs === null ? [] : numbered("runner", runners).map((name) => runner(context, name, runs)),
   ...numbered("worker", workers).map((name) => worker(context, name)),
   ...numbered("keeper", keepers).map((name) => keeper(context, name)),
   ...numbered("reader", readers).map((name) => reader(context, name)),
@@ -160,8 +169,10 @@ const timesOf = (minutes: number, gauges: boolean) => {
 }
 
 /** In a short run on a busy machine, some clients have had no grant yet. If they get none now, that is a finding. */
-const untilAllWereGranted = ({ operations: history }: Recorder, minutes: number) => {
-  const allWereGranted = Effect.sync(() => vacuousRunFaults(history, minutes).length === 0 || null)
+const untilAllWereGranted = ({ operations: history }: Recorder, runs: Runs | null, minutes: number) => {
+  const allWereGranted = Effect.sync(() =>
+    (vacuousRunFaults(history, minutes).length === 0 && runs?.next !== 0) || null
+  )
   return Effect.ignore(until("every kind of client was granted a lock", allWereGranted))
 }
 
@@ -184,7 +195,10 @@ export const cause = Effect.fnUntraced(function*(options: Options) {
   const times = timesOf(minutes, gauges)
   const samples: Array<Gauges.Sample> = []
   if (gauges) yield* Effect.forkScoped(Gauges.watch(nodes, samples))
-  const working = [yield* startAll(builtInWorkers(context, nodes, addresses)), yield* startAll(externalWork)] as const
+  // Earlier releases have no run keys.
+  const runs = release === "current" ? new Runs() : null
+  const ownWork = builtInWorkers(context, nodes, addresses, runs)
+  const working = [yield* startAll(ownWork), yield* startAll(externalWork)] as const
   // Process faults and hardware faults each depend only on the seed, not on the clients.
   const trouble = Effect.all([
     Random.withSeed(Nemesis.cause(processes, nodes, times), `${seed} processes`),
@@ -197,7 +211,7 @@ export const cause = Effect.fnUntraced(function*(options: Options) {
     yield* Console.error("All faults are healed")
     yield* Cluster.caughtUp(nodes)
     yield* Nemesis.retryRejected(processes, nodes)
-    yield* untilAllWereGranted(context.recorder, minutes)
+    yield* untilAllWereGranted(context.recorder, runs, minutes)
     yield* untilStreaming(nodes, options)
     // External workers are slow to take and pass on a grant. On a busy machine they could starve the last round.
     externalContext.isOver = true
@@ -218,7 +232,7 @@ export const cause = Effect.fnUntraced(function*(options: Options) {
     actions: new Map([...processes.actions, ...hardware.actions])
   }
   const { recorder } = context
-  const others = [...processes.deaths, ...rising(watched), ...unexercised(coverage)]
+  const others = [...processes.deaths, ...rising(watched), ...unexercised(coverage), ...runs?.findings() ?? []]
   const { findings, verdict } = checkRun(recorder, others, minutes)
   if (findings.length > 0) yield* keepEvidence("chaos", recorder, findings, nodes)
   return { ...coverage, seed, nodes: count, recorder, lastRoundMillis, verdict, watched, findings } satisfies Chaos

@@ -62,6 +62,7 @@ const checks = ({ findings, lastRoundMillis, recorder, verdict }: Chaos): Readon
     `  linearizability of ${operations} operations on ${locks} locks, ${unknown} of unknown outcome: ${orders} failed`,
     `  ${grants} tokens, unique and increasing: ${found("repeated token", "falling token")} wrong`,
     `  ${recorder.sessions} sessions, none expired early: ${found("lost session")} lost`,
+    `  no grant for a run key follows its completion: ${found("run key")} wrong`,
     `  every request gets a valid response: ${found("unanswered request", "unexpected answer")} did not`,
     `  no node exits by itself: ${found("node ended by itself")} did`,
     `  every lock acquired again after the faults, within ${(lastRoundMillis / 1_000).toFixed(1)} s`

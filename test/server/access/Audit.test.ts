@@ -138,6 +138,19 @@ describe("The audit log", () => {
       assert.deepStrictEqual(lines, [{ message: "Audit", does: "Acquire", to, outcome: "begun", ...byAnn }])
     }))
 
+  it.effect("the audit log records a forget, whose prefix must lie within the caller's `free` permission", () =>
+    Effect.gen(function*() {
+      const [done, denied] = yield* linesOf(Effect.gen(function*() {
+        yield* annOf("free:jobs/*", "free:job", "acquire:*")
+        const locks = yield* Locks
+        yield* as(ann)(locks.forget("jobs/", { byPrefix: true }))
+        yield* Effect.flip(as(ann)(locks.forget("job", { byPrefix: true })))
+      }))
+      const to = { lock: "jobs/", byPrefix: true, forgotten: 0 }
+      assert.deepStrictEqual(done, { message: "Audit", does: "forget", to, outcome: "done", ...byAnn })
+      assert.deepInclude(denied!, { does: "forget", to: { lock: "job*" }, outcome: "Forbidden" })
+    }))
+
   it.effect("the audit log records a denial with the requested lock name", () =>
     Effect.gen(function*() {
       const [line] = yield* linesOf(Effect.gen(function*() {

@@ -124,10 +124,11 @@ export class Oracle {
     if (this.#history.length !== entry.index - 1) throw new Error(`${node} applies ${entry.index} over a gap`)
     this.#history.push(known)
     if (isSecureBootstrap(entry)) this.accountModel.bootstrapped()
-    const { access: changes = [], commands }: Codec.Batch = entry.payload._tag === "Command"
+    const { access: changes = [], commands, note }: Codec.Batch = entry.payload._tag === "Command"
       ? Codec.batch.decode(entry.payload.bytes)
       : { commands: [], note: undefined }
-    const expected = this.#spec.apply(entry.time, commands, this.accountModel.apply(changes, accessReplies))
+    const revoked = this.accountModel.apply(changes, accessReplies)
+    const expected = this.#spec.apply(entry.time, commands, revoked, note?.wallMillis)
     this.grants += settled.filter(({ reply }) => reply._tag === "Granted").length
     if (!isSame(withoutReads(settled), expected)) {
       throw new Error(describeMismatch(entry.index, commands, settled, expected))

@@ -7,7 +7,7 @@ import { Effect, Exit, Option, Scope } from "effect"
 import type { Grant } from "../../../src/api/LockEndpoints.ts"
 import { CurrentCaller } from "../../../src/server/access/Caller.ts"
 import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
-import { type AcquireSpec, drawAcquire, drawTtl } from "../../../src/sim/core/Workload.ts"
+import { type AcquireSpec, drawAcquire, drawTtl, withRunKey } from "../../../src/sim/core/Workload.ts"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
 import { isDriftBounded } from "../../../src/sim/Scenario.ts"
@@ -27,7 +27,8 @@ export const runSessionless = (context: ProgramContext): Effect.Effect<void> =>
       const caller = callerOf(context.keyring, context.host)
       const { guard, authenticate } = node.auth
       if (guard !== null && !(yield* authenticate(caller))) continue
-      const attempt = acquireAndHold(context, node, drawAcquire(rng, context.scenario, visits))
+      const params = withRunKey(drawAcquire(rng, context.scenario, visits), context.scenario.seed, visits)
+      const attempt = acquireAndHold(context, node, params)
       yield* Effect.provideService(attempt, CurrentCaller, caller)
       if (guard !== null) yield* Effect.provideService(useLeakedSession(context, node), CurrentCaller, caller)
     }
@@ -92,7 +93,7 @@ const hold = Effect.fnUntraced(
     const { session, token } = grant
     const over: Effect.Effect<unknown, { readonly _tag: string }> = leavesLockHeld(context, token)
       ? SessionApi.renewAs(locks, { session, ttlMs: clients.ttlMillis, leaves: true })
-      : SessionApi.release(locks, params.lock, { session, token })
+      : SessionApi.release(locks, params.lock, { session, token, complete: params.runKey !== undefined })
     yield* Effect.timeoutOption(Effect.option(over), 3000)
   }
 )

@@ -42,6 +42,24 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/s
       }
     }))
 
+  it.effect("a completed run key is skipped, and explain and history show its runs", () =>
+    Effect.gen(function*() {
+      const { call } = yield* connected
+      const { session } = yield* call({ id: 1, op: "open", ttlMs: 60_000, label: "ann" })
+      const run = (seq: number) => call({ id: seq, op: "acquire", session, name: "job", runKey: "k", seq })
+      const end = (seq: number, token: unknown, complete: boolean) =>
+        call({ id: seq, op: "release", session, name: "job", token, seq, complete })
+      assert.notProperty(yield* end(2, (yield* run(1))["token"], false), "completed")
+      const { token } = yield* run(3)
+      assert.deepInclude(yield* end(4, token, true), { released: true, completed: true })
+      const { completedAtMs, ...skipped } = yield* run(5)
+      assert.deepInclude(skipped, { type: "/problems/already-done", status: 409, runKey: "k", token, label: "ann" })
+      const explained = json(yield* send(yield* port, { target: "/v1/locks/job/explain" }))
+      assert.deepStrictEqual(explained["completions"], [{ runKey: "k", token, label: "ann", completedAtMs }])
+      const history = json(yield* send(yield* port, { target: "/v1/locks/job/history" }))["history"] as Array<Item>
+      assert.deepStrictEqual(history.map(({ completed }) => completed), [true, false])
+    }))
+
   it.effect.each(
     [
       [{ op: "lock" }, "op"],
@@ -55,6 +73,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/s
       [{ op: "acquire", session: "s", name: "a", seq: 1, pollMs: 1_000 }, "pollMs"],
       [{ op: "acquire", session: "s", name: "a", seq: 1, implicitSession: {} }, "implicitSession"],
       [{ op: "acquire", session: "s", name: "a", seq: 1, take: 2 }, "take"],
+      [{ op: "acquire", session: "s", name: "a", seq: 1, runKey: null }, "runKey"],
+      [{ op: "acquire", session: "s", name: "a", seq: 1, runKey: "k", permits: 2 }, "runKey"],
       [{ op: "free", name: "a", token: null }, "token"]
     ] as const
   )(

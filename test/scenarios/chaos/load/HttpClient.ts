@@ -102,7 +102,7 @@ const nextSeq = (session: Session) => {
 const retryNanosMax = 60e9
 const noReply: Reply = { status: 0, body: {} }
 
-const send = Effect.fnUntraced(function*(context: ChaosContext, method: string, path: string, body?: object) {
+export const send = Effect.fnUntraced(function*(context: ChaosContext, method: string, path: string, body?: object) {
   const { recorder } = context
   const attempts: Array<number> = []
   let reply = noReply

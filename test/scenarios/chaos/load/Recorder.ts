@@ -6,7 +6,13 @@ import type { Operation } from "../../../spec/history/Operation.ts"
 
 /** A violation that clients can detect directly. */
 export interface Fault {
-  readonly rule: "lost session" | "unanswered request" | "unexpected answer" | "vacuous run" | "node ended by itself"
+  readonly rule:
+    | "lost session"
+    | "run key"
+    | "unanswered request"
+    | "unexpected answer"
+    | "vacuous run"
+    | "node ended by itself"
   readonly message: string
 }
 

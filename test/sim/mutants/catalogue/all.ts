@@ -16,6 +16,7 @@ import { membershipMutants } from "./membership.ts"
 import { nodeMutants } from "./nodes.ts"
 import { noticeMutants } from "./notices.ts"
 import { redisMutants } from "./redis.ts"
+import { runKeyMutants } from "./runKeys.ts"
 import { slowNodeMutants } from "./slowNode.ts"
 import { snapshotMutants } from "./snapshots.ts"
 
@@ -24,6 +25,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...membershipMutants,
   ...lockMutants,
   ...advancedMutants,
+  ...runKeyMutants,
   ...snapshotMutants,
   ...nodeMutants,
   ...comparisonMutants,
