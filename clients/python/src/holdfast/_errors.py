@@ -20,7 +20,7 @@ class Cancelled(HoldfastError):
 
 
 class Aborted(HoldfastError):
-    """The client's `abort` was called. Stop the work. Its lock stays held until the block ends."""
+    """`abort` was called, or a partition must move. Stop the work. Its lock stays held until the block ends."""
 
     def __str__(self) -> str:
         return "the client was aborted"

@@ -110,7 +110,7 @@ class BaseLock:
 
     @property
     def _is_aborted(self) -> bool:
-        return self._session.lifetime.aborted.value is not None
+        return self._session.aborted.value is not None
 
     @property
     def _is_abandoned(self) -> bool:

@@ -16,6 +16,7 @@ from ._host import current_host, lease_clock
 from ._latch import wait_for_any
 from ._lock import BaseLock
 from ._once import AlreadyDone, Completion, Ran
+from ._partitions.threads import ThreadWorker
 from ._runtime import can_wait
 from ._session import RELEASE_TIMEOUT
 from ._threads import run_blocking
@@ -40,7 +41,7 @@ class Lock(BaseLock):
     def sleep(self, duration: Duration) -> None:
         """Like `time.sleep`, but raises `LockLost` as soon as the lock is lost, and `Aborted` after an abort."""
         until = lease_clock() + seconds("duration", duration)
-        latches = self._session.signaled, self._session.lifetime.aborted
+        latches = self._session.signaled, self._session.aborted
         while self.held and not self._is_aborted:
             wait_for_any(latches, min(until - lease_clock(), self.remaining))
             if lease_clock() >= until:
@@ -189,6 +190,27 @@ class Client(BaseClient):
             except LockLost as error:
                 if lock is not None and not lock._should_campaign_again(error):
                     raise
+
+    def partitions(
+        self,
+        name: str,
+        count: int,
+        work: Callable[[int, Lock], object],
+        *,
+        ttl: Duration | None = None,
+        cancel: threading.Event | None = None,
+    ) -> None:
+        """Divides the partitions 0 to `count - 1` among all workers that make this call with the same name.
+
+        It calls `work(partition, lock)` on a thread for each partition of this worker. The work should run until
+        `lock.check()` or `lock.sleep()` raises: `Aborted` if the partition moves or the worker stops, and `LockLost`
+        after a loss. Work that ends earlier is called again: after a second, or with a backoff if it fails.
+
+        The call continues through outages. It returns after `cancel`, `abort` or `close`, and raises only errors that
+        no retry can cure, such as `Forbidden`. In both cases, it first waits for all work to end.
+        """
+        _require_blocking(work)
+        ThreadWorker(self, name, count, work, ttl).run(cancel)
 
     def leader(self, name: str) -> Holder | None:
         """Returns the current leader of an election, or None."""

@@ -1,0 +1,1 @@
+"""Workers that divide partitions. docs/internals/partitions.md specifies the protocol."""
