@@ -87,6 +87,7 @@ describe.runIf(has(Browser.program))("A force-release in the dashboard", () => {
       ])
       const { page } = yield* openAfter("#/", [...holders, free("f", "deploy", { token: 2 })])
       yield* waitForText(page, "#waits", /ann and 1 more.*Force-release of bob in \d+ min/s)
+      assert.notInclude(yield* textOf(page, "#waits .holder"), "Force-release of ann")
     }).pipe(Effect.scoped))
 
   it.live.each([50, 250])(
@@ -112,6 +113,7 @@ describe.runIf(has(Browser.program))("A force-release in the dashboard", () => {
       yield* Effect.promise(() => page.route("**/free", (route) => route.abort()))
       yield* click(page, "button", /^Force-release deploy from ann/)
       yield* waitForText(page, ".waits [role=alert]", /^The request got no response at \d\d:\d\d:\d\d\.$/)
+      assert.notInclude(yield* textOf(page, ".waits"), "not responding")
     }).pipe(Effect.scoped))
 
   it.live("the history shows a request with which the holder complied, and the page is not listed as a client", () =>
@@ -175,6 +177,7 @@ describe.runIf(has(Browser.program))("Run keys in the dashboard", () => {
       const { page } = yield* openAfter("#/locks/deploy", [open("ann", halfHour), ...runs.flat()])
       yield* click(page, "button", "Show all 40")
       yield* waitForText(page, "#run-keys tbody tr:last-child", /day-1\s*complete/)
+      assert.strictEqual(yield* countOf(page, "#run-keys tbody tr"), 40)
     }).pipe(Effect.scoped))
 })
 
@@ -196,7 +199,9 @@ describe.runIf(has(Browser.program))("The health in the dashboard", () => {
       const json = { detail: "This node has no data. Run `holdfast init` once." }
       yield* Effect.promise(() => page.route("**/readyz", (route) => route.fulfill({ status: 503, json })))
       yield* report(page, { views: { node1: leaderless, node2: leaderless, node3: leaderless } })
-      yield* waitForText(page, ".band code", /^holdfast init$/)
+      yield* waitForText(page, ".nodes ul", /^(\s*node\d no leader){3}$/)
+      yield* waitForText(page, ".band", /This node has no data/)
+      assert.strictEqual(yield* textOf(page, ".band code"), "holdfast init")
     }).pipe(Effect.scoped))
 
   it.live("the list of holds is not headed by `no long waits` if it shows one", () =>
@@ -219,7 +224,7 @@ describe.runIf(has(Browser.program))("The health in the dashboard", () => {
       ]
       yield* Effect.promise(() => page.route(/\/history/, (route) => route.fulfill({ json: { history } })))
       yield* waitForText(page, "[data-key='2'] [data-label='Held for']", /^2 min 5 s5 s with a leader$/)
-      yield* waitForText(page, "[data-key='1'] [data-label='Held for']", /^5 s$/)
+      assert.strictEqual(yield* textOf(page, "[data-key='1'] [data-label='Held for']"), "5 s")
     }).pipe(Effect.scoped))
 
   it.live("a leader without a quorum is not said to grant locks", () =>
@@ -308,6 +313,7 @@ describe.runIf(has(Browser.program))("Navigation in the dashboard", () => {
       Effect.gen(function*() {
         const { page } = yield* openAfter(`#/locks/${name}`, heldByAnn)
         yield* waitForText(page, "main", /other than "\." and "\.\.".*History\s*Unknown, for the reason above/s)
+        assert.notMatch(yield* textOf(page, "main"), /cannot be shown|Loading/)
       }).pipe(Effect.scoped)
   )
 
@@ -319,6 +325,7 @@ describe.runIf(has(Browser.program))("Navigation in the dashboard", () => {
       yield* waitForText(page, "main", /This page cannot be shown/)
       yield* click(page, "link", "Locks")
       yield* waitForText(page, "#locks", /ann/)
+      assert.notInclude(yield* textOf(page, "main"), "cannot be shown")
     }).pipe(Effect.scoped))
 
   it.live("a search for a free lock links to its history, which says that grants may have been discarded", () =>

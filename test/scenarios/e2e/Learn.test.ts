@@ -88,6 +88,7 @@ describe.runIf(has(Browser.program))("The Raft tutorial", () => {
         await explanation.waitFor({ state: "attached" })
         await page.getByRole("button", { name: "Back to the beginning" }).click()
         await explanation.waitFor({ state: "detached" })
+        assert.deepStrictEqual(await page.locator(".steps li").allInnerTexts(), [members.steps[0]!.prompt])
         await page.getByRole("button", { name: "Show me" }).click()
         await explanation.waitFor({ state: "attached" })
       })
