@@ -8,6 +8,7 @@ import { Command, Flag } from "effect/cli"
 import { execFileSync, spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
+import { version } from "../../src/config/ReleaseVersion.ts"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import * as Page from "../report/Page.ts"
@@ -53,6 +54,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, { add,
     machine: Machine.machine(),
     load: { before, after: Machine.load() },
     at: new Date().toISOString(),
+    release: version,
     commit,
     seconds,
     runs: repeats && allRuns,

@@ -70,6 +70,8 @@ export interface Taken<Result> {
   /** The one-minute load average. */
   readonly load: { readonly before?: number; readonly after: number }
   readonly at: string
+  /** The version of the package at that commit. */
+  readonly release: string
   readonly commit: string
   /** The duration of the load or the fault, if the page states it. */
   readonly seconds?: number | undefined

@@ -21,5 +21,6 @@ export const number = (value: number, digits: number): string =>
 export const sources = (measurements: ReadonlyArray<Taken<unknown>>): ReadonlyArray<string> =>
   Object.entries(Array.groupBy(
     measurements,
-    ({ commit, machine }) => `at ${commit}, on ${machine.cores} cores of ${machine.cpu} with Node ${machine.node}`
+    ({ commit, machine, release }) =>
+      `with ${release} (${commit}), on ${machine.cores} cores of ${machine.cpu} with Node ${machine.node}`
   )).map(([where, some]) => `Measured ${where}: ${some.map(({ command }) => `\`${command}\``).join(", ")}.`)
