@@ -141,15 +141,14 @@ const gettingStarted = ({ goModule, mavenGroup, version }: Coordinates): Readonl
   )
 ]
 
-const operations = ({ charts, image, version }: Coordinates): ReadonlyArray<Edit> => [
-  replace(deployment, / Build the package with .*/, ""),
-  replace(deployment, /(?<=npm install --global )\S+\.tgz/g, "holdfast"),
+const operations = ({ charts, image, url, version }: Coordinates): ReadonlyArray<Edit> => [
+  replace(deployment, /To build them in a clone.*`, with/, `Download them from ${url}/releases, with`),
+  replace(deployment, /(?<=npm install --global )\S+\.tgz`, from `npm pack/, "holdfast"),
+  replace(deployment, /(?<=COPY --from=)holdfast/g, `${image}:${version}`),
   replace(deployment, /^The image is not in a public registry.*/m, "Pull the image:"),
   replace(deployment, /^npm ci && npm pack && docker build .*/m, `docker pull ${image}:${version}`),
   replace(deployment, /; `--build-arg BASE[^.]*/, ""),
   replace(deployment, /(?<=\\\n +)holdfast(?= start)/, `${image}:${version}`),
-  replace(deployment, /in a clone (that contains .*) and the tarball from `npm pack`/, "in a directory $1"),
-  replace(deployment, /(?<= )deploy\/systemd\//g, `"$$(npm root --global)"/holdfast/$&`),
   replace(deployment, /^\[`compose\.yaml`\]/m, "In a clone of the repository, $&"),
   replace("docs/operate/kubernetes.md", /^The chart in a clone has no default image, so build one\. /m, ""),
   replace("docs/operate/kubernetes.md", /^npm ci && .*\n/m, ""),

@@ -42,9 +42,9 @@ export const tsconfig = {
 const readme = (root: string, nodes: Nodes): Use => {
   const [, code = "", expected = ""] = /```ts\n([\s\S]*?holdfast\/promise[\s\S]*?)```[\s\S]*?\n\n```\n([\s\S]*?)```/
     .exec(readFileSync(join(root, "README.md"), "utf8")) ?? []
-  if (!code.includes("withLock")) throw new Error("the README has no example of `withLock`")
-  // The program may leave its lock held, and each project runs it once.
-  const own = code.replace(/withLock\("[^"]+/, `$& ${randomUUID()}`)
+  if (!code.includes("once(")) throw new Error("the README has no example of `once`")
+  // Each project needs a lock that has not completed the key.
+  const own = code.replace(/once\("[^"]+/, `$& ${randomUUID()}`)
   return { name: "readme", code: at(nodes)(own), expected }
 }
 
