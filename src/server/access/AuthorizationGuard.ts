@@ -101,7 +101,7 @@ const make = Effect.gen(function*() {
   const run = yield* FiberSet.makeRuntime()
   const resolve = (caller: Caller): Principal => {
     const table = access()
-    const isOpen = !rejectsGuests && !table.requiresAuthentication && (hasKey ? isCurrent() : !needsKey())
+    const isOpen = !table.requiresAuthentication && !rejectsGuests && (hasKey ? isCurrent() : !needsKey())
     return principalOf(caller, { table, isOpen, now })
   }
   const recordUse = (key: string): void => {
