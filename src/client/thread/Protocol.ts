@@ -24,12 +24,23 @@ interface AnyTarget extends HostAndPort {
 }
 
 export interface RpcTarget extends AnyTarget {
-  /** The preambles of the connection, including the key. */
+  /** The bytes before the length of the key, and the preamble that follows the key (see `Wire`). */
+  readonly keyMagic: Uint8Array
   readonly preamble: Uint8Array
 }
 
 export interface HttpTarget extends AnyTarget {
   readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly proxy?: ForwardProxy
+  /** The source text of the client's global `fetch`, if the target is valid only while that has no wrapper. */
+  readonly fetchSource?: string
+}
+
+export interface ForwardProxy extends HostAndPort {
+  readonly isTls: boolean
+  /** Whether the proxy is used with `CONNECT`. Otherwise it forwards each request. */
+  readonly isTunnel: boolean
   readonly headers: Readonly<Record<string, string>>
 }
 
@@ -37,34 +48,35 @@ export interface HttpTarget extends AnyTarget {
 export interface Route {
   /** In order of preference. */
   readonly targets: ReadonlyArray<Target>
-  /** The source text of the global `fetch`, if the client uses it. The thread must not bypass a wrapper. */
-  readonly fetchSource: string | null
+  /** The CAs that the client's thread trusts by default, if a target needs them. Each thread has its own. */
+  readonly trustStore?: ReadonlyArray<string> | undefined
 }
 
 export interface Lease {
+  /** Also the ID of the renewal in `group`. */
   readonly id: number
   readonly memory: SharedArrayBuffer
-  /** A renewal, as an RPC frame and as the body of an HTTP request. */
-  readonly frame: Uint8Array
-  readonly json: string
-  /** The time after a renewal at which the next is due, and at which the session is lost. */
+  readonly session: string
+  /** A renewal, as one group of an RPC batch. */
+  readonly group: Uint8Array
+  /** The time after a renewal at which the next is due. */
   readonly renewMillis: number
-  readonly lostMillis: number
   /** The longest interval between two heartbeats of a running event loop. */
   readonly heartbeatMillis: number
 }
 
 export type ClientMessage = { readonly route: Route | null } | { readonly lease: Lease }
 
-/** A node's undecoded response, or the reason why there is none. */
+/** A node's undecoded response, or the reason why there is none. Over RPC, one batch can have several. */
 export type Reply =
   | { readonly frame: Uint8Array }
   | { readonly status: number; readonly body: string }
   | { readonly error: Error; readonly code: unknown }
 
-/** The result of one attempt to renew a session. */
+/** A result of one attempt to renew a batch of sessions. */
 export interface Report {
-  readonly lease: number
+  /** The IDs of the leases, in the order of the request. */
+  readonly leases: ReadonlyArray<number>
   readonly address: string
   /** No later than the time at which the request was sent. */
   readonly sentAt: number
@@ -79,7 +91,9 @@ export const Slot = {
   /** The thread renews only before this time: `never` without a lock, or else the end of the progress timeout. */
   renewUntil: 2,
   /** When the thread last tried to renew. The thread writes only this slot. */
-  attemptedAt: 3
+  attemptedAt: 3,
+  /** The last heartbeat before which the event loop was mostly idle. */
+  idleAt: 4
 } as const
 type Slot = typeof Slot[keyof typeof Slot]
 
@@ -105,5 +119,19 @@ export class SharedTimes {
   set(slot: Slot, millis: number): void {
     const value = millis === never ? bigNever : millis >= Number.MAX_SAFE_INTEGER ? bigMax : BigInt(Math.floor(millis))
     Atomics.store(this.#slots, slot, value)
+  }
+}
+
+/** The results in a node's successful response to `count` renewals. Empty for any other response. */
+export const resultsIn = (
+  { body, status }: Extract<Reply, { readonly status: number }>,
+  count: number
+): ReadonlyArray<Readonly<Record<string, unknown>> | null> => {
+  try {
+    const parsed = JSON.parse(body)
+    const results = count === 1 ? [parsed] : parsed.results
+    return status === 200 && Array.isArray(results) && results.length === count ? results : []
+  } catch {
+    return []
   }
 }

@@ -3,6 +3,7 @@
  * never appears in a message.
  */
 import { Effect, Option } from "effect"
+import type { HostAndPort } from "../../api/Address.ts"
 import { keyHeader } from "../../api/Authentication.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 
@@ -25,6 +26,11 @@ export interface HttpTarget extends HttpNode {
 
 export const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, "")
 
+export const endpointOf = ({ href, port, protocol }: URL): HostAndPort => ({
+  host: hostOf(href),
+  port: Number(port || (protocol === "https:" ? 443 : 80))
+})
+
 /** The program's `headers` function failed. */
 export class HeadersError {
   readonly _tag = "HeadersError"
@@ -38,8 +44,9 @@ export class HeadersError {
 export const parseNode = (text: string, headers: HttpHeaders = {}, identity?: string): Option.Option<HttpNode> => {
   const url = URL.parse(text)
   if (url === null || !/^https?:$/.test(url.protocol) || url.search !== "" || url.hash !== "") return Option.none()
-  const { host, password, pathname, protocol, username } = url
-  const authorization = username === "" && password === "" ? {} : { authorization: basic(username, password) }
+  const { host, pathname, protocol } = url
+  const basic = basicAuthorizationOf(url)
+  const authorization = basic === null ? {} : { authorization: basic }
   const client = identity === undefined ? {} : { "holdfast-client": identity }
   return Option.some({
     url: `${protocol}//${host}${pathname.replace(/\/+$/, "")}`,
@@ -60,9 +67,11 @@ export const withKey = (headers: HeaderValues, key: string, isProxied: boolean) 
 export const keyIn = (headers: HeaderValues): string | undefined =>
   headers[keyHeader] ?? headers["authorization"]?.replace(/^Bearer +/i, "")
 
-/** Basic authentication, as in RFC 7617. */
-const basic = (username: string, password: string): string =>
-  `Basic ${Buffer.from(`${unescaped(username)}:${unescaped(password)}`).toString("base64")}`
+/** Basic authentication, as in RFC 7617. Null if the URL has no credentials. */
+export const basicAuthorizationOf = ({ password, username }: URL): string | null =>
+  username === "" && password === ""
+    ? null
+    : `Basic ${Buffer.from(`${unescaped(username)}:${unescaped(password)}`).toString("base64")}`
 
 const unescaped = (text: string): string => {
   try {

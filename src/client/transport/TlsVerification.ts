@@ -10,6 +10,9 @@ import { anonymousContext, type MinVersion } from "../../net/SecureContexts.ts"
 import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/TlsClientHelloHints.ts"
 import type { Credentials } from "./Credentials.ts"
 
+/** Verifies a server by its name and Node's trust store, and sends no key. */
+export const byTrustStore: Credentials = { pin: null, key: null, own: null }
+
 /** Nodes always use TLS 1.3. `proxyMinVersion` applies to a server that is verified by a CA, such as a proxy. */
 export const handshakeOptions = (
   { host, name = host, port }: HostAndPort,

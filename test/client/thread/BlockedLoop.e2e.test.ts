@@ -61,7 +61,9 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         hold("computed headers", { ...http, headers: () => ({}) })
       ], { concurrency: "unbounded" })
       const customFetch = Layer.succeed(FetchHttpClient.Fetch, fetch)
-      const context = yield* Layer.build(Layer.provide(LockClient.layerHttp({ ...http, ttl }), customFetch))
+      const context = yield* Layer.build(
+        Layer.provide(LockClient.layerHttp({ nodes: urlsOf([leader]), ttl }), customFetch)
+      )
       const custom = yield* Effect.provide(LockClient.use((client) => client.acquire("custom fetch")), context)
       yield* hung!.kill("SIGSTOP")
       block(1.5 * ttl)
@@ -70,15 +72,47 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         "stream": "held",
         "http": "held",
         "off": "expired: paused",
-        "computed headers": "expired: paused"
+        "computed headers": "held"
       })
-      assert.strictEqual(yield* custom.state, "lost")
+      assert.strictEqual(yield* custom.state, "held")
       yield* hung!.kill("SIGCONT")
       const observer = yield* open(rpc)
       for (const { name, token } of locks.slice(0, 3)) {
         assert.isTrue(yield* Effect.promise(() => observer.check(name, token)), name)
       }
     }))
+
+  it.effect("keeps 1,000 sessions over RPC and over HTTP", () =>
+    Effect.gen(function*() {
+      const cluster = yield* TestCluster
+      yield* cluster.healed
+      const locks: Array<Lock> = []
+      for (const nodes of [Cluster.addressesOf(cluster.nodes), urlsOf(cluster.nodes)]) {
+        const client = yield* open({ nodes })
+        // A lock with a progress timeout has a session of its own.
+        const acquire = (_: unknown, at: number) => client.acquire(`${nodes[0]} ${at}`, { progress: "1 hour" })
+        locks.push(...yield* Effect.promise(() => Promise.all(Array.from({ length: 1_000 }, acquire))))
+      }
+      block(1.5 * ttl)
+      assert.deepStrictEqual(new Set(locks.map(fateOf)), new Set(["held"]))
+    }))
+
+  it.effect.runIf(process.platform === "linux")(
+    "runs without a thread under a limit on the address space",
+    () =>
+      Effect.gen(function*() {
+        const cluster = yield* TestCluster
+        yield* cluster.healed
+        const program = `
+        const { createClient } = await import(${JSON.stringify(import.meta.resolve("../../../src/promise.ts"))})
+        await using client = await createClient({ nodes: ${JSON.stringify(Cluster.addressesOf(cluster.nodes))} })
+        await client.withLock("limited", () => new Promise((resolve) => setTimeout(resolve, 500)))`
+        const script = `ulimit -c 0; ulimit -v 2000000; exec "$0" --input-type=module -e "$1"`
+        const { status, stderr } = runSync("sh", ["-c", script, process.execPath, program], {})
+        assert.strictEqual(status, 0, String(stderr))
+        assert.include(String(stderr), "ulimit -v")
+      })
+  )
 
   it.effect("keeps its lock if it blocks at once, and the leader is killed", () =>
     Effect.gen(function*() {

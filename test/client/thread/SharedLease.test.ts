@@ -4,18 +4,25 @@ import { SessionExpired } from "../../../src/api/Problems.ts"
 import type { SessionOptions } from "../../../src/client/engine/ClientSession.ts"
 import { never, SharedTimes, Slot } from "../../../src/client/thread/Protocol.ts"
 import { type RenewalThread, SharedLease } from "../../../src/client/thread/RenewalThread.ts"
+import { idleMillis } from "../../../src/client/thread/SharedWorker.ts"
 import { stub } from "../../support/Stub.ts"
 import { holding } from "../ScriptedSession.ts"
 
 const withThread = (options: Partial<SessionOptions> = {}, holdLostAt = Infinity) => {
-  const shared = new SharedLease(250, () => {}, () => {})
-  const held = holding({ ...options, thread: stub<RenewalThread>({ watch: () => shared }) }, { holdLostAt })
+  const shared = new SharedLease(9_000, () => {}, () => {})
+  shared.heartbeat(0, 0)
+  const held = holding(
+    { ...options, thread: stub<RenewalThread>({ watch: () => shared, refresh: () => {} }) },
+    { holdLostAt }
+  )
+  /** Reports a renewal, after those that the thread has sent every 3 s until then. */
   const renewed = (sentAt: number, endsInMs?: number, tokens = [1]) => {
+    for (let at = 3_000; at < sentAt; at += 3_000) shared.offer({ sentAt: at, notices: [], expiry: null })
     const notices = endsInMs === undefined ? [] : tokens.map((token) => ({ lock: "a", token, by: "ann", endsInMs }))
     shared.offer({ sentAt, notices, expiry: null })
   }
   const expired = (sentAt: number) => shared.offer({ sentAt, notices: [], expiry: new SessionExpired({}) })
-  return { ...held, renewed, expired, times: new SharedTimes(shared.memory) }
+  return { ...held, shared, renewed, expired, times: new SharedTimes(shared.memory) }
 }
 
 describe("A read of a lock while the event loop is blocked", () => {
@@ -29,6 +36,14 @@ describe("A read of a lock while the event loop is blocked", () => {
     expect(lock.loss?.reason).toBe("expired")
     renewed(26_000)
     expect(lock.state).toBe("lost")
+  })
+
+  it.each([[8_099, "held"], [8_100, "lost"]])("after a gap of %d ms between renewals, is %s", (millis, state) => {
+    const { client, lock, shared, times } = withThread()
+    lock.beginWork()
+    client.suspend(12_000)
+    for (const sentAt of [millis, 12_000]) shared.offer({ sentAt, notices: [], expiry: null })
+    expect([lock.state, times.get(Slot.renewUntil)]).toEqual([state, Number.MAX_SAFE_INTEGER])
   })
 
   it("sees a notice through its signal alone, and the loss at the end of the grace period", () => {
@@ -102,6 +117,28 @@ describe("A session with the renewal thread", () => {
     expect(times.get(Slot.renewUntil)).toBe(Number.MAX_SAFE_INTEGER)
     lock.release(() => {})
     expect(times.get(Slot.renewUntil)).toBe(never)
+  })
+
+  it("allows renewals after its lease only while work is running", () => {
+    const { client, lock, times } = withThread()
+    client.grant()
+    lock.beginWork()
+    client.run(20_000)
+    expect([times.get(Slot.renewUntil), times.get(Slot.heartbeatAt)]).toEqual([Number.MAX_SAFE_INTEGER, 19_850])
+    lock.release(() => {})
+    expect(times.get(Slot.renewUntil)).toBe(never)
+  })
+
+  it("reports an idle event loop only if it has waited for half of the time", async () => {
+    const shared = new SharedLease(1_000, () => {}, () => {})
+    const times = new SharedTimes(shared.memory)
+    // The second heartbeat follows without any real idle time.
+    for (const now of [100, 200]) shared.heartbeat(0, now)
+    expect(times.get(Slot.idleAt)).toBe(100)
+    const from = idleMillis()
+    await expect.poll(idleMillis).toBeGreaterThan(from + 20)
+    shared.heartbeat(0, 230)
+    expect(times.get(Slot.idleAt)).toBe(230)
   })
 
   it("allows renewals until the progress timeout, which a beat of the blocking work extends", () => {

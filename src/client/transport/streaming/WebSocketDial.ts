@@ -14,7 +14,7 @@ import { dialPublic } from "../../../net/Tls.ts"
 import { describeSocketError, describeStatus, isReset } from "../ConnectionErrorHints.ts"
 import { makeRotation, type Rotation } from "../Credentials.ts"
 import { accessTo, isRetryableStatus } from "../HttpOperations.ts"
-import { hostOf, type HttpTarget, keyIn } from "../NodeUrl.ts"
+import { endpointOf, type HttpTarget, keyIn } from "../NodeUrl.ts"
 import { dialVerified } from "../TlsDial.ts"
 import { hasCustomFetch } from "./CustomFetch.ts"
 import { DialFailed, type MessageSocket } from "./MessageSocket.ts"
@@ -35,11 +35,10 @@ export const dialWebSocket = Effect.fnUntraced(function*(
   }
   const options = { headers: yield* Effect.mapError(access.headers, unreachable) }
   const rotation = rotationOf(Effect.map(access.headers, keyIn), keyIn(options.headers))
-  const { port, protocol } = new URL(url)
-  const to = { host: hostOf(url), port: Number(port || (protocol === "https:" ? 443 : 80)) }
+  const to = endpointOf(new URL(url))
   const node = ip === undefined ? yield* Effect.mapError(resolveHost(to), unreachable) : { ...to, addresses: [ip] }
   const dialed: Effect.Effect<Socket, Error> = access.verifiers === null
-    ? (protocol === "https:" ? dialPublic : Tcp.dial)(node)
+    ? (url.startsWith("https:") ? dialPublic : Tcp.dial)(node)
     : Effect.map(dialVerified(node, access.verifiers, "1.2"), ({ tls }) => tls)
   const socket = yield* Effect.acquireRelease(
     Effect.mapError(dialed, connectionFailure),
