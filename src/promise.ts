@@ -27,6 +27,7 @@ export type {
   ModeOptions,
   WorkOptions
 } from "./client/promise/Options.ts"
+export type { PartitionOptions, PartitionWork } from "./client/promise/PartitionTypes.ts"
 export { createClient } from "./client/promise/PromiseClient.ts"
 export type { ClientOptions } from "./client/promise/PromiseClientOptions.ts"
 export type { Holder, Leader, LockEvent, LockInfo } from "./client/promise/ResultTypes.ts"

@@ -4,7 +4,7 @@
  *
  * If a node fails, the leader changes or a response is lost, the client retries until the caller's deadline.
  */
-import { Config, Context, Effect, Layer, type Scope, Stream } from "effect"
+import { Config, Context, Effect, Layer, type Scope, type Stream } from "effect"
 import type { LockView } from "../api/LockEndpoints.ts"
 import type { InvalidRequest, NotAllowed } from "../api/Problems.ts"
 import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "./ClientErrors.ts"
@@ -16,7 +16,7 @@ import { Client } from "./engine/Client.ts"
 import { forceRelease, type Freed, type FreeError, type FreeOptions } from "./ForceRelease.ts"
 import type { LeaseClock } from "./LeaseClock.ts"
 import { acquireAll, acquireBlock, acquireHeld, CurrentLock, CurrentLocks, type Lock, lockOf, runWork } from "./Lock.ts"
-import { isLockEvent, type LockEvent } from "./LockEvents.ts"
+import { type LockEvent, lockEvents } from "./LockEvents.ts"
 import {
   inLockOrder,
   type LockOptions,
@@ -25,6 +25,7 @@ import {
   requestOf,
   type WorkOptions
 } from "./LockOptionsValidation.ts"
+import { type Partitions, partitionsOf } from "./partitions/EffectPartitions.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
 import { untilEnclosingLoss } from "./WorkFiber.ts"
 import { recordInScope } from "./WorkScope.ts"
@@ -113,10 +114,20 @@ export class LockClient extends Context.Service<LockClient, {
   /** Creates a leader election. Observers can read the leader's `value`. */
   readonly elect: (name: string, options?: ModeOptions) => ElectionOf
   /**
-   * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on
-   * another node. Missed events are reported as a `gap`.
+   * Divides the partitions 0 to `count - 1` among all workers that make this call, and runs `work` under the lock of
+   * each partition of this worker. The work is interrupted when its partition moves, and is run again if it ends.
+   * Continues through outages, until it is interrupted or the client closes. Fails only if a retry cannot help.
    */
-  readonly watch: (prefix?: string) => Stream.Stream<LockEvent, NoNodeAnswers | NotAllowed>
+  readonly partitions: Partitions
+  /**
+   * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on
+   * another node. Missed events are reported as a `gap`. `onStart` runs once, before the first event, when no later
+   * change can be missed.
+   */
+  readonly watch: (
+    prefix?: string,
+    options?: { readonly onStart?: Effect.Effect<unknown> | undefined }
+  ) => Stream.Stream<LockEvent, NoNodeAnswers | NotAllowed>
   /** Reads the current state of a lock. */
   readonly get: (name: string) => Effect.Effect<LockView, AskError>
   /**
@@ -214,7 +225,8 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
         ),
       observe: Election.observe(client, name)
     }),
-    watch: (prefix = "") => Stream.filter(client.watch(prefix), isLockEvent),
+    partitions: partitionsOf(client),
+    watch: (prefix = "", options) => lockEvents(client.watch(prefix), options?.onStart),
     get: (name) => client.get(name),
     free: (name, options) => forceRelease(client, name, options),
     check: (name, token) => client.check(name, token)

@@ -1,6 +1,7 @@
 /**
  * The lock events that a watch delivers to the application. Connection status events are filtered out.
  */
+import { Effect, Stream } from "effect"
 import type { WatchEvent } from "../api/Events.ts"
 
 /**
@@ -27,4 +28,16 @@ import type { WatchEvent } from "../api/Events.ts"
  */
 export type LockEvent = Exclude<WatchEvent, { readonly event: "at" | "cut-off" }>
 
-export const isLockEvent = (event: WatchEvent): event is LockEvent => event.event !== "at" && event.event !== "cut-off"
+/** A node starts its stream with an event that gives the position, so the first event marks the start of the watch. */
+export const lockEvents = <E>(
+  events: Stream.Stream<WatchEvent, E>,
+  onStart: Effect.Effect<unknown> | undefined
+): Stream.Stream<LockEvent, E> =>
+  Stream.filter(
+    onStart
+      ? Stream.mapEffect(events, (event, index) => Effect.as(index === 0 ? onStart : Effect.void, event))
+      : events,
+    isLockEvent
+  )
+
+const isLockEvent = (event: WatchEvent): event is LockEvent => event.event !== "at" && event.event !== "cut-off"

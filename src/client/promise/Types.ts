@@ -4,6 +4,7 @@
 /// <reference lib="esnext.disposable" />
 import type { Freed } from "../ForceRelease.ts"
 import type { FreeOptions, LockOptions, ModeOptions, WorkOptions } from "./Options.ts"
+import type { PartitionOptions, PartitionWork } from "./PartitionTypes.ts"
 import type { Leader, LockEvent, LockInfo } from "./ResultTypes.ts"
 
 export type * from "./Options.ts"
@@ -195,10 +196,22 @@ export interface Client extends AsyncDisposable {
   /** Creates a leader election. Observers can read the leader's `value`. */
   elect(name: string, options?: ModeOptions): Election
   /**
-   * Yields future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another
-   * node. Missed events are reported as a `gap`.
+   * Divides the partitions 0 to `count - 1` among all workers that make this call, and runs `work` under the lock of
+   * each partition of this worker. Continues through outages. Resolves when the client has closed and all work has
+   * stopped, and rejects only if a retry cannot help.
    */
-  watch(prefix?: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<LockEvent>
+  partitions(name: string, count: number, work: PartitionWork): Promise<void>
+  /** Divides partitions among workers until the client closes or `options.signal` aborts. */
+  partitions(name: string, count: number, options: PartitionOptions, work: PartitionWork): Promise<void>
+  /**
+   * Yields future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another
+   * node. Missed events are reported as a `gap`. Iteration starts the watch. `onStart` is called and awaited once,
+   * before the first event, when no later change can be missed.
+   */
+  watch(
+    prefix?: string,
+    options?: { readonly signal?: AbortSignal | undefined; readonly onStart?: (() => unknown) | undefined }
+  ): AsyncIterable<LockEvent>
   /** Reads the current state of a lock. */
   get(name: string): Promise<LockInfo>
   /**
