@@ -22,6 +22,7 @@ export {
 export {
   type AcquireError,
   type AskError,
+  CompletionUnconfirmed,
   LockLost,
   type LossReason,
   NoNodeAnswers,
@@ -35,7 +36,13 @@ export { LeaseClock } from "./client/LeaseClock.ts"
 export { CurrentLock, CurrentLocks, type Lock } from "./client/Lock.ts"
 export { type ElectionOf, LockClient } from "./client/LockClient.ts"
 export { type LockEvent } from "./client/LockEvents.ts"
-export { type LockOptions, type ModeOptions, type WorkOptions } from "./client/LockOptionsValidation.ts"
+export {
+  type LockOptions,
+  type ModeOptions,
+  type OnceOptions,
+  type WorkOptions
+} from "./client/LockOptionsValidation.ts"
+export type { OnceResult } from "./client/OnceResult.ts"
 export { createClient } from "./client/promise/PromiseClient.ts"
 export { type Notice } from "./client/RevocationNotice.ts"
 export { ClientTransport } from "./client/transport/ClientTransport.ts"

@@ -55,6 +55,9 @@ export interface AcquireOptions<Duration> {
   readonly progress?: Duration | undefined
 }
 
+/** The options that would let two runs of a key overlap. */
+export type NotWithRunKey = "mode" | "permits" | "take" | "resize" | "owner"
+
 /** The options for running a function or effect while holding a lock. */
 export interface BaseWorkOptions<Duration> extends AcquireOptions<Duration> {
   /**

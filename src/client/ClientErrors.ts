@@ -114,6 +114,33 @@ export class LockLost extends Schema.TaggedError<LockLost>()("LockLost", {
 }
 
 /**
+ * The work of `once` has returned, but its key is not known to be complete, so another host may repeat the work. Either
+ * the work was told to stop before it returned, or the cluster did not confirm the completion. `cause` says which.
+ *
+ * @example
+ * ```ts
+ * import { CompletionUnconfirmed, createClient } from "holdfast/promise"
+ *
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * await client.once("invoices", "2027-01-08", () => console.log("sending the invoices")).catch((error: unknown) => {
+ *   if (!(error instanceof CompletionUnconfirmed)) throw error
+ *   console.log(`${error.key} may run again`, error.cause)
+ * })
+ * ```
+ */
+export class CompletionUnconfirmed extends Schema.TaggedError<CompletionUnconfirmed>()("CompletionUnconfirmed", {
+  /** The name of the lock. */
+  lock: Schema.String,
+  /** The run key. */
+  key: Schema.String,
+  /** The fencing token of the run. */
+  token: Schema.Natural,
+  /** What stopped the work, such as a `LockLost` or the reason of a signal, or the error of the completion. */
+  cause: Schema.Unknown,
+  message: Schema.String
+}) {}
+
+/**
  * No node responded before the deadline. The lock is not held, and the client withdraws its request as soon as a node
  * responds again.
  *
@@ -136,7 +163,7 @@ export class NodeLost extends Schema.TaggedError<NodeLost>()("NodeLost", {
 }) {}
 
 // Makes `instanceof` work for the exported errors across the package's entry points.
-matchInstanceofByName({ LockLost, NoNodeAnswers, Unavailable })
+matchInstanceofByName({ CompletionUnconfirmed, LockLost, NoNodeAnswers, Unavailable })
 
 export const isConnectionError = (error: unknown): error is RpcClientError.RpcClientError =>
   error instanceof RpcClientError.RpcClientError
@@ -205,7 +232,9 @@ export const codeOf = (cause: unknown): string => cause instanceof Error && "cod
  * await Effect.runPromise(program.pipe(Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))))
  * ```
  */
-export type AcquireError = Exclude<Problem, { readonly _tag: "NotHolder" | "RequestStale" }> | Unavailable
+export type AcquireError =
+  | Exclude<Problem, { readonly _tag: "AlreadyDone" | "NotHolder" | "RequestStale" }>
+  | Unavailable
 
 /**
  * The errors that a read, such as `get` or `check`, can fail with.

@@ -21,10 +21,12 @@ import {
   inLockOrder,
   type LockOptions,
   type ModeOptions,
+  type OnceOptions,
   remainingWait,
   requestOf,
   type WorkOptions
 } from "./LockOptionsValidation.ts"
+import { type Once, onceOf } from "./Once.ts"
 import { type Partitions, partitionsOf } from "./partitions/EffectPartitions.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
 import { untilEnclosingLoss } from "./WorkFiber.ts"
@@ -113,12 +115,10 @@ export class LockClient extends Context.Service<LockClient, {
   readonly writeLock: (name: string, options?: ModeOptions) => Acquired
   /** Creates a leader election. Observers can read the leader's `value`. */
   readonly elect: (name: string, options?: ModeOptions) => ElectionOf
-  /**
-   * Divides the partitions 0 to `count - 1` among all workers that make this call, and runs `work` under the lock of
-   * each partition of this worker. The work is interrupted when its partition moves, and is run again if it ends.
-   * Continues through outages, until it is interrupted or the client closes. Fails only if a retry cannot help.
-   */
-  readonly partitions: Partitions
+  /** Called by `LockClient.once`. A test double needs it only if its program uses that. */
+  readonly once?: Once
+  /** Called by `LockClient.partitions`. A test double needs it only if its program uses that. */
+  readonly partitions?: Partitions
   /**
    * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on
    * another node. Missed events are reported as a `gap`. `onStart` runs once, before the first event, when no later
@@ -138,6 +138,24 @@ export class LockClient extends Context.Service<LockClient, {
   /** Checks whether a fencing token belongs to a current holder. Useful for resources that do not compare tokens. */
   readonly check: (name: string, token: number) => Effect.Effect<boolean, AskError>
 }>()("holdfast/LockClient") {
+  /**
+   * Runs an effect like `withLock`, unless the lock has completed the run key. An effect that succeeds completes the
+   * key. One that fails or is interrupted does not, so the next caller runs it. Fails with `CompletionUnconfirmed` if
+   * the effect succeeds after a loss or a notice, or if the cluster confirms no completion within a minute.
+   */
+  static readonly once =
+    (name: string, key: string, options?: OnceOptions) => <A, E, R>(effect: Effect.Effect<A, E, R>) =>
+      Effect.flatMap(member("once"), (once) => once(name, key, options)(effect))
+
+  /**
+   * Divides the partitions 0 to `count - 1` among all workers that make this call, and runs `work` under the lock of
+   * each partition of this worker. The work is interrupted when its partition moves, and is run again if it ends.
+   * Continues through outages, until it is interrupted or the client closes. Fails only if a retry cannot help.
+   */
+  static readonly partitions =
+    (...args: Parameters<Partitions>) => <R>(work: (partition: number) => Effect.Effect<unknown, unknown, R>) =>
+      Effect.flatMap(member("partitions"), (partitions) => partitions(...args)(work))
+
   /**
    * A client that connects over RPC. Fails if an address is malformed. If the cluster is down, calls wait and retry.
    */
@@ -170,6 +188,14 @@ export class LockClient extends Context.Service<LockClient, {
   ): Layer.Layer<LockClient, InvalidRequest, ClientTransport | LeaseClock> =>
     Layer.provide(fromEngine, Client.layer(options))
 }
+
+const member = <Name extends "once" | "partitions">(
+  name: Name
+): Effect.Effect<NonNullable<LockClient["Service"][Name]>, never, LockClient> =>
+  LockClient.use((locks) => {
+    const call = locks[name]
+    return call ? Effect.succeed(call) : Effect.die(new Error(`this double of LockClient has no \`${name}\``))
+  })
 
 const make = (client: Client["Service"]): LockClient["Service"] => {
   const { ttlMillis } = client
@@ -225,6 +251,7 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
         ),
       observe: Election.observe(client, name)
     }),
+    once: onceOf(client),
     partitions: partitionsOf(client),
     watch: (prefix = "", options) => lockEvents(client.watch(prefix), options?.onStart),
     get: (name) => client.get(name),

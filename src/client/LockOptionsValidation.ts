@@ -5,7 +5,7 @@ import { Clock, Duration, Effect, Option } from "effect"
 import { describeConstraints, type Field } from "../api/FieldSchemas.ts"
 import { defaults as limits } from "../api/Limits.ts"
 import { InvalidRequest } from "../api/Problems.ts"
-import type { AcquireOptions, BaseWorkOptions } from "./AcquireOptions.ts"
+import type { AcquireOptions, BaseWorkOptions, NotWithRunKey } from "./AcquireOptions.ts"
 import { parseMillis, type ShortDuration } from "./Durations.ts"
 import type { AcquireRequest, GetHeldLocks } from "./engine/AcquireRequestParams.ts"
 
@@ -74,6 +74,22 @@ export interface WorkOptions extends BaseWorkOptions<DurationInput> {}
  */
 export type ModeOptions = Omit<LockOptions, "mode" | "permits">
 
+/**
+ * The options of `once`, which takes one exclusive lock.
+ *
+ * @example
+ * ```ts
+ * import { Effect } from "effect"
+ * import { LockClient, type OnceOptions } from "holdfast"
+ *
+ * const options: OnceOptions = { wait: "1 hour", maxHold: "30 minutes" }
+ * const program = LockClient.once("invoices", "2027-01-08", options)(Effect.log("sending the invoices"))
+ *
+ * await Effect.runPromise(program.pipe(Effect.provide(LockClient.layerRpc({ nodes: ["127.0.0.1:7081"] }))))
+ * ```
+ */
+export type OnceOptions = Omit<LockOptions, NotWithRunKey>
+
 /** The default TTL: long enough to survive a few missed renewals, but short enough to recover quickly from a crash. */
 export const ttlMillisDefault = 15_000
 
@@ -83,6 +99,7 @@ interface Defaults {
   readonly heldLocks: GetHeldLocks
   /** True for `withLock` and `withLocks`, where the client runs the work and therefore knows when the work ends. */
   readonly isForWork?: boolean
+  readonly runKey?: string | undefined
 }
 
 export const requestOf = (
@@ -147,8 +164,30 @@ export const readRequest = (
       ...(takeBackMs === null || takeBackMs === 0 ? undefined : { takeBackMs })
     }
   }
+  if (defaults.runKey !== undefined) return withRunKey(request, defaults.runKey)
   return request.isReentrant ? checkReentrant(request, defaults) ?? request : request
 }
+
+const runKeyBytesMax = 128
+
+/** Acquires with one `owner` would share a grant, and so run the key concurrently. */
+const withRunKey = (request: AcquireRequest, runKey: string): AcquireRequest | InvalidRequest => {
+  if (!isSendableString(runKey) || runKey === "" || Buffer.byteLength(runKey) > runKeyBytesMax) return invalidRunKey
+  const { atLeastMillis: atLeast, isReentrant: reentrant, owner, params } = request
+  const { mode, permits, resize, take } = params
+  const [field] = Object.entries({ mode, permits, take, resize, atLeast, reentrant, owner }).find(([, set]) => set) ??
+    []
+  if (field !== undefined) {
+    return new InvalidRequest({ field, detail: `\`${field}\` cannot be combined with a run key.` })
+  }
+  // An empty owner counts as none.
+  return { ...request, owner: null, params: { ...params, runKey } }
+}
+
+const invalidRunKey = new InvalidRequest({
+  field: "key",
+  detail: `\`key\` must be a string of 1 to ${runKeyBytesMax} bytes of UTF-8.`
+})
 
 /** An inner block uses the outer block's grant, so it could not honor an option that changes how a grant ends. */
 const checkReentrant = (

@@ -1,12 +1,13 @@
 /**
- * The RPC transport reports a malformed leader address as an unreachable node instead of crashing, and
- * explains a node that sends no first frame.
+ * The RPC transport reports a malformed leader address as an unreachable node instead of crashing, explains a node that
+ * sends no first frame, and sends no run key to an older node.
  */
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { createServer, type Socket } from "node:net"
-import { preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
+import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
+import { framed, preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 import { listen } from "../support/Listener.ts"
@@ -59,3 +60,29 @@ it.effect("a node that closes the connection at once is reported with the oldest
     assert.include((yield* Fiber.join(failure)).why, "runs a release before 0.9.0")
     assert.deepStrictEqual(preambles, [text(streamPreamble(2))])
   }))
+
+it.effect.each([[undefined, [2, 3]], [7, [1, 2, 3]]] as const)(
+  "a node with the API version %s gets the operations %j, so an older one never sees a run key",
+  ([api, expected]) =>
+    Effect.gen(function*() {
+      const frame = Deferred.makeUnsafe<Buffer>()
+      const { port } = yield* listen(createServer((socket) => {
+        const leader = BatchCodec.outcomes.encode([{ _tag: "Leader", address: null, ...api && { api } }])
+        socket.once("data", () => {
+          socket.once("data", (bytes: Buffer) => Deferred.doneUnsafe(frame, Effect.succeed(bytes)))
+          socket.write(Buffer.concat([preamble, framed(leader)]))
+        })
+      }))
+      const failures: Array<unknown> = []
+      const link = yield* (yield* ClientTransport).connect(`127.0.0.1:${port}`, (outcomes) => {
+        for (const one of outcomes) if (one._tag === "Failed") failures.push([one.id, one.problem._tag])
+      })
+      const acquire = { _tag: "Acquire", seq: 1, lock: "a", owner: "me", waitMs: 0 } as const
+      yield* link.send([{
+        operations: [{ ...acquire, id: 1, runKey: "key" }, { ...acquire, id: 2 }, { _tag: "Ping", id: 3 }]
+      }])
+      const [group] = BatchCodec.batch.decode((yield* Deferred.await(frame)).subarray(4))
+      assert.deepStrictEqual<unknown>(group!.operations.map(({ id }) => id), expected)
+      assert.deepStrictEqual(failures, api ? [] : [[1, "NodeTooOld"]])
+    }).pipe(Effect.scoped, Effect.provide(RpcTransport.layer([])))
+)

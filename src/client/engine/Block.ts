@@ -49,8 +49,9 @@ export class Block {
 
   /** Whether a reentrant request may run under this block's lock. */
   covers({ name, params: { mode } }: AcquireRequest): boolean {
-    const { params: { mode: heldMode, permits = 1 } } = this.grant
-    return this.isRunning && name === this.held.name && permits === 1 && (heldMode !== "shared" || mode === "shared")
+    const { params: { mode: heldMode, permits = 1, runKey } } = this.grant
+    const isReentrant = permits === 1 && runKey === undefined
+    return this.isRunning && name === this.held.name && isReentrant && (heldMode !== "shared" || mode === "shared")
   }
 
   /** Starts an inner block, or returns the reason why this block no longer has the lock. */

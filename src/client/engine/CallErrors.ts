@@ -9,14 +9,16 @@ import {
   InvalidRequest,
   LockHeld,
   ModeConflict,
+  NodeTooOld,
   OutcomeUnknown,
   Overloaded,
   WaitTimeout
 } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import { type AcquireError, Unavailable } from "../ClientErrors.ts"
+import { type AcquireError, CompletionUnconfirmed, Unavailable } from "../ClientErrors.ts"
 import { deadlockMessage, heldMessage, modeConflictMessage, reentrantHint } from "../LockErrorMessages.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
+import type { GrantId } from "./Handle.ts"
 
 /** Converts a node's rejection of an acquire into a client error whose message uses the client's option names. */
 export const errorOf = (
@@ -26,7 +28,8 @@ export const errorOf = (
   problem: Problem | Unavailable
 ): AcquireError => {
   const deadlockOf = (circle: Deadlock["circle"]) => {
-    const isOwnLock = params.permits === undefined && enclosingLocks?.().some(({ name }) => name === lock) === true
+    const isOwnLock = (params.permits ?? params.runKey) === undefined &&
+      enclosingLocks?.().some(({ name }) => name === lock) === true
     return { circle, detail: deadlockMessage(lock, circle) + (isOwnLock ? reentrantHint : "") }
   }
   switch (problem._tag) {
@@ -46,6 +49,8 @@ export const errorOf = (
       return new OutcomeUnknown({})
     case "InvalidRequest": {
       const { detail, field } = problem
+      // The client has validated the key, so the node does not know the field.
+      if (field === "runKey") return runKeysUnsupported("the other end")
       // The TTL that the node rejected is the longer of `ttl` and `atLeast`.
       const option = field === "ttlMs" && atLeastMillis > ttlMillis ? "atLeast" : field.replace(/Ms$/, "")
       return new InvalidRequest({ field: option, detail: detail.replace(`\`${field}\``, `\`${option}\``) })
@@ -53,9 +58,24 @@ export const errorOf = (
     case "Forbidden":
       return new Forbidden({ detail: forLock(problem.detail, lock) })
     default:
-      return problem
+      // Only a request with a run key can get `AlreadyDone`, and its caller turns that into a result.
+      return problem as AcquireError
   }
 }
+
+export const runKeysUnsupported = (node: string): NodeTooOld =>
+  new NodeTooOld({ node, detail: `The node at ${node} runs a release without run keys. Upgrade every node.` })
+
+export const unconfirmedError = ({ name: lock, token }: GrantId, key: string, cause: unknown): CompletionUnconfirmed =>
+  new CompletionUnconfirmed({
+    lock,
+    key,
+    token,
+    cause,
+    message:
+      `the work under ${JSON.stringify(lock)} has ended, but the key ${JSON.stringify(key)} is not known to be ` +
+      `complete, so another host may repeat it: ${cause instanceof Error ? cause.message : "the work was canceled"}`
+  })
 
 export const overloadedError = (): Overloaded =>
   new Overloaded({ detail: "This client has reached a node's limit on pending requests. Nothing was sent." })

@@ -9,7 +9,7 @@ import type { InvalidRequest, NotAllowed } from "../../api/Problems.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { backgroundClockOf } from "../BackgroundClock.ts"
 import { type ConnectionOptions, connectionOptions } from "../BooleanOption.ts"
-import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "../ClientErrors.ts"
+import type { AcquireError, AskError, CompletionUnconfirmed, LockLost, NoNodeAnswers } from "../ClientErrors.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
 import { LeaseClock } from "../LeaseClock.ts"
 import {
@@ -76,6 +76,8 @@ export class Client extends Context.Service<Client, {
   readonly release: (lock: HeldLock | Block) => Effect.Effect<void>
   /** Called when the work under a lock has ended. Releases the lock, or keeps it for the rest of its minimum hold. */
   readonly finish: (lock: HeldLock | Block) => Effect.Effect<void>
+  /** Called when the work of a run key has returned. Completes the key unless the work was told to stop. */
+  readonly complete: (lock: HeldLock) => Effect.Effect<void, CompletionUnconfirmed>
   /**
    * Starts a block inside the innermost of these blocks that belongs to this client and covers the request. Returns
    * null if there is none, and `LockLost` if that block no longer has its lock.
@@ -140,6 +142,8 @@ const make = Effect.fnUntraced(function*({ label = "", ttl, ...options }: Option
     begin: (request, listener) => new Acquisition(calls, sessions, warn(request), listener),
     release: (lock) => Effect.callback((resume) => lock.release(() => resume(Effect.void))),
     finish: (lock) => Effect.callback((resume) => lock.finish(() => resume(Effect.void))),
+    complete: (lock) =>
+      Effect.callback((resume) => lock.complete((error) => resume(error ? Effect.fail(error) : Effect.void))),
     reenter: (enclosing, request) =>
       enclosing.findLast((block) => isOwn(calls, block) && block.covers(request))?.reenter() ?? null,
     problem: () => calls.problem,

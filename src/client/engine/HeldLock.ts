@@ -7,12 +7,13 @@
 import { Effect, Predicate } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
 import type { AcquireFields, Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
-import { LockLost, type LossReason } from "../ClientErrors.ts"
+import { type CompletionUnconfirmed, LockLost, type LossReason } from "../ClientErrors.ts"
 import { diagnose, type Diagnosis, type LossFacts, lostMessage } from "../LossDiagnosis.ts"
 import type { Notice } from "../RevocationNotice.ts"
-import { failedAfterLossMessage, notKeptMessage } from "./CallErrors.ts"
+import { failedAfterLossMessage, notKeptMessage, unconfirmedError } from "./CallErrors.ts"
 import { releaseMillisMax } from "./Cleanup.ts"
 import type { ClientSession } from "./ClientSession.ts"
+import { submitCompletion } from "./Completion.ts"
 import type { GrantId, Handle } from "./Handle.ts"
 import { lostFraction } from "./LeaseFractions.ts"
 import type { CallResult } from "./PendingCall.ts"
@@ -34,7 +35,7 @@ export type LockState = "held" | "jeopardy" | "lost"
 
 export interface Grant extends GrantId {
   readonly session: ClientSession
-  readonly params: Pick<AcquireFields, "lockDelayMs" | "mode" | "permits">
+  readonly params: Pick<AcquireFields, "lockDelayMs" | "mode" | "permits" | "runKey">
   /** The time on the lease clock at which `maxHold` or an earlier force-release ends the lock, or `Infinity`. */
   readonly holdLostAt: number
   readonly maxHoldMillis?: number | undefined
@@ -72,6 +73,8 @@ export class HeldLock implements Handle {
   /** The end of the minimum hold. */
   readonly #keepUntil: number
   #isKept = false
+  /** Whether the holder has read the state `jeopardy`, on which it may have stopped its work. */
+  #isWarned = false
   #notice: Notice | null = null
   #latestNotice: Notice | null = null
   #noticeController: Pick<AbortController, "abort" | "signal"> | null = null
@@ -96,7 +99,9 @@ export class HeldLock implements Handle {
 
   get state(): LockState {
     if (this.loss !== null) return "lost"
-    return this.#session.isInJeopardy ? "jeopardy" : "held"
+    if (!this.#session.isInJeopardy) return "held"
+    this.#isWarned = true
+    return "jeopardy"
   }
 
   /** Milliseconds until the lock is lost if no further renewal succeeds; 0 once it is lost. */
@@ -194,7 +199,7 @@ export class HeldLock implements Handle {
 
   /** Reports that the work under the lock has made progress. */
   beat(): void {
-    this.#session.beat()
+    if (this.#releaseState === "none") this.#session.beat()
   }
 
   checkExpiry(): void {
@@ -282,6 +287,34 @@ export class HeldLock implements Handle {
       this.#completeRelease()
       return this.#unregister()
     })
+  }
+
+  /**
+   * Called when the work of a run key has returned. Completes the key and ends the grant, which is renewed until then.
+   * Work that was told to stop may be half done, so its lock is only released.
+   */
+  complete(done: (error: CompletionUnconfirmed | null) => void): void {
+    const stop = this.loss ?? (this.#notice ? new Error("the lock is being force-released") : null) ??
+      (this.#isWarned ? new Error("the work has seen the lock in jeopardy") : null)
+    if (stop !== null) return this.release(() => done(this.unconfirmed(stop)))
+    this.#releaseState = "pending"
+    this.#isReleasedByHolder = true
+    this.beginWork()
+    this.#session.beat(Infinity)
+    return submitCompletion(this.#session, this.grant, (failure) => {
+      if (failure !== null) this.#startRelease()
+      else {
+        this.#session.notices.released(this.grant.token)
+        this.lose("released")
+        this.#unregister()
+      }
+      this.#completeRelease()
+      done(failure && this.unconfirmed(failure))
+    })
+  }
+
+  unconfirmed(cause: unknown): CompletionUnconfirmed {
+    return unconfirmedError(this.grant, this.grant.params.runKey ?? "", cause)
   }
 
   /** Disposes of a handle that was never returned to a caller. Releases the grant unless another handle shares it. */

@@ -583,8 +583,9 @@ const addLoad = (load: Summary["load"], call: Call, now: number): void => {
 
 type TransientProblem = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeUnknown" | "Overloaded" }>
 
+/** Only `holdfast forget` makes room for run keys. */
 const isTransient = (problem: Problem): problem is TransientProblem =>
-  problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown" || problem._tag === "Overloaded"
+  problem._tag === "Overloaded" ? problem.limit !== "run-keys" : ["NoLeader", "OutcomeUnknown"].includes(problem._tag)
 
 const countOverload = (call: Call, channel: Channel | null, problem: Problem): void => {
   if (problem._tag === "Overloaded" && channel?.isStream === true) call.overloads += 1

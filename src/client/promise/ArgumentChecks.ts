@@ -61,6 +61,10 @@ const equivalents: Readonly<Record<string, string>> = {
   externallyAcquiredIdentifier: "owner"
 }
 
+/** Separates the last arguments of a call whose options may be omitted. The results are not validated yet. */
+export const optionsAndWork = <Options, Work>(given: Options | Work, last: Work | undefined): [Options, Work] =>
+  (typeof given === "function" && last === undefined ? [{}, given] : [given ?? {}, last]) as [Options, Work]
+
 /** Rejects with the validation error if there is one, and otherwise makes the call. */
 export const ifValid = <A>(invalid: InvalidRequest | null, call: () => Promise<A>): Promise<A> =>
   invalid === null ? call() : Promise.reject(invalid)

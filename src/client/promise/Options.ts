@@ -1,7 +1,7 @@
 /**
  * The lock options of the promise client.
  */
-import type { AcquireOptions, BaseWorkOptions } from "../AcquireOptions.ts"
+import type { AcquireOptions, BaseWorkOptions, NotWithRunKey } from "../AcquireOptions.ts"
 import type { ShortDuration } from "../Durations.ts"
 
 type Unit = "milli" | "second" | "minute" | "hour" | "day"
@@ -87,6 +87,20 @@ export interface WorkOptions extends LockOptions, BaseWorkOptions<DurationInput>
  * ```
  */
 export type ModeOptions = Omit<LockOptions, "mode" | "permits">
+
+/**
+ * The options of `once`, which takes one exclusive lock. If `signal` aborts, the key is not completed.
+ *
+ * @example
+ * ```ts
+ * import { createClient, type OnceOptions } from "holdfast/promise"
+ *
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * const options: OnceOptions = { wait: "1 hour", maxHold: "30 minutes" }
+ * await client.once("invoices", "2027-01-08", options, () => console.log("sending the invoices"))
+ * ```
+ */
+export type OnceOptions = Omit<LockOptions, NotWithRunKey>
 
 /**
  * The options of a force-release.

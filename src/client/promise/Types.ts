@@ -3,7 +3,8 @@
  */
 /// <reference lib="esnext.disposable" />
 import type { Freed } from "../ForceRelease.ts"
-import type { FreeOptions, LockOptions, ModeOptions, WorkOptions } from "./Options.ts"
+import type { OnceResult } from "../OnceResult.ts"
+import type { FreeOptions, LockOptions, ModeOptions, OnceOptions, WorkOptions } from "./Options.ts"
 import type { PartitionOptions, PartitionWork } from "./PartitionTypes.ts"
 import type { Leader, LockEvent, LockInfo } from "./ResultTypes.ts"
 
@@ -196,14 +197,6 @@ export interface Client extends AsyncDisposable {
   /** Creates a leader election. Observers can read the leader's `value`. */
   elect(name: string, options?: ModeOptions): Election
   /**
-   * Divides the partitions 0 to `count - 1` among all workers that make this call, and runs `work` under the lock of
-   * each partition of this worker. Continues through outages. Resolves when the client has closed and all work has
-   * stopped, and rejects only if a retry cannot help.
-   */
-  partitions(name: string, count: number, work: PartitionWork): Promise<void>
-  /** Divides partitions among workers until the client closes or `options.signal` aborts. */
-  partitions(name: string, count: number, options: PartitionOptions, work: PartitionWork): Promise<void>
-  /**
    * Yields future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another
    * node. Missed events are reported as a `gap`. Iteration starts the watch. `onStart` is called and awaited once,
    * before the first event, when no later change can be missed.
@@ -228,4 +221,37 @@ export interface Client extends AsyncDisposable {
    * a callback.
    */
   close(): Promise<void>
+}
+
+/**
+ * What `createClient` returns: a `Client` with the calls that a double of `Client` need not implement.
+ *
+ * @example
+ * ```ts
+ * import { createClient, type HoldfastClient } from "holdfast/promise"
+ *
+ * const sendInvoices = (locks: HoldfastClient, day: string) =>
+ *   locks.once("invoices", day, ({ token }) => console.log(`sending the invoices of ${day} with token ${token}`))
+ *
+ * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
+ * console.log((await sendInvoices(client, "2027-01-08")).ran)
+ * ```
+ */
+export interface HoldfastClient extends Client {
+  /**
+   * Waits for the lock and runs the callback, unless the lock has completed the run key. A callback that returns
+   * completes the key. One that rejects does not, so the next caller runs it. Rejects with `CompletionUnconfirmed` if
+   * the callback returns after its signal or a notice, or if the cluster confirms no completion within a minute.
+   */
+  once<A>(name: string, key: string, work: Work<A>): Promise<OnceResult<A>>
+  /** Runs a callback once for each key, using the given acquire options. */
+  once<A>(name: string, key: string, options: OnceOptions, work: Work<A>): Promise<OnceResult<A>>
+  /**
+   * Divides the partitions 0 to `count - 1` among all workers that make this call, and runs `work` under the lock of
+   * each partition of this worker. Continues through outages. Resolves when the client has closed and all work has
+   * stopped, and rejects only if a retry cannot help.
+   */
+  partitions(name: string, count: number, work: PartitionWork): Promise<void>
+  /** Divides partitions among workers until the client closes or `options.signal` aborts. */
+  partitions(name: string, count: number, options: PartitionOptions, work: PartitionWork): Promise<void>
 }

@@ -293,9 +293,9 @@ const isWaitTooLong = (error: unknown): boolean => {
 }
 
 const release = (client: ApiClient, inSession: InSession, operation: Release) => {
-  const { id, lock: name, owner, seq, token } = operation
-  const released = client.locks.releaseNamed({ payload: { name, ...inSession, owner, seq, token } })
-  return Effect.as(released, { _tag: "Released", id } as const)
+  const { _tag, id, lock: name, ...fields } = operation
+  const released = client.locks.releaseNamed({ payload: { name, ...inSession, ...fields } })
+  return Effect.map(released, ({ completed }): Outcome => ({ _tag: "Released", id, ...completed && { completed } }))
 }
 
 const isProblem = Schema.is(Problem)

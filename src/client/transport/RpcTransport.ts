@@ -1,11 +1,13 @@
 /**
  * The `ClientTransport` layer for client RPC. Each `Link` is one TCP connection that runs the stream protocol.
  */
-import { Effect, Layer, Option, Queue, Stream } from "effect"
+import { Deferred, Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { NotAllowed } from "../../api/Problems.ts"
+import type { Group, Operation } from "../../api/rpc/StreamProtocol.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
+import { runKeysUnsupported } from "../engine/CallErrors.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { expandNodes } from "./DnsDiscovery.ts"
@@ -51,11 +53,31 @@ const isConnectionEvent = (watched: WatchUpdate): watched is Exclude<WatchUpdate
 
 const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, onOutcomes: OnOutcomes) {
   const noAnswer = (why: string) => new NoAnswer({ address, why })
-  const link = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes), noAnswer)
+  const api = Deferred.makeUnsafe<number | undefined>()
+  const receive: OnOutcomes = (outcomes) => {
+    const [first] = outcomes
+    if (!Deferred.isDoneUnsafe(api)) {
+      Deferred.doneUnsafe(api, Effect.succeed(first?._tag === "Leader" ? first.api : undefined))
+    }
+    onOutcomes(outcomes)
+  }
+  const link = yield* Effect.mapError(StreamProtocolClient.open(to, receive), noAnswer)
   yield* Effect.mapError(link.ready, noAnswer)
+  const hasRunKeys = (yield* Deferred.await(api)) !== undefined
+  const send: Link["send"] = (groups) => Effect.mapError(link.send(groups), noAnswer)
   return {
     address,
-    send: (groups) => Effect.mapError(link.send(groups), noAnswer),
+    send: hasRunKeys ? send : (groups) => Effect.suspend(() => send(rejectRunKeys(groups, address, onOutcomes))),
     ended: Effect.mapError(link.ended, noAnswer)
   } satisfies Link
 })
+
+/** Fails the operations that an older node must not get, and returns the others. */
+const rejectRunKeys = (groups: ReadonlyArray<Group>, address: string, onOutcomes: OnOutcomes): ReadonlyArray<Group> => {
+  const rejected = groups.flatMap(({ operations }) => operations.filter(usesRunKey))
+  if (rejected.length === 0) return groups
+  onOutcomes(rejected.map(({ id }) => ({ _tag: "Failed", id, problem: runKeysUnsupported(address) })))
+  return groups.map((group) => ({ ...group, operations: group.operations.filter((one) => !usesRunKey(one)) }))
+}
+
+const usesRunKey = (operation: Operation): boolean => "runKey" in operation || "complete" in operation

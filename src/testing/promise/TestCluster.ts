@@ -12,7 +12,7 @@ import { clientFromEngine } from "../../client/promise/PromiseClient.ts"
 import type { ClientOptions } from "../../client/promise/PromiseClientOptions.ts"
 import type { LockInfo } from "../../client/promise/ResultTypes.ts"
 import { run } from "../../client/promise/RunPromise.ts"
-import type { Client, LockMode } from "../../client/promise/Types.ts"
+import type { Client, HoldfastClient, LockMode } from "../../client/promise/Types.ts"
 import { type ClientControls, MemoryCluster } from "../MemoryCluster.ts"
 import { globalTimersClock } from "./GlobalTimersClock.ts"
 
@@ -82,7 +82,7 @@ export interface TestLockInfo extends LockInfo {
 }
 
 /**
- * An in-memory cluster.
+ * An in-memory cluster. `Calls` is the interface of its clients, so that a double need implement only `Client`.
  *
  * @example
  * ```ts
@@ -94,13 +94,13 @@ export interface TestLockInfo extends LockInfo {
  * await client.withLock("report", async () => console.log(await isHeld(cluster, "report")))
  * ```
  */
-export interface TestCluster extends AsyncDisposable {
+export interface TestCluster<Calls extends Client = Client> extends AsyncDisposable {
   /**
    * Creates a client that acts as a separate process. It takes the same options as `createClient` from
    * `holdfast/promise`, so it can replace that function. `nodes`, `headers` and `key` are ignored, and `label` is empty
    * by default.
    */
-  createClient(options?: Partial<ClientOptions>): Promise<TestClient>
+  createClient(options?: Partial<ClientOptions>): Promise<Calls & TestClient>
   /** Reads the current state of a lock. */
   look(name: string): Promise<TestLockInfo>
   /** Waits until a lock's state satisfies the condition, and returns that state. */
@@ -125,7 +125,7 @@ export interface TestCluster extends AsyncDisposable {
  * console.log(failure instanceof LockHeld)
  * ```
  */
-export const createTestCluster = (): TestCluster => {
+export const createTestCluster = (): TestCluster<HoldfastClient> => {
   const environment = Context.add(defaultEnvironment, Clock.Clock, globalTimersClock())
   const runtime = ManagedRuntime.make(Layer.provideMerge(MemoryCluster.layer, Layer.succeedContext(environment)))
   // Built synchronously in this environment, because fibers keep the scheduler that they start with.
@@ -133,7 +133,7 @@ export const createTestCluster = (): TestCluster => {
   const call = <A>(use: (cluster: MemoryCluster["Service"]) => Effect.Effect<A>): Promise<A> =>
     run(runtime, Effect.flatMap(MemoryCluster, use))
   const clients = new Map<Client, ClientControls>()
-  const join = (controls: ClientControls): Promise<TestClient> =>
+  const join = (controls: ClientControls): Promise<HoldfastClient & TestClient> =>
     clientFromEngine(() => controls.engine, environment).then((client) => {
       clients.set(client, controls)
       return Object.assign(client, faultsOf(controls))

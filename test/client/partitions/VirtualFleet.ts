@@ -43,7 +43,7 @@ export class VirtualFleet {
           return Effect.ensuring(behavior(partition), Effect.sync(() => forget(partition)))
         })
       const logger = Logger.make(({ message }) => void this.warnings.push(`${worker}: ${message}`))
-      const call = client.locks.partitions("orders", count)(work).pipe(Effect.provide(Logger.layer([logger])))
+      const call = client.locks.partitions!("orders", count)(work).pipe(Effect.provide(Logger.layer([logger])))
       const fiber = yield* Effect.forkDetach(call)
       const stop = Effect.andThen(Effect.sync(() => fiber.interruptUnsafe()), pass(0))
       yield* Effect.addFinalizer(() => Effect.andThen(client.reconnect, stop))

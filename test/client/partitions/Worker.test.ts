@@ -114,7 +114,7 @@ it.effect("an outage stops the work and ends no call, even one that starts durin
       assert.deepStrictEqual([fleet.running.size, a.hasEnded()], [0, false])
       const late = yield* (yield* TestCluster).client()
       yield* late.disconnect
-      const call = yield* Effect.forkChild(late.locks.partitions("other", 1)(() => Effect.never))
+      const call = yield* Effect.forkChild(late.locks.partitions!("other", 1)(() => Effect.never))
       yield* pass(30_000, 1_000)
       yield* Effect.all([a.client.reconnect, late.reconnect, pass(15_000)])
       assert.deepStrictEqual(fleet.shares("a"), [16])
@@ -206,8 +206,10 @@ it.effect("a worker with another count gets nothing until the older workers have
       yield* pass(20_000)
       assert.deepStrictEqual(fleet.shares("a", "b"), [4, 0])
       assert.deepStrictEqual(fleet.warnings, [
-        `b: the oldest worker of "orders" has 4 partitions, but this worker has 6, and gets none until the older ones stop`,
-        `a: the oldest worker of "orders" has 4 partitions, but another worker has 6, and gets none until the older ones stop`
+        `b: the oldest worker of "orders" has 4 partitions, but this worker has 6, ` +
+        "and gets none until the older ones stop",
+        `a: the oldest worker of "orders" has 4 partitions, but another worker has 6, ` +
+        "and gets none until the older ones stop"
       ])
       yield* a.stop
       assert.deepStrictEqual(fleet.shares("a", "b"), [0, 6])
@@ -223,7 +225,7 @@ it.effect.each(["acquire:other/*", "look:orders/*", "acquire:orders/members*"])(
         const cluster = yield* TestCluster
         const { allow, locks } = yield* cluster.client()
         yield* allow(permission)
-        assert.strictEqual((yield* Effect.flip(locks.partitions("orders", 4)(() => Effect.never)))._tag, "Forbidden")
+        assert.strictEqual((yield* Effect.flip(locks.partitions!("orders", 4)(() => Effect.never)))._tag, "Forbidden")
         assert.isEmpty((yield* cluster.look("orders/members")).holders)
       })
     )
@@ -235,10 +237,10 @@ it.effect("an invalid name, count or TTL fails with InvalidRequest, which names 
     Effect.fnUntraced(function*() {
       const { locks } = yield* (yield* TestCluster).client()
       const calls = [
-        ...[0, 1.5, 16_385, NaN].map((count) => ["count", locks.partitions("orders", count)] as const),
-        ...["", "x".repeat(500)].map((name) => ["name", locks.partitions(name, 4)] as const),
-        ["ttl", locks.partitions("orders", 4, { ttl: -1 })] as const,
-        ["ttl", locks.partitions("orders", 4, { ttl: 10 })] as const
+        ...[0, 1.5, 16_385, NaN].map((count) => ["count", locks.partitions!("orders", count)] as const),
+        ...["", "x".repeat(500)].map((name) => ["name", locks.partitions!(name, 4)] as const),
+        ["ttl", locks.partitions!("orders", 4, { ttl: -1 })] as const,
+        ["ttl", locks.partitions!("orders", 4, { ttl: 10 })] as const
       ]
       for (const [field, call] of calls) {
         assert.deepInclude(yield* Effect.flip(call(() => Effect.never)), { _tag: "InvalidRequest", field })
@@ -254,7 +256,7 @@ it.effect("closing the client ends the call of a member, and of a worker that wa
       const start = Effect.gen(function*() {
         const scope = yield* Scope.make()
         const { locks } = yield* Scope.provide(cluster.client(), scope)
-        const call = yield* Effect.forkChild(locks.partitions("orders", 4)(() => Effect.never))
+        const call = yield* Effect.forkChild(locks.partitions!("orders", 4)(() => Effect.never))
         yield* pass(0)
         return { call, scope }
       })
