@@ -106,6 +106,17 @@ describe("A client without a `key` option", () => {
       yield* Effect.provide(build, withNone)
     }))
 
+  it.effect("a client with an identity token rejects an http:// URL, like one with an access key", () =>
+    Effect.gen(function*() {
+      const token = "eyJhbGciOiJFUzI1NiJ9.e30.c2lnbmF0dXJl"
+      const build = (key?: string) =>
+        Effect.scoped(Layer.build(LockClient.layerHttp({ nodes: ["http://127.0.0.1:1"], key })))
+      const withToken = ConfigProvider.layer(ConfigProvider.fromEnv({ env: { HOLDFAST_KEY: token } }))
+      for (const rejected of [Effect.provide(build(), withToken), Effect.provide(build(token), withNone)]) {
+        assert.propertyVal(yield* Effect.flip(rejected), "field", "key")
+      }
+    }))
+
   it.effect("requests fail with Unauthenticated if there is no key", () =>
     Effect.gen(function*() {
       for (const program of [read, watch]) {

@@ -106,6 +106,41 @@ describe.each(Object.entries(guards))("The scope of %s", (_, guardOf) => {
     })
   }
 
+  const writers: Readonly<Record<string, (writer: Effect.Effect<void>) => Effect.Effect<unknown, never, Scope.Scope>>> =
+    {
+      "while the work runs": (writer) => Effect.andThen(Effect.forkScoped(writer), slowWork),
+      "while its finalizers run": (writer) => Effect.andThen(Effect.forkScoped(writer), slowFinalizer),
+      "in a child scope": (writer) =>
+        Effect.flatMap(Effect.scope, Scope.fork).pipe(
+          Effect.flatMap((child) => Effect.forkIn(writer, child)),
+          Effect.andThen(slowWork)
+        )
+    }
+  for (const [when, workOf] of Object.entries(writers)) {
+    inCluster(`a loss interrupts a scoped fiber ahead of a slow finalizer ${when}`, function*() {
+      const stopped = yield* Latch.make()
+      const working = yield* Effect.forkChild(
+        guardOf(yield* LockClient)(workOf(Effect.ensuring(Effect.never, stopped.open)))
+      )
+      yield* TestClock.adjust("1 second")
+      const isEarly = stopped.isOpen()
+      yield* (yield* TestClient).lose("a")
+      const isInTime = stopped.isOpen()
+      yield* Effect.all([Fiber.interrupt(working), TestClock.adjust("2 minutes")], { concurrency: 2 })
+      assert.deepStrictEqual({ isEarly, isInTime }, { isEarly: false, isInTime: true })
+    })
+  }
+
+  inCluster("the work does not start if Effect's fibers lack a private field", function*() {
+    const guarded = guardOf(yield* LockClient)(Effect.sync(() => assert.fail("the work has started")))
+    const removeField = Effect.withFiber((fiber) =>
+      Effect.sync(() => Reflect.deleteProperty(fiber, "_interruptedCause"))
+    )
+    const exit = yield* Fiber.await(yield* Effect.forkChild(Effect.andThen(removeField, guarded)))
+    assert.match(String(exit), /version of Effect, whose fibers lack `_interruptedCause`/)
+    assert.isEmpty((yield* (yield* TestCluster).look("a")).holders)
+  })
+
   inCluster("the finalizers run before the child fibers end, and both end before the release", function*() {
     const { look } = yield* TestCluster
     const steps: Array<string> = []
@@ -171,7 +206,7 @@ describe.each(Object.entries(guards))("The scope of %s", (_, guardOf) => {
   })
 })
 
-inCluster("a generic wrapper with the return type of 0.6.0 compiles", function*() {
+inCluster("a generic wrapper whose return type omits only CurrentLock compiles", function*() {
   const locks = yield* LockClient
   const guard = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E | Error, Exclude<R, CurrentLock>> =>
     locks.withLock("a")(work)

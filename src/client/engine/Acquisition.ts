@@ -104,7 +104,7 @@ export class Acquisition implements AttemptCaller, NewAcquire {
 
   failed(problem: Problem, isFresh: boolean): void {
     if (this.#sessions.isClosed) return this.#reject(closedError())
-    // A 0.4.0 node removed the waiter, because its stream closed and the client resumed the wait too late.
+    // The waiter is no longer queued, but its caller still waits.
     if (problem._tag === "LockHeld" && this.request.waitMillis !== null) return this.missed()
     // The attempt in a dropped session may hold the lock until it has been withdrawn.
     if (problem._tag === "SessionExpired") {

@@ -37,7 +37,6 @@ export class NodeConnection {
   channel = new Channel(false)
   state: NodeState = { node: "", leader: "", isReady: true, idleMillis: never }
   isLeaderless = false
-  acceptsBacklogReports = false
   credentials: "current" | "checking" | "outdated" = "current"
   /** When a draining connection closes at the latest. */
   drainsUntil = Infinity
@@ -121,8 +120,7 @@ export class NodeConnection {
     const { calls, onEvent, transport } = this.#owner
     const options: DialOptions = {
       kind,
-      onNode: (state, clusterId, acceptsBacklogReports, hasSessionLimit) => {
-        this.acceptsBacklogReports = acceptsBacklogReports
+      onNode: (state, clusterId, hasSessionLimit) => {
         this.channel.hasSessionLimit = hasSessionLimit
         this.#setState(state, clusterId)
       },
@@ -199,7 +197,6 @@ export class NodeConnection {
       if (outcome._tag === "RenewNow") continue
       if (outcome._tag === "Leader") {
         const state = { ...this.state, leader: outcome.address ?? "", isReady: outcome.isDraining !== true }
-        this.acceptsBacklogReports = outcome.backlogReports === true
         if (transport.followsLeader) this.#setState(state, outcome.clusterId)
       } else if (outcome.id === this.#pingId) onEvent({ type: "pong", id: this.dial.id })
       else if (this.#reports.size > 0) this.#settleReport(outcome)

@@ -23,7 +23,6 @@ export interface NewAcquire {
 /** The current state of the active connection's node. */
 export interface ActiveNode {
   readonly isLeaderless: boolean
-  readonly acceptsBacklogReports: boolean
 }
 
 const heldBackMax = 1_000_000
@@ -164,7 +163,7 @@ export class WindowDriver {
   }
 
   #sendPing(report: Report | undefined): void {
-    let unreported = this.#node?.acceptsBacklogReports === true ? report : undefined
+    let unreported = report
     this.#ping = this.#calls.submit({
       session: null,
       operation: (id) => {

@@ -216,7 +216,7 @@ export interface Client extends AsyncDisposable {
   check(name: string, token: number): Promise<boolean>
   /**
    * Closes the client: aborts the signals of all locks, and cancels the waits. A lock from `acquire` is released
-   * immediately. A lock of `withLock`, `withLocks` or `lead` is renewed until its callback ends, which does not keep
+   * immediately. A lock with a running callback is renewed until that callback ends, which does not keep
    * the process alive. Resolves when all locks have ended or after one TTL, and immediately if called from inside such
    * a callback.
    */

@@ -20,12 +20,7 @@ export interface NetworkTransport extends Omit<ClientTransport["Service"], "conn
 
 export interface DialOptions {
   readonly kind?: Kind
-  readonly onNode?: (
-    state: NodeState,
-    clusterId: string | undefined,
-    acceptsBacklogReports: boolean,
-    hasSessionLimit: boolean
-  ) => void
+  readonly onNode?: (state: NodeState, clusterId: string | undefined, hasSessionLimit: boolean) => void
   /** Called when one request has failed without a node's response, and the connection remains usable. */
   readonly onRequestLost?: (id: number, why: string) => void
 }

@@ -270,21 +270,15 @@ it.effect("a final rejection of the credentials fails the whole backlog, which i
     assert.notInclude(sent, `lock${initial}`)
   }))
 
-it.effect.each([true, undefined] as const)(
-  "held-back and failed acquires are reported if the node's `backlogReports` is true: %s",
-  (backlogReports) =>
-    Effect.gen(function*() {
-      const { nodes, start } = yield* setup(true)
-      yield* start(namesOf(initial))
-      nodes.backlogReports = backlogReports
-      nodes.announce()
-      yield* start(["a", "b"], { wait: "2500 millis" })
-      yield* pass(6_000)
-      const reports = nodes.peer.messages.flat().filter((request) => "heldBack" in request)
-      const expected = backlogReports ? [[2, 0], [2, 0], [0, 2]] : []
-      assert.deepStrictEqual(reports.map(({ failed, heldBack }) => [heldBack, failed]), expected)
-    })
-)
+it.effect("held-back and failed acquires are reported to the node", () =>
+  Effect.gen(function*() {
+    const { nodes, start } = yield* setup(true)
+    yield* start(namesOf(initial))
+    yield* start(["a", "b"], { wait: "2500 millis" })
+    yield* pass(6_000)
+    const reports = nodes.peer.messages.flat().filter((request) => "heldBack" in request)
+    assert.deepStrictEqual(reports.map(({ failed, heldBack }) => [heldBack, failed]), [[2, 0], [2, 0], [0, 2]])
+  }))
 
 it.effect("a held-back acquire that is canceled is never sent", () =>
   Effect.gen(function*() {

@@ -65,7 +65,6 @@ export class ScriptedNodes {
   onHttp = (): boolean => true
   handshakeMillis = 0
   isRemote = false
-  backlogReports: true | undefined
   /** Returns the responses that replace the default response to a request on a stream. */
   intercept: (request: Request) => ReadonlyArray<object> | undefined = () => undefined
   dials = 0
@@ -84,11 +83,11 @@ export class ScriptedNodes {
 
   /** Sends the current state of each node to its clients. */
   announce(peers: Iterable<Peer> = this.peers): void {
-    const { backlogReports, limits } = this
+    const { limits } = this
     for (const { nodeId, push } of peers) {
       const [clusterId, ready] = [this.clusterIds.get(nodeId), this.faults.get(nodeId) !== "unready"]
       const leaderId = this.leaderless.has(nodeId) ? null : this.leaderId
-      push({ event: "node", nodeId, clusterId, leaderId, ready, backlogReports, limits })
+      push({ event: "node", nodeId, clusterId, leaderId, ready, limits })
     }
   }
 

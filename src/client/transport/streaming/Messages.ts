@@ -48,7 +48,6 @@ const NodeEvent = Schema.Struct({
   clusterId: Schema.optionalKey(Schema.String),
   leaderId: Schema.NullOr(Schema.String),
   ready: Schema.Boolean,
-  backlogReports: Schema.optionalKey(Schema.Boolean),
   limits: Schema.Struct({
     messageBytes: Positive,
     messageRequests: Positive,

@@ -106,7 +106,7 @@ export class StreamingConnection {
     if (item["event"] === "node") {
       const node = Messages.decodeNodeEvent(item)
       if (Option.isNone(node)) return false
-      const { backlogReports, clusterId, leaderId, limits, nodeId, ready } = node.value
+      const { clusterId, leaderId, limits, nodeId, ready } = node.value
       if (limits.losses === undefined) {
         // The handshake has no version header, so the client leaves the rejection to plain HTTP.
         const refused = new DialFailed({ kind: "refused", why: runsUnsupportedRelease })
@@ -115,7 +115,7 @@ export class StreamingConnection {
       }
       this.#limits = limits
       const state = { node: nodeId, leader: leaderId ?? "", isReady: ready, idleMillis: limits.idleMs }
-      this.#listener.onNode?.(state, clusterId, backlogReports === true, typeof limits.sessions === "number")
+      this.#listener.onNode?.(state, clusterId, typeof limits.sessions === "number")
       Deferred.doneUnsafe(this.#identified, Effect.void)
     } else if (item["event"] === "notice") {
       const notice = Messages.decodeNoticeEvent(item)
