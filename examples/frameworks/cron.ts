@@ -8,9 +8,10 @@ let running = Promise.resolve()
 
 cron.schedule("0 * * * *", () => running = runInvoices(locks, stopping.signal), { noOverlap: true })
 
-process.once("SIGTERM", async () => {
+const stop = async () => {
   await cron.shutdown(20_000) // Waits for a running job.
   stopping.abort()
   await Promise.allSettled([running])
   await locks.close()
-})
+}
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, stop)

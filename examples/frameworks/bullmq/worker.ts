@@ -15,7 +15,8 @@ const worker = new Worker<{ customer: string }>("sync", async (job, jobToken) =>
   }
 }, { connection: { url: process.env["REDIS_URL"] }, concurrency: 10 })
 
-process.once("SIGTERM", async () => {
+const stop = async () => {
   await worker.close() // Waits for the active jobs.
   await locks.close()
-})
+}
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, stop)

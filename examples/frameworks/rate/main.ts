@@ -7,10 +7,11 @@ import { limited } from "./limit.ts"
 
 const input = createInterface({ input: process.stdin })
 const stopping = new AbortController()
-process.once("SIGTERM", () => {
+const stop = () => {
   input.close()
   stopping.abort()
-})
+}
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, stop)
 
 const calls = new Set<Promise<unknown>>()
 for await (const name of input) {

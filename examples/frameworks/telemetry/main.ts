@@ -19,10 +19,11 @@ const { withLock } = await import("./measured.ts")
 
 const input = createInterface({ input: process.stdin })
 const stopping = new AbortController()
-process.once("SIGTERM", () => {
+const stop = () => {
   input.close()
   stopping.abort()
-})
+}
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, stop)
 for await (const name of input) {
   const sync: Work<unknown> = (held) => name === "close" ? locks.close() : syncCustomer(name.split(/[/:]/)[1]!, held)
   console.error(await withLock(name, { wait: 0, signal: stopping.signal }, sync).catch(String))

@@ -33,11 +33,11 @@ export const assertShutsDown = Effect.fnUntraced(function*({ exit, file }: Sched
   const short = yield* task("invoices", 1)
   const other = replicas.find((replica) => replica !== short.replica)!
   yield* untilSkipsTwice(other)
-  yield* short.replica.kill("SIGTERM")
+  yield* short.replica.kill("SIGINT")
   yield* untilSkipsTwice(other)
   assert.isFalse(short.isAborted())
   yield* short.finish
-  assert.deepStrictEqual(yield* short.replica.ended, exit)
+  assert.deepStrictEqual(yield* short.replica.ended, { ...exit, signal: exit.signal && "SIGINT" })
   yield* untilSkipsTwice(other)
   assert.lengthOf(tasksOf("invoices"), 1)
   yield* endMinimumHold
