@@ -1,5 +1,5 @@
 /**
- * The pairs of options that conflict. A client library must reject such a pair, warn about it, or apply both options.
+ * The pairs of options that conflict. A client library must reject such a pair, or apply both options.
  */
 import { Effect } from "effect"
 import assert from "node:assert/strict"
@@ -32,13 +32,6 @@ const isKeptForMaxHold: Outcome = Effect.fnUntraced(function*({ client, cluster,
   assert.ok(expiresInMs > maxHoldMs / 2 && expiresInMs <= maxHoldMs, `the lock is kept for ${expiresInMs} ms`)
 })
 
-const warnsAndIsKeptForMaxHold: Outcome = Effect.fnUntraced(function*(context, options) {
-  yield* isKeptForMaxHold(context, options)
-  yield* Effect.repeat(context.adapter.events.next("warning"), {
-    until: ({ message }) => message.includes("minimum hold") && message.includes("maximum hold")
-  })
-})
-
 const isLostWithoutProgress: Outcome = Effect.fnUntraced(function*({ client, name }, options) {
   const hung = yield* hold(client, { name, ttlMs: shortTtlMs, ...options })
   assert.equal(yield* lossReason(hung), "no-progress")
@@ -51,7 +44,7 @@ const withSecondLock = (outcome: Outcome): Outcome => (context, options) =>
 type Pair = readonly [options: Partial<RunOptions>, inTypeScript: Outcome, inOtherLibraries: Outcome]
 
 const pairs: Readonly<Record<string, Pair>> = {
-  "atLeast above maxHold": [{ atLeastMs: 2 * maxHoldMs, maxHoldMs }, isRejected, warnsAndIsKeptForMaxHold],
+  "atLeast above maxHold": [{ atLeastMs: 2 * maxHoldMs, maxHoldMs }, isRejected, isRejected],
   "atLeast equal to maxHold": [{ atLeastMs: maxHoldMs, maxHoldMs }, isKeptForMaxHold, isKeptForMaxHold],
   "shared with permits": [{ shared: true, permits: 2 }, isRejected, isRejected],
   "shared with take": [{ shared: true, take: 2 }, isRejected, isRejected],

@@ -12,13 +12,16 @@ import * as Boot from "./boot.ts"
 
 /** Builds a project with all optional libraries, for this module and for `comparison.ts`. */
 export const build = () =>
-  Boot.build(["integrations", "comparison"], [
-    "org.springframework.boot:spring-boot-starter-actuator",
-    "org.springframework.boot:spring-boot-starter-jdbc",
-    "org.springframework.integration:spring-integration-core",
-    "com.h2database:h2",
-    `net.javacrumbs.shedlock:shedlock-provider-jdbc-template:${Boot.versionOf("shedlock")}`
-  ])
+  Boot.build(
+    ["integrations", "comparison"],
+    [
+      "org.springframework.boot:spring-boot-starter-actuator",
+      "org.springframework.boot:spring-boot-starter-jdbc",
+      "org.springframework.integration:spring-integration-core",
+      "com.h2database:h2",
+      `net.javacrumbs.shedlock:shedlock-provider-jdbc-template:${Boot.versionOf("shedlock")}`
+    ]
+  )
 
 const runReadmeApplication = Effect.fnUntraced(function*(directory: string, cluster: Cluster) {
   const { key } = yield* cluster.createKey("reports")

@@ -4,7 +4,7 @@
  * The workers of one long-lived client with default settings acquire, wait, hold, cancel and release, while another
  * client contends and an operator revokes locks. A proxy delays, reorders, splits and rejects requests and responses,
  * and resets, stalls and silences connections. The client's process is also paused, TypeScript's event loop is
- * blocked, and at the end the client is closed under running work. `Checker.ts` in `test/scenarios/conformance/random`
+ * blocked, and at the end running work meets an outage and a close. `Checker.ts` in `test/scenarios/conformance/random`
  * lists the invariants.
  *
  * A run continues until it has enough samples and results (`RandomRun.ts`), and fails without them. The default suite
@@ -38,7 +38,7 @@ const selected = subjects
   .filter(({ name, needs }) => canRunPart(`the random test of ${name}`, ...needs))
 
 /** The time that a run needs beyond its minimum duration: for its first revocations, last cycle and last jobs. */
-const overrunMillis = 65_000
+const overrunMillis = 80_000
 const reserveMillis = 300_000
 
 /**

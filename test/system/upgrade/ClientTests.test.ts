@@ -19,7 +19,6 @@ const root = join(import.meta.dirname, "../../..")
 
 const entryPoints = ["src/index.ts", "src/promise.ts", "src/promise/testing.ts", "src/testing.ts", "src/fencing.ts"]
 const replaced = [...entryPoints, "test/cli/support/RealNode.ts"]
-const substitutes: Readonly<Record<string, string>> = { "src/fencing.ts": "test/system/upgrade/clientTests/fencing.ts" }
 
 const assertPassesTests = Effect.gen(function*() {
   const sources = unpackSource(previous, yield* tempDir, ["test"])
@@ -38,7 +37,7 @@ const assertPassesTests = Effect.gen(function*() {
 /** Connects the release's tests to the current library, and returns the files to run. */
 const prepare = (sources: string): ReadonlyArray<string> => {
   for (const file of replaced.filter((path) => existsSync(join(sources, path)))) {
-    writeFileSync(join(sources, file), `export * from ${JSON.stringify(join(root, substitutes[file] ?? file))}\n`)
+    writeFileSync(join(sources, file), `export * from ${JSON.stringify(join(root, file))}\n`)
   }
   const files = globSync(join(sources, "test/{client,fencing,testing}/*.test.ts")).filter(importsEntryPoint)
   if (files.length === 0) throw new Error(`found no tests of the library in ${previous.version}`)

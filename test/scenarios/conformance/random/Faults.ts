@@ -15,7 +15,7 @@ import { type FaultProxy, itemsOf, type RequestFault } from "./FaultProxy.ts"
 import type { History, Job } from "./History.ts"
 import type { Operator } from "./Operator.ts"
 
-interface Context {
+export interface Context {
   readonly adapter: Adapter
   readonly backpressure: Effect.Effect<void>
   readonly disruptions: Disruptions
@@ -248,6 +248,19 @@ const overtakenRenewals = (renewals: number, target: "otherNode" | "sameNode"): 
     // The notice events reach the client first.
     yield* Effect.delay(revoked.open, 50)
   })
+
+/**
+ * A loss of quorum, as one session sees it: every request fails, and the session does not expire. The nodes are shared
+ * with other runs, so `renew` stands in for their stopped lease clock.
+ */
+export const outage = <A>({ active }: FaultProxy, renew: Effect.Effect<unknown>, until: Effect.Effect<A>) => {
+  const fault: RequestFault = { request: () => nodeResponse("no-leader") }
+  return Effect.acquireUseRelease(
+    Effect.sync(() => active.add(fault)),
+    () => Effect.tap(Effect.raceFirst(until, Effect.forever(Effect.delay(renew, 500))), renew),
+    () => Effect.sync(() => active.delete(fault))
+  )
+}
 
 const inject = Effect.fnUntraced(function*(context: Context, name: string, fault: Fault) {
   context.history.log(null, `fault: ${name}`)

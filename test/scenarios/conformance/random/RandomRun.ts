@@ -7,7 +7,7 @@ import assert from "node:assert/strict"
 import { Rng } from "../../../../src/sim/Rng.ts"
 import * as Adapter from "../../../support/adapters/Adapter.ts"
 import { nowMillis } from "../../../support/Now.ts"
-import { cycle, hold } from "../Scenario.ts"
+import { cycle, granted, hold, lossReason } from "../Scenario.ts"
 import * as Application from "./Application.ts"
 import { Checker, type Sample } from "./Checker.ts"
 import { Disruptions } from "./Disruptions.ts"
@@ -101,6 +101,7 @@ export const run = Effect.fnUntraced(
     })
     yield* Effect.all([Effect.map(parties, () => (doneAt = nowMillis())), checks], { concurrency: 2 })
     yield* blockUnderWork(adapter, client, disruptions, `${prefix}blocking`, rng)
+    yield* outageUnderWork(client, testbed, context, `${prefix}outage`)
     yield* closeUnderWork(client, testbed.list(prefix), disruptions, `${prefix}closing`, rng)
     return countsAt(doneAt)
   },
@@ -127,6 +128,29 @@ const wasDisturbed = (disruptions: Disruptions, since: number): boolean => {
   const now = nowMillis()
   return disruptions.healthyMillis(since, now) < now - since - 500
 }
+
+/** An outage outlasts a lease under running work. The next block must not start before that work has ended. */
+const outageUnderWork = Effect.fnUntraced(function*(
+  client: Adapter.Client,
+  testbed: Testbed,
+  { disruptions, history, proxy, rng }: Pick<Faults.Context, "disruptions" | "history" | "proxy" | "rng">,
+  name: string
+) {
+  const [startedAt, ttlMs] = [nowMillis(), 6_000]
+  const job = yield* hold(client, { name, ttlMs })
+  const renew = testbed.send("/v1/sessions/renew", { session: history.sessionByToken.get(job.token) })
+  const loss = Effect.tap(lossReason(job), Effect.sleep(rng.between(0, 1_500)))
+  const reason = yield* Effect.delay(Faults.outage(proxy, renew, loss), rng.between(0, ttlMs / 3))
+  const next = yield* client.run({ name, ttlMs: 60_000 })
+  yield* Effect.sleep(ttlMs + 500)
+  const [lock] = yield* disruptions.probe(testbed.list(name), sampleIntervalMillis)
+  const isKept = reason === "expired" && lock?.holders[0]?.token === job.token
+  assert.ok(isKept || wasDisturbed(disruptions, startedAt), "the lock of running work has ended after an outage")
+  if (isKept) assert.equal(next.events.poll("granted"), undefined, "two blocks overlap after an outage")
+  assert.ok(!(yield* job.isHeld), "a lost lock is held again")
+  assert.equal(yield* job.finish, "lock-lost")
+  yield* Effect.andThen(granted(next), next.finish)
+})
 
 /** Closes the client at a random age of a lease. The lock must outlast that lease, unless the machine has paused. */
 const closeUnderWork = Effect.fnUntraced(function*(
