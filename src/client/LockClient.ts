@@ -244,11 +244,8 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
     writeLock: (name, options = {}) => acquired(name, { ...options, mode: "exclusive" }),
     elect: (name, options = {}) => ({
       campaign: acquired(name, options),
-      lead: (effect) =>
-        Effect.flatMap(
-          requestFor(name, options, true),
-          (request) => Election.lead(client, request, effect)
-        ),
+      lead: (work) =>
+        Effect.flatMap(requestFor(name, options, true), (request) => Election.lead(client, request, work)),
       observe: Election.observe(client, name)
     }),
     once: onceOf(client),

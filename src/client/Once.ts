@@ -23,7 +23,7 @@ export type Once = (name: string, key: string, options?: OnceOptions) => <A, E, 
 
 /** `AcquireError` omits `AlreadyDone`, which only a request with a run key can get. */
 const unlessDone = <A, E, R>(acquire: Effect.Effect<A, E, R>): Effect.Effect<A | AlreadyDone, E, R> =>
-  Effect.catch(acquire, (error) => error instanceof AlreadyDone ? Effect.succeed(error) : Effect.fail(error))
+  acquire.pipe(Effect.catch((error) => error instanceof AlreadyDone ? Effect.succeed(error) : Effect.fail(error)))
 
 /** Like `acquireHeld`, for a request that may have a run key. */
 export const acquireUnlessDone = (

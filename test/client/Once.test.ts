@@ -157,7 +157,8 @@ describe("LockClient.once", () => {
     const work = Effect.andThen(Effect.addFinalizer(() => finalizer), CurrentLock.use(({ token }) => token))
     const first = yield* once(work)
     assert(first.ran)
-    expect([yield* once(work), steps]).toMatchObject([{ ran: false, token: first.value }, [1]])
+    assert.include(yield* once(work), { ran: false, token: first.value })
+    assert.deepStrictEqual(steps, [1])
   })
 
   inCluster("completes nothing if the work or one of its finalizers fails", function*() {
@@ -179,14 +180,15 @@ describe("LockClient.once", () => {
     const lose = (yield* TestClient).lose("job")
     assert.strictEqual((yield* Effect.flip(once(Effect.andThen(lose, Effect.never))))._tag, "LockLost")
     const error = yield* Effect.flip(once(Effect.addFinalizer(() => lose)))
-    expect(error).toMatchObject({ _tag: "CompletionUnconfirmed", cause: { _tag: "LockLost" } })
+    assert.instanceOf(error, CompletionUnconfirmed)
+    assert.instanceOf(error.cause, LockLost)
     assert.isTrue(yield* runsAgain)
   })
 
   inCluster("confirms a completion whose first response was lost", function*() {
     const running = yield* Effect.forkChild(once((yield* TestClient).loseAnswers(1)))
     yield* TestClock.adjust("5 seconds")
-    expect([(yield* Fiber.join(running)).ran, yield* runsAgain]).toEqual([true, false])
+    assert.deepStrictEqual([(yield* Fiber.join(running)).ran, yield* runsAgain], [true, false])
   })
 
   inCluster("dies with a double that lacks the call", function*() {

@@ -144,6 +144,7 @@ export const failureOf = (name: string, error: unknown) => {
           ? "the session has ended, and all its locks are lost"
           : escapeForTerminal(problem.detail)
       })
+    case "AlreadyDone":
     case "RequestStale":
       return new ExitWith({ code: failed, message: problem.detail })
     default:
