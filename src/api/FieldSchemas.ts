@@ -62,7 +62,7 @@ const HeldLockRef = Schema.Struct({ name: Schema.String, token: Schema.Natural }
 const withinMillisMax = 86_400_000
 const heldNamesMax = 64
 const reasonBytesMax = 512
-const runKeyBytesMax = 128
+export const runKeyBytesMax = 128
 const renewalsMax = 1_000
 
 const clientConstraints = {

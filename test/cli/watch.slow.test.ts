@@ -56,6 +56,22 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       )
     }))
 
+  it.effect("watch shows each grant's run key, and whether the grant completed it", () =>
+    Effect.gen(function*() {
+      const { http, rpc } = yield* RealNode.RealNode
+      const postTo = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
+      yield* Effect.forkChild(run(["watch", "keyed", `--nodes=${rpc}`]))
+      yield* hasBegun
+      for (const complete of [false, true]) {
+        const { session, token } = json(yield* postTo("/v1/locks/keyed/acquire", { ttlMs: 60_000, runKey: "day 1" }))
+        yield* postTo("/v1/locks/keyed/release", { session, token, complete })
+      }
+      const [granted = "", failed = "", , completed = ""] = yield* hasPrinted(4)
+      assert.match(granted, /granted +keyed .* key "day 1" {2}token \d+/)
+      assert.match(failed, /released +keyed .* key "day 1" .*s {2}not completed$/)
+      assert.match(completed, /released +keyed .* key "day 1" .*s {2}completed$/)
+    }).pipe(Effect.provide(TestConsole.layer, { local: true })))
+
   it.effect("watch escapes control characters, so that a client cannot forge a line", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.RealNode

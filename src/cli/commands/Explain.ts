@@ -1,5 +1,5 @@
 /**
- * `holdfast explain`: shows a lock's holders, its queue, the estimated wait, and its latest losses.
+ * `holdfast explain`: shows a lock's holders, its queue, the estimated wait, its latest run keys and its latest losses.
  */
 import { Effect, Struct } from "effect"
 import { Command } from "effect/cli"
@@ -13,6 +13,7 @@ import { duration, expiry } from "../output/Format.ts"
 import { localTime } from "../output/LocalTime.ts"
 import { lossesOfLock } from "../output/LossList.ts"
 import { show } from "../output/Print.ts"
+import { completionTable, runKeyColumn } from "../output/RunKeys.ts"
 import { type Style, styleFor } from "../output/Style.ts"
 import { accountColumn, clientName, table } from "../output/Table.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
@@ -51,6 +52,7 @@ const textOf = (explained: Explanation, losses: Losses, style: Style): string =>
     explained.circle === undefined
       ? estimateOf(explained)
       : escapeForTerminal(deadlockMessage(explained.name, explained.circle)),
+    completionsOf(explained, style),
     lossesOf(explained, losses, style)
   ].filter((part) => part !== "").join("\n\n")
 
@@ -75,8 +77,9 @@ const stateOf = (explained: Explanation, style: Style): string => {
 const holdersOf = ({ holders }: Explanation, style: Style): string => {
   if (holders.length === 0) return ""
   const account = accountColumn(holders)
+  const runKey = runKeyColumn(holders)
   return table(
-    ["holder", "mode", "token", "held", "expires in", "value", ...account.header],
+    ["holder", "mode", "token", "held", "expires in", "value", ...runKey.header, ...account.header],
     holders.map(({ heldMs, mode, token, value, ...claim }) => ({
       color: "green",
       cells: [
@@ -86,6 +89,7 @@ const holdersOf = ({ holders }: Explanation, style: Style): string => {
         duration(heldMs),
         expiry(claim),
         value ?? "-",
+        ...runKey.cell(claim),
         ...account.cell(claim)
       ]
     })),
@@ -109,8 +113,9 @@ const noticesOf = ({ notices = [] }: Explanation): string =>
 const queueOf = ({ queue }: Explanation, style: Style): string => {
   if (queue.length === 0) return ""
   const account = accountColumn(queue)
+  const runKey = runKeyColumn(queue)
   return table(
-    ["waiting", "position", "mode", "waited", "times out in", "estimated wait", ...account.header],
+    ["waiting", "position", "mode", "waited", "times out in", "estimated wait", ...runKey.header, ...account.header],
     queue.map(({ estimatedWaitMs, mode, position, waitEndsInMs, waitedMs, ...claim }) => ({
       color: "yellow",
       cells: [
@@ -120,11 +125,20 @@ const queueOf = ({ queue }: Explanation, style: Style): string => {
         duration(waitedMs),
         duration(waitEndsInMs),
         estimatedWaitMs === null ? "?" : duration(estimatedWaitMs),
+        ...runKey.cell(claim),
         ...account.cell(claim)
       ]
     })),
     style
   )
+}
+
+const completionsShown = 5
+
+const completionsOf = ({ completions = [] }: Explanation, style: Style): string => {
+  const more = completions.length - completionsShown
+  const rest = more > 0 ? `\nand ${more} more: see holdfast history` : ""
+  return completionTable(completions.slice(0, completionsShown), style) + rest
 }
 
 /** Returns nothing for a lock that shows no sign of use, unless its losses may be missing. */

@@ -23,6 +23,7 @@ const commands = {
   acquire: () => import("./Acquire.ts").then(({ acquire }) => acquire),
   release: () => import("./Release.ts").then(({ release }) => release),
   free: () => import("./Free.ts").then(({ free }) => free),
+  forget: () => import("./Forget.ts").then(({ forget }) => forget),
   renew: () => import("./Renew.ts").then(({ renew }) => renew),
   check: () => import("./Check.ts").then(({ check }) => check),
   status: () => import("./Status.ts").then(({ status }) => status),

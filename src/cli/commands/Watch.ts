@@ -77,12 +77,12 @@ const describe = ({ data, event }: Shown): readonly [Color, string] => {
     case "released":
       return [
         "cyan",
-        `${nameOf(data)}  token ${data.token}${after("held", data.heldMs)}${because(data)}${waiting(data)}`
+        `${nameOf(data)}  token ${data.token}${after("held", data.heldMs)}${outcome(data)}${waiting(data)}`
       ]
     case "expired":
       return [
         "red",
-        `${nameOf(data)}  token ${data.token}${after("held", data.heldMs)}${because(data)}${waiting(data)}`
+        `${nameOf(data)}  token ${data.token}${after("held", data.heldMs)}${outcome(data)}${waiting(data)}`
       ]
     case "notice": {
       const why = data.reason === undefined ? "" : `: ${data.reason}`
@@ -108,14 +108,20 @@ interface Claim {
   readonly label: string
   readonly owner: string
   readonly mode: string
+  readonly runKey?: string
 }
 
 const nameOf = (claim: Claim): string =>
-  `${claim.name}  ${clientName(claim)}${claim.mode === "shared" ? "  shared" : ""}`
+  `${claim.name}  ${clientName(claim)}${claim.mode === "shared" ? "  shared" : ""}${keyOf(claim)}`
+
+const keyOf = ({ runKey }: Claim): string => runKey === undefined ? "" : `  key ${JSON.stringify(runKey)}`
 
 const after = (what: string, millis: number): string => `  ${what} ${duration(millis)}`
 
 const because = ({ reason }: { readonly reason: string }): string => reason === "released" ? "" : `  ${reason}`
+
+const outcome = (end: { readonly reason: string; readonly completed?: boolean }): string =>
+  because(end) + (end.completed === undefined ? "" : end.completed ? "  completed" : "  not completed")
 
 const waiting = ({ queueLength }: { readonly queueLength: number }): string =>
   queueLength === 0 ? "" : `  ${queueLength} waiting`

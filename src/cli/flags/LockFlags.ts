@@ -3,6 +3,7 @@
  */
 import { Effect, Option } from "effect"
 import { Argument, Flag } from "effect/cli"
+import { runKeyBytesMax } from "../../api/FieldSchemas.ts"
 import { warn } from "../output/Print.ts"
 import { quoteIfNeeded } from "../output/ShellQuoting.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
@@ -17,6 +18,13 @@ export const nameArgument = Argument.String("name").pipe(
   Argument.withDescription("The lock name"),
   Argument.filter(hasNoLineEnding, expectedName)
 )
+
+/** A key from a file with CRLF line endings would silently be another run. */
+export const isRunKey = (key: string): boolean =>
+  key !== "" && Buffer.byteLength(key) <= runKeyBytesMax && hasNoLineEnding(key)
+
+export const expectedRunKey = () =>
+  `a run key of 1 to ${runKeyBytesMax} bytes that does not end with a carriage return; is a variable unset?`
 
 export const prefixArgument = Argument.String("prefix").pipe(
   Argument.withDescription("Show only locks whose names start with this prefix"),

@@ -1,6 +1,6 @@
 /**
  * Retries a request on one node after another until the outcome is known. Use it only for requests that are safe to
- * retry: reads, requests with a `seq`, and idempotent writes.
+ * retry: reads, requests with a `seq`, and idempotent writes. Other requests need `withoutRetry`.
  */
 import { Clock, Data, Deferred, Effect, Fiber, Random, type Scope } from "effect"
 import { OutcomeUnknown } from "../../api/Problems.ts"
@@ -14,6 +14,8 @@ export interface Send {
   <A, E>(operation: Operation<A, E>): Effect.Effect<A, E | SendError>
   /** Sends a blocking request with failover. Unlike other requests, a blocking request has no response timeout. */
   readonly waiting: <A, E>(operation: Operation<A, E>) => Effect.Effect<A, E | SendError>
+  /** Sends a request that is not safe to retry to the current node. */
+  readonly withoutRetry: <A, E>(operation: Operation<A, E>) => Effect.Effect<A, E | SendError>
 }
 
 interface Node<Address> {
@@ -56,10 +58,7 @@ export const makeFailover = Effect.fnUntraced(function*<Address, E>(
       Effect.gen(function*() {
         const target = current
         const began = yield* monotonicMillis
-        const request = Effect.timeoutOrElse(operation(target.node.client), {
-          duration: millisMax,
-          orElse: () => Effect.fail(new NodeAbandoned())
-        })
+        const request = respondsWithin(operation(target.node.client), millisMax)
         // Interrupting a blocking acquire would lose its queue position, so it stays open until its retry completes.
         const response = isWait ? Effect.flatMap(Effect.forkScoped(request), Fiber.join) : request
         const resend = isWait ? Effect.delay(Effect.fail(new ResendDue()), resendMillis) : Effect.never
@@ -81,8 +80,13 @@ export const makeFailover = Effect.fnUntraced(function*<Address, E>(
       })
     return Effect.scoped(attempt(null, false))
   }
-  return Object.assign(sender(responseMillisMax), { waiting: sender(Infinity) }) satisfies Send as Send
+  const withoutRetry: Send["withoutRetry"] = (operation) =>
+    Effect.suspend(() => respondsWithin(operation(current.node.client), retryMillisMax))
+  return Object.assign(sender(responseMillisMax), { waiting: sender(Infinity), withoutRetry }) satisfies Send as Send
 })
+
+const respondsWithin = <A, E>(request: Effect.Effect<A, E>, duration: number) =>
+  Effect.timeoutOrElse(request, { duration, orElse: () => Effect.fail(new NodeAbandoned()) })
 
 /** Triggers a resend of a long wait before the five-minute timeout of `fetch`. The queue position is kept. */
 class ResendDue extends Data.TaggedError("ResendDue") {}

@@ -8,8 +8,7 @@ ask() {
 lock=http://127.0.0.1:8081/v1/locks/kept
 until systemctl is-system-running --quiet 2>/dev/null; do sleep 0.1; done
 
-ln -s /opt/holdfast/node_modules/node/bin/node /opt/holdfast/bin/holdfast.js /usr/local/bin
-mv /usr/local/bin/holdfast.js /usr/local/bin/holdfast
+ln -s /opt/holdfast/bin/holdfast.js /usr/local/bin/holdfast
 cp /opt/holdfast/deploy/systemd/holdfast.service /etc/systemd/system
 mkdir /etc/holdfast
 # The node gets its key in a later step.
@@ -40,6 +39,7 @@ holdfast cluster-key new /etc/holdfast/cluster.pem >/dev/null
 echo HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast/cluster.pem >>/etc/holdfast/holdfast.env
 systemctl restart holdfast 2>/dev/null && exit 1
 advice=$(journalctl --unit holdfast --output cat | grep --only-matching --max-count 1 'As root, run .*')
+# shellcheck disable=SC2016 # The backticks are literal.
 commands=$(grep --only-matching '`[^`]*`' <<<"$advice" | tr --delete '`')
 [ "$(wc --lines <<<"$commands")" = 3 ]
 eval "$commands"
