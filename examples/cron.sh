@@ -1,18 +1,13 @@
 #!/bin/sh
-# A cron job that is installed on several hosts for availability, but runs only once:
+# A daily cron job that is installed on several hosts for availability, but succeeds only once a day:
 #
 #   0 3 * * *  /opt/jobs/cron.sh nightly-report /opt/jobs/report.sh
 #
-# The host that acquires the lock runs the job, and the others exit immediately. Clocks differ slightly between hosts
-# and the job may finish quickly, so the lock is held for at least ten minutes, even if the job fails.
-# Only a job that is stopped by a signal releases the lock early, so that the scheduler's retry runs it again.
+# One host runs the job, and the others wait. They exit with 0 if it succeeds, and otherwise the next one runs it.
+# The run key is the date in cron's own time zone, which must be the same on all hosts.
 set -u
 lock=$1
 shift
 
-# Neither `holdfast` nor `node` is on cron's PATH. These are their locations after `npm install holdfast` in /opt/jobs.
-PATH=/opt/jobs/node_modules/.bin:/usr/local/bin:$PATH
-export PATH
-
-# With -E 0, a host that does not get the lock exits with 0, so cron reports only real failures.
-exec holdfast run "$lock" --at-least 10m --quiet -E 0 -- "$@"
+# With --quiet, cron reports only failures. --wait also covers a cluster that is unreachable at the scheduled time.
+exec holdfast run "$lock" --once "$(date +%F)" --wait 6h --quiet -- "$@"

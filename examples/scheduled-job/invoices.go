@@ -1,9 +1,8 @@
-// Runs a scheduled job on one host. After SIGTERM, the job has 20 seconds to finish, and is then aborted.
+// Runs a scheduled job once for its key. If the job fails or is stopped, a waiting host takes over.
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -14,18 +13,18 @@ import (
 	"holdfast"
 )
 
-func sendInvoices(ctx context.Context) error {
-	for _, customer := range os.Args[1:] {
-		fmt.Println("invoicing", customer)
-		time.Sleep(time.Second) // Your work goes here. Pass ctx to each call that can be canceled.
+func sendInvoices(ctx context.Context, customers []string) error {
+	for _, customer := range customers {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		fmt.Println("invoicing", customer)
+		time.Sleep(time.Second) // Your work goes here. Pass ctx to each call that can be canceled.
 	}
 	return nil
 }
 
-func run() error {
+func run(date string, customers []string) error {
 	client, err := holdfast.New(holdfast.Config{
 		Nodes: []string{"http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1:8083"},
 	})
@@ -33,31 +32,20 @@ func run() error {
 		return err
 	}
 	defer client.Close(context.Background())
-	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	job, abort := context.WithCancel(context.Background())
-	defer abort()
-	go func() {
-		<-stopping.Done()
-		time.AfterFunc(20*time.Second, abort)
-	}()
 
-	err = client.Do(job, "invoices", func(ctx context.Context, lock *holdfast.Lock) error {
-		err := sendInvoices(ctx)
-		if err != nil && job.Err() != nil {
-			lock.ReleaseNow(context.Background()) // Drops the minimum hold, so that a late host runs the job.
-		}
-		return err
-	}, holdfast.WithTTL(time.Minute), holdfast.WithAtLeast(10*time.Minute))
-	if errors.Is(err, holdfast.ErrLockHeld) {
-		fmt.Println("another host runs the job")
-		return nil
+	result, err := client.Once(stopping, "invoices", date, func(ctx context.Context, _ *holdfast.Lock) error {
+		return sendInvoices(ctx, customers)
+	})
+	if err == nil && !result.Ran {
+		fmt.Println("already done by", result.Label)
 	}
 	return err
 }
 
 func main() {
-	if err := run(); err != nil {
+	if err := run(os.Args[1], os.Args[2:]); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -1,18 +1,23 @@
-"""Runs a scheduled job on one host. After SIGTERM, the job has 20 seconds to finish, and is then aborted."""
+"""Runs a scheduled job once for its key. If the job fails or is stopped, a waiting host takes over."""
 
 import signal
 import sys
 
-from holdfast import Client, LockHeld
+from holdfast import AlreadyDone, Client, Lock
+
+date, *customers = sys.argv[1:]
+
+
+def send_invoices(lock: Lock) -> None:
+    for customer in customers:
+        lock.check()
+        print("invoicing", customer)
+        lock.sleep(1)  # Your work goes here.
+
 
 with Client(["http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1:8083"]) as client:
-    signal.signal(signal.SIGALRM, lambda *_: client.abort())
-    signal.signal(signal.SIGTERM, lambda *_: signal.alarm(20))
-    try:
-        with client.lock("invoices", ttl=60, at_least=600) as lock:
-            for customer in sys.argv[1:]:
-                print("invoicing", customer)
-                lock.sleep(1)  # Your work goes here.
-                lock.check()
-    except LockHeld:
-        print("another host runs the job")
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, lambda *_: client.abort())
+    result = client.once("invoices", date, send_invoices)
+    if isinstance(result, AlreadyDone):
+        print("already done by", result.label)

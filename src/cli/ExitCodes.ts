@@ -14,6 +14,8 @@ export const bug = 70
 export const lost = 74
 /** The lock was not granted in time. A retry may succeed. */
 export const notInTime = 75
+/** The command of `run --once` exited with 0, but its key may not be complete. Another host may repeat the job. */
+export const unconfirmed = 76
 /** The access key is missing or invalid, or lacks a permission. */
 export const notAllowed = 77
 /** The exit codes for a `holdfast run` command that is not executable (126) or was not found (127). */

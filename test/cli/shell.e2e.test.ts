@@ -6,21 +6,17 @@ import { Effect } from "effect"
 import { readFileSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { request } from "../support/Http.ts"
-import { runProgram, runSync } from "../support/Process.ts"
+import { runProgram } from "../support/Process.ts"
 import { compileCache, launcher, sourceLauncher } from "../support/Program.ts"
 import { tempDir } from "../support/TempDir.ts"
 import { blocksOf } from "../system/manual/Pages.ts"
-import { hasProcFs } from "./support/Processes.ts"
+import { asNumber, canBeNumbered, hasProcFs } from "./support/Processes.ts"
 import * as RealNode from "./support/RealNode.ts"
 
 const root = join(import.meta.dirname, "../..")
 
 /** A generous timeout, for processes on a busy machine. */
 const slow = 90_000
-
-/** Runs a command under a UID without a passwd entry that can still read this test's files. Requires root. */
-const asNumber = "setpriv --reuid 12345 --inh-caps=+dac_override --ambient-caps=+dac_override"
-const canBeNumbered = runSync("sh", ["-c", `${asNumber} true`]).status === 0
 
 /** Runs a script in a temporary directory, with `holdfast` on the PATH. */
 const bash = Effect.fnUntraced(function*(script: string) {

@@ -10,7 +10,9 @@ import { notFound, notInTime } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
 import {
   expectedName,
+  expectedRunKey,
   hasNoLineEnding,
+  isRunKey,
   nameArgument,
   permitsFlag,
   resizeFlag,
@@ -24,11 +26,12 @@ import { duration } from "../output/Format.ts"
 import { warn } from "../output/Print.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { processLabelFlag, withClient } from "../requests/LockClientSetup.ts"
-import { hold } from "../run/HeldLocks.ts"
+import { type Hold, hold, type HoldRequest } from "../run/HeldLocks.ts"
 import { inherited } from "../run/InheritedDescriptors.ts"
 import { missingInterpreterOf } from "../run/MissingInterpreter.ts"
-import { runUnderLease } from "../run/RunningCommand.ts"
-import { codeOf, make as makeSignals, signalOf } from "../run/Signals.ts"
+import { completeRun, reportSkip, stoppedBeforeCompletion } from "../run/Once.ts"
+import { type CommandLine, runUnderLease } from "../run/RunningCommand.ts"
+import { codeOf, make as makeSignals, signalOf, type Signals } from "../run/Signals.ts"
 import * as Supervisor from "../run/Supervisor.ts"
 
 const flags = {
@@ -40,6 +43,12 @@ const flags = {
     Flag.withDescription("A lock name; repeat the flag to hold several locks"),
     Flag.filter(hasNoLineEnding, expectedName),
     Flag.atLeast(0)
+  ),
+  once: Flag.String("once").pipe(
+    Flag.withDescription("A run key, such as today's date: skip the command if it has already succeeded for this key"),
+    Flag.withMetavar("key"),
+    Flag.filter(isRunKey, expectedRunKey),
+    Flag.optional
   ),
   ttl: durationFlag("ttl").pipe(
     Flag.withDescription("How long the lock stays held if this process dies (default 15s)"),
@@ -56,9 +65,7 @@ const flags = {
     Flag.withDefault(notInTime)
   ),
   atLeast: durationFlag("at-least").pipe(
-    Flag.withDescription(
-      "Minimum hold, even if the command exits earlier, so that a job scheduled on several hosts runs once"
-    ),
+    Flag.withDescription("Minimum hold, even if the command exits earlier, as for a rate limit"),
     Flag.withDefault(0)
   ),
   shared: sharedFlag,
@@ -83,7 +90,7 @@ const flags = {
   label: processLabelFlag,
   quiet: Flag.Boolean("quiet").pipe(
     Flag.withAlias("q"),
-    Flag.withDescription("Do not report that another client holds the lock"),
+    Flag.withDescription("Do not report that another client holds the lock, or has completed the run key"),
     Flag.withDefault(false)
   ),
   noKey: Flag.Boolean("no-key").pipe(
@@ -115,43 +122,16 @@ export const run = Command.make("run", flags, (given) =>
     if (command === undefined) {
       return yield* new UsageError({ message: noCommand })
     }
+    yield* rejectConflictWithOnce(given, names)
     const supervisor = yield* Supervisor.launch(descriptors)
-    const { atLeast, nodes, noKey, permits, progress, quiet, resize, shared, take, takeBack, ttl } = given
-    const mode = shared ? "shared" : "exclusive"
-    const options = { atLeast, permits, take, resize, takeBack: Option.getOrUndefined(takeBack), mode } as const
-    const request = {
-      nodes,
-      names,
-      wait: waitOf(given),
-      waitLeft: yield* remainingWait({ wait: Option.getOrUndefined(waitOf(given)) }),
-      ttlMillis: ttl,
-      progressMillis: Option.getOrUndefined(progress),
-      options,
-      quiet
-    }
     const held = Effect.flatMap(
-      hold(request),
-      ({ env, finish, ...lease }) => {
-        const passed = { ...lease, env: noKey ? { ...env, ...withoutKey } : env }
-        return runUnderLease(passed, [command, ...args], signals, supervisor, given).pipe(
-          Effect.map(({ code }) => code),
-          explainNotFound(command, given),
-          // A scheduler retries a job that it has stopped, and a minimum hold would skip that retry.
-          Effect.tap((code) =>
-            signals.causedFailure(code) ?
-              Effect.void :
-              Effect.flatMap(
-                finish,
-                (kept) => code === 0 || kept.length === 0 ? Effect.void : printRetryHint(kept, atLeast)
-              )
-          )
-        )
-      }
+      hold(yield* holdRequestOf(given, names)),
+      (lease) => runJob(lease, [command, ...args], signals, supervisor, given)
+    ).pipe(
+      Effect.catchTag("AlreadyDone", (done) => Effect.as(given.quiet ? Effect.void : reportSkip(names[0]!, done), 0))
     )
-    const result = Effect.mapError(
-      withClient(nodes, given.label, Effect.scoped(held), given.wait),
-      withConflictCode(given)
-    )
+    const withLocks = withClient(given.nodes, given.label, Effect.scoped(held), given.wait)
+    const result = Effect.mapError(withLocks, withConflictCode(given))
     // Once the command is running, signals are forwarded to it instead.
     const code = yield* Effect.raceFirst(result, terminated)
     if (code !== 0) {
@@ -169,21 +149,81 @@ export const run = Command.make("run", flags, (given) =>
         description: "Skip this run if another is in progress (exit code 75)"
       },
       {
-        command: "holdfast run nightly --at-least 1h -E 0 -- ./job.sh",
-        description: "Run once a night, on whichever host starts first; the other hosts exit with 0"
+        command: "holdfast run nightly --once \"$(date +%F)\" -- ./job.sh",
+        description: "Run once a day on one of several hosts; another takes over if it fails"
       }
     ])
   )
+
+const rejectConflictWithOnce = ({ atLeast, once, permits, shared, take }: Options, names: ReadonlyArray<string>) => {
+  const conflicts = {
+    "several locks": new Set(names).size > 1,
+    "--shared": shared,
+    "--permits": permits > 1,
+    "--take": take > 1,
+    "--at-least": atLeast > 0
+  }
+  const [conflict] = Object.entries(conflicts).find(([, isGiven]) => isGiven) ?? []
+  return Option.isNone(once) || conflict === undefined
+    ? Effect.void
+    : Effect.fail(new UsageError({ message: `--once cannot be combined with ${conflict}` }))
+}
+
+const holdRequestOf = Effect.fnUntraced(function*(given: Options, names: ReadonlyArray<string>) {
+  const { atLeast, nodes, once, permits, progress, quiet, resize, shared, take, takeBack, ttl } = given
+  const wait = waitOf(given)
+  return {
+    nodes,
+    names,
+    wait,
+    waitLeft: yield* remainingWait({ wait: Option.getOrUndefined(wait) }),
+    ttlMillis: ttl,
+    progressMillis: Option.getOrUndefined(progress),
+    options: {
+      atLeast,
+      permits,
+      take,
+      resize,
+      takeBack: Option.getOrUndefined(takeBack),
+      runKey: Option.getOrUndefined(once),
+      mode: shared ? "shared" : "exclusive"
+    },
+    quiet
+  } satisfies HoldRequest
+})
+
+/** Runs the command, and returns its exit code. The caller's scope releases the locks that this does not end. */
+const runJob = Effect.fnUntraced(function*(
+  { complete, finish, ...lease }: Hold,
+  commandLine: CommandLine,
+  signals: Signals,
+  supervisor: Supervisor.Launching,
+  given: Options
+) {
+  const hasRunKey = Option.isSome(given.once)
+  const env = given.noKey ? { ...lease.env, ...withoutKey } : lease.env
+  const options = { ...given, reportsStoppedSuccess: hasRunKey }
+  const running = runUnderLease({ ...lease, env }, commandLine, signals, supervisor, options)
+  const { code, wasStopped } = yield* explainNotFound(running, commandLine[0], given)
+  if (hasRunKey && code === 0) {
+    yield* wasStopped ? stoppedBeforeCompletion : completeRun(complete, signals)
+  } else if (!signals.causedFailure(code)) {
+    // A scheduler retries a job that it has stopped, and a minimum hold would skip that retry.
+    const kept = yield* finish
+    if (code !== 0 && kept.length > 0) yield* printRetryHint(kept, given.atLeast)
+  }
+  return code
+})
 
 /** A host that waited for a minimum hold would repeat the job. Waiters for a semaphore have their own jobs. */
 const waitOf = ({ atLeast, permits, wait }: Options): Option.Option<number> =>
   atLeast > 0 && permits === 1 ? Option.orElseSome(wait, () => 0) : wait
 
 /** Explains exit code 127. It is the command's own code if the supervisor has started the command through a shell. */
-const explainNotFound = (command: string, { locks }: Options) => (running: Effect.Effect<number, ExitWith>) =>
+const explainNotFound = (running: ReturnType<typeof runUnderLease>, command: string, { locks }: Options) =>
   Effect.flatMap(Effect.result(running), (result) => {
     const ended = Effect.fromResult(result)
-    if (Result.getOrElse(result, ({ code }) => code) !== notFound) return ended
+    if (Result.merge(result).code !== notFound) return ended
     const fail = (message: string) => Effect.fail(new ExitWith({ code: notFound, message }))
     const missing = missingInterpreterOf(command)
     if (missing !== null) return fail(escapeForTerminal(missing))

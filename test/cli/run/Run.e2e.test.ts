@@ -13,8 +13,9 @@ import { listenPaused } from "../../support/Listener.ts"
 import { launcher } from "../../support/Program.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
-import { hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
+import { canBeNumbered, hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
 import * as RealNode from "../support/RealNode.ts"
+import { killMarked } from "../support/Supervised.ts"
 
 /** A generous timeout, for processes on a busy machine. */
 const slow = 90_000
@@ -349,6 +350,31 @@ describe.runIf(hasProcFs)("holdfast run without a cluster", () => {
       isUp = true
       for (const { ended, stderr } of waiting) assert.strictEqual((yield* ended).code, 0, stderr())
     }), slow)
+
+  it.live.runIf(canBeNumbered)(
+    "after an outage, run renews a lost lock while a process survives SIGKILL",
+    () =>
+      Effect.gen(function*() {
+        const [scope, folder, mark] = [yield* Scope.make(), yield* tempDir, newMark()]
+        const stopped = yield* Scope.provide(RealNode.start(folder), scope)
+        yield* killMarked(mark)
+        const command = ["setpriv", "--reuid=12345", "sleep", mark]
+        const within = ["setpriv", "--bounding-set=-kill"]
+        const runs = yield* run(["run", `--nodes=${stopped.rpc}`, "--ttl=5s", "lock", "--", ...command], { within })
+        const survivor = yield* until(
+          "the command runs",
+          Effect.sync(() => marked(mark).find(({ command }) => command.startsWith("sleep")) ?? null)
+        )
+        yield* Scope.close(scope, Exit.void)
+        yield* until("run names the process", Effect.sync(() => runs.stderr().includes("cannot stop sleep") || null))
+        const node = yield* RealNode.restart(folder, stopped)
+        yield* Effect.sleep("7 seconds")
+        assert.lengthOf((yield* viewOf(node, "lock"))["holders"] as Array<unknown>, 1)
+        process.kill(survivor.pid, "SIGKILL")
+        assert.strictEqual((yield* runs.ended).code, 74)
+      }),
+    slow
+  )
 
   it.live(
     "run stops the command within the TTL and exits with 74 if the cluster goes down",

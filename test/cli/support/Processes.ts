@@ -3,6 +3,7 @@
  */
 import { Effect } from "effect"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
+import { runSync } from "../../support/Process.ts"
 import { until } from "../../support/Until.ts"
 
 /** A unique argument for `sleep`, by which a test recognizes its own processes. */
@@ -30,6 +31,10 @@ const processes = (): ReadonlyArray<Process> =>
       return []
     }
   })
+
+/** Runs a command under a UID without a passwd entry that can still read this test's files. Requires root. */
+export const asNumber = "setpriv --reuid 12345 --inh-caps=+dac_override --ambient-caps=+dac_override"
+export const canBeNumbered = runSync("sh", ["-c", `${asNumber} true`]).status === 0
 
 export const hasProcFs = existsSync("/proc/self/stat")
 

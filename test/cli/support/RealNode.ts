@@ -48,4 +48,8 @@ export const start = Effect.fnUntraced(
   Effect.provide([NodeFileSystem.layer, Logger.layer([])])
 )
 
+/** Starts a stopped node again, at its RPC address. */
+export const restart = (dataDir: string, { raft, rpc }: RealNode["Service"]) =>
+  start(dataDir, { peers: `solo@${raft}`, raftPort: raft.split(":")[1]!, rpcPort: rpc.split(":")[1]! })
+
 export const layer = Layer.effect(RealNode, Effect.flatMap(tempDir, start))

@@ -21,11 +21,13 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
   const env = Effect.map(RealNode.RealNode, ({ rpc }) => ({ HOLDFAST_NODES: rpc }))
 
   it.effect(
-    "a short cron job on three hosts runs once, even if their clocks differ",
+    "a cron job on three hosts runs once, and a failed one is retried",
     () =>
       Effect.gen(function*() {
         const log = join(yield* tempDir, "log")
-        const host = runExample("cron.sh", yield* env, [
+        // A zone in which it is about noon, so that the date does not change during the test.
+        const TZ = `NOON${new Date().getUTCHours() - 12}`
+        const host = runExample("cron.sh", { ...yield* env, TZ }, [
           "report",
           "sh",
           "-c",
@@ -36,6 +38,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         assert.match(readFileSync(log, "utf8"), /^ran with \d+\n$/)
         const failing = yield* runExample("cron.sh", yield* env, ["other", "sh", "-c", "exit 5"])
         assert.strictEqual(failing.code, 5)
+        const retry = yield* runExample("cron.sh", yield* env, ["other", "echo", "ran"])
+        assert.deepInclude(retry, { code: 0, stdout: "ran\n", stderr: "" })
       }),
     slow
   )

@@ -9,7 +9,7 @@ import type { Prerequisite } from "../../support/Prerequisite.ts"
 import { type Command, type CommandFailed, runIn } from "../../support/Process.ts"
 import { compileCache, launcher } from "../../support/Program.ts"
 import { tsc } from "../package/projects.ts"
-import { folders, nightly, type Program, read, sourcesIn, type Syntax } from "./Programs.ts"
+import { edit, folders, type Program, read, sourcesIn, type Syntax } from "./Programs.ts"
 
 /** What the TypeScript and Effect programs import, besides `holdfast`. */
 export const npmPackages = [
@@ -137,25 +137,26 @@ const java: Language = {
   })
 }
 
-/** Has only `Statements` and its variants. */
+/** Has only `Invoices` and its variant, which are `cron.sh` with the key as the first argument. */
 export const commandLine: Language = {
   name: "Command line",
-  fileOf: () => "statements.sh",
+  fileOf: () => "../cron.sh",
   validation: `[ "$customer" != invalid ] || { echo invalid customer >&2; exit 1; }`,
   stuckStep: `trap "" TERM; echo stuck; cat`,
   needs: [],
   stoppedCode: 143,
   build: ({ directory }) =>
     Effect.sync(() => {
-      const [bin, source] = [join(directory, "bin"), read("Statements", commandLine)]
+      const bin = join(directory, "bin")
+      const source = edit(read("Invoices", commandLine), /\$\(date \+%F\)/, "$$key")
+      const running = (job: string) => `key=$1; shift; set -- invoices ${job} "$@"\n${source}`
       mkdirSync(bin)
       const scripts = {
         "bin/holdfast": `NODE_COMPILE_CACHE="${compileCache}" exec "${process.execPath}" "${launcher}" "$@"`,
-        "bin/Statements": source,
-        "bin/StuckStatements": source.replace("send-statements.sh", "stuck.sh"),
-        "bin/NightlyStatements": nightly(source),
+        "bin/Invoices": running("./invoices.sh"),
+        "bin/StuckInvoices": running("./stuck.sh"),
         "stuck.sh": commandLine.stuckStep,
-        "send-statements.sh": `for customer; do ${commandLine.validation}; echo "mailing $customer"; sleep 1; done`
+        "invoices.sh": `for customer; do ${commandLine.validation}; echo "invoicing $customer"; sleep 1; done`
       }
       for (const [path, script] of Object.entries(scripts)) {
         writeFileSync(join(directory, path), `#!/bin/sh\n${script}\n`, { mode: 0o755 })

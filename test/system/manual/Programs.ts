@@ -10,7 +10,6 @@ const examples = join(import.meta.dirname, "../../../examples")
 /** The folder in `examples/` of each program, which is also the name of its page. */
 export const folders = {
   Invoices: "scheduled-job",
-  Statements: "scheduled-job",
   Scheduler: "leader-election",
   Report: "database-write",
   Export: "limit-concurrency"
@@ -25,11 +24,8 @@ export const filesOf = (extension: string): ReadonlyArray<string> =>
 
 export type Example = keyof typeof folders
 
-/**
- * In a `Stuck` program, a step that cannot be canceled replaces the placeholder, the TTL is at most the default, and
- * SIGTERM aborts a scheduled job at once. `NightlyStatements` holds its marker for 25 hours.
- */
-export type Program = Example | `Stuck${Example}` | "NightlyStatements"
+/** In a `Stuck` program, a step that cannot be canceled replaces the placeholder, and the TTL is the default. */
+export type Program = Example | `Stuck${Example}`
 
 export interface Syntax {
   readonly fileOf: (example: Example) => string
@@ -50,22 +46,16 @@ const stuck = (example: Example, source: string, { stuckStep }: Syntax): string 
   const withStep = example === "Report"
     ? edit(source, /^(\s*).* Build the report here\.$/m, `$1${stuckStep}\n$&`)
     : edit(source, /^(\s*).* Your work goes here\b.*/m, `$1${stuckStep}`)
-  if (example === "Export") return edit(withStep, longTtl, "")
-  if (example !== "Invoices") return withStep
-  return edit(edit(withStep, longTtl, ""), /20(?=_000|\*time|\)\)| seconds")/, "1")
+  return example === "Export" ? edit(withStep, longTtl, "") : withStep
 }
 
 export const read = (example: Example, { fileOf }: Pick<Syntax, "fileOf">): string =>
   readFileSync(join(examples, folders[example], fileOf(example)), "utf8")
 
-export const nightly = (source: string): string => edit(source, /(?<=marker_?hold ?= ?\D*)2/i, "25")
-
-/** Returns the source of every program. The scheduled jobs fail for the customer "invalid". */
-export const sourcesIn = (syntax: Syntax): ReadonlyArray<readonly [Program, string]> => [
-  ...(Object.keys(folders) as Array<Example>).flatMap((example) => {
+/** Returns the source of every program. The scheduled job fails for the customer "invalid". */
+export const sourcesIn = (syntax: Syntax): ReadonlyArray<readonly [Program, string]> =>
+  (Object.keys(folders) as Array<Example>).flatMap((example) => {
     const source = read(example, syntax)
-    const validated = source.replace(/^(\s*).*(?:invoicing|mailing).*/m, `$1${syntax.validation}\n$&`)
+    const validated = source.replace(/^(\s*).*invoicing.*/m, `$1${syntax.validation}\n$&`)
     return [[example, validated], [`Stuck${example}`, stuck(example, source, syntax)]] as const
-  }),
-  ["NightlyStatements", nightly(read("Statements", syntax))]
-]
+  })

@@ -66,7 +66,6 @@ const outputOf = Effect.fnUntraced(function*(program: Program, ...args: Readonly
 
 const locks = {
   Invoices: "invoices",
-  Statements: "statements",
   Scheduler: "elections/scheduler",
   Report: "report",
   Export: "exports"
@@ -75,8 +74,8 @@ const locks = {
 /** Arguments that keep a program working for longer than its timeout. */
 const longWork = Array.makeBy(600, String)
 
-const startWorking = (program: Program) =>
-  Effect.tap(launch(program, ...longWork), (running) => untilPrints(running, /^\w+ing 0\n/))
+const startWorking = (program: Program, ...args: ReadonlyArray<string>) =>
+  Effect.tap(launch(program, ...args, ...longWork), (running) => untilPrints(running, /^\w+ing 0\n/))
 
 const stateOf = (lock: string) => Effect.flatMap(Built, ({ node }) => show(node, lock))
 
@@ -94,7 +93,8 @@ const free = Effect.fnUntraced(function*(lock: string) {
 })
 
 /** Returns the exit code, or null if the program did not handle the signal. */
-const terminate = ({ ended, kill }: Process) => Effect.map(Effect.andThen(kill("SIGTERM"), ended), ({ code }) => code)
+const terminate = ({ ended, kill }: Process, signal: "SIGINT" | "SIGTERM" = "SIGTERM") =>
+  Effect.map(Effect.andThen(kill(signal), ended), ({ code }) => code)
 
 const assertFailsWith = Effect.fnUntraced(function*(running: Process, error: RegExp) {
   const { errorOutput } = yield* Built
@@ -104,55 +104,41 @@ const assertFailsWith = Effect.fnUntraced(function*(running: Process, error: Reg
 
 const assertReportsLoss = (running: Process) => assertFailsWith(running, /LockLost|holdfast: lost /)
 
-const scheduledJob = Effect.fnUntraced(function*({ stoppedCode }: Language) {
-  const assertKeepsLock = Effect.gen(function*() {
-    assert.strictEqual(yield* outputOf("Invoices", "ann"), "another host runs the job\n")
-    yield* free("invoices")
-  })
-  const losing = yield* startWorking("Invoices")
+const scheduledJob = Effect.gen(function*() {
+  const date = "2026-01-30"
+  const losing = yield* startWorking("Invoices", date)
   yield* free("invoices")
   yield* assertReportsLoss(losing)
-
-  assert.isOk(yield* terminate(yield* startWorking("Invoices")))
-  assert.strictEqual(yield* outputOf("Invoices", "ann"), "invoicing ann\n")
-  yield* assertKeepsLock
-
-  const short = yield* launch("Invoices", "ann", "bob", "eve", "joe", "sue")
-  yield* untilPrints(short, /^invoicing ann/)
-  assert.strictEqual(yield* terminate(short), stoppedCode)
-  assert.include(short.stdout(), "invoicing sue")
-  yield* assertKeepsLock
-
-  yield* assertFailsWith(yield* launch("Invoices", "invalid"), /invalid customer/)
-  yield* assertKeepsLock
+  assert.isOk(yield* terminate(yield* startWorking("Invoices", date), "SIGINT"))
+  assert.isEmpty(yield* holdersOf("invoices"))
+  assert.strictEqual(yield* outputOf("Invoices", date, "ann"), "invoicing ann\n")
+  assert.match(yield* outputOf("Invoices", date, "ann"), /^already done by \S.*\n$/)
 })
 
 const takeover = Effect.gen(function*() {
   const { node } = yield* Built
-  const hour = "2026-01-31T03"
+  const date = "2026-01-31"
   const standBy = (customers: ReadonlyArray<string>) =>
-    Effect.tap(launch("Statements", hour, ...customers), () => untilQueued("statements"))
-  yield* assertFailsWith(yield* launch("Statements", hour, "invalid"), /invalid customer/)
+    Effect.tap(launch("Invoices", date, ...customers), () => untilQueued("invoices"))
+  yield* assertFailsWith(yield* launch("Invoices", date, "invalid"), /invalid customer/)
 
-  const stopped = yield* launch("Statements", hour, ...longWork)
-  yield* untilPrints(stopped, /^mailing 0/)
+  const stopped = yield* startWorking("Invoices", date)
   const killed = yield* standBy(longWork)
   assert.notStrictEqual(yield* terminate(stopped), 0)
-  assert.nestedPropertyVal(yield* stateOf("statements"), "body.queueLength", 0)
-  yield* untilPrints(killed, /^mailing 0/)
+  assert.nestedPropertyVal(yield* stateOf("invoices"), "body.queueLength", 0)
+  yield* untilPrints(killed, /^invoicing 0/)
 
   const disconnected = yield* standBy(longWork)
   yield* killed.kill("SIGKILL")
-  yield* untilPrints(disconnected, /^mailing 0/)
+  yield* untilPrints(disconnected, /^invoicing 0/)
 
   const waiting = yield* standBy(["ann"])
-  const [late, lost] = yield* whileDown(node, Effect.all([launch("Statements", hour, "ann"), disconnected.ended]))
+  const [late, lost] = yield* whileDown(node, Effect.all([launch("Invoices", date, "ann"), disconnected.ended]))
   assert.isOk(lost.code)
   const results = [yield* finish(waiting), yield* finish(late)]
-  // Effect also logs its warnings about the outage to stdout.
-  const outcomes = results.map(({ code, stdout }) => `${code}: ${stdout.trim().split("\n").at(-1)}`)
-  assert.sameMembers(outcomes, ["0: mailing ann", "0: the run is complete"])
-  assert.strictEqual(yield* outputOf("Statements", "2026-01-31T04", "ann"), "mailing ann\n")
+  const outcomes = results.map(({ code, stdout }) => `${code}: ${stdout.includes("invoicing ann") ? "ran" : "skipped"}`)
+  assert.sameMembers(outcomes, ["0: ran", "0: skipped"])
+  assert.strictEqual(yield* outputOf("Invoices", "2026-02-01", "ann"), "invoicing ann\n")
 })
 
 const election = Effect.fnUntraced(function*(language: Language) {
@@ -205,19 +191,11 @@ const semaphore = Effect.gen(function*() {
 
 const outage = Effect.gen(function*() {
   const { node } = yield* Built
-  const holders = [yield* startWorking("Invoices"), yield* startWorking("Export")]
+  const holders = [yield* startWorking("Invoices", "outage"), yield* startWorking("Export")]
   const leader = yield* launch("Scheduler", "web1")
   yield* untilPrints(leader, /^elected/)
   yield* whileDown(node, Effect.forEach(holders, assertReportsLoss))
   yield* untilPrints(leader, /^no longer the leader$[^]*^elected/m)
-})
-
-const nightlyTakeover = Effect.gen(function*() {
-  const { errorOutput } = yield* Built
-  const running = yield* launch("NightlyStatements", "2026-01-31", "ann")
-  assert.isOk((yield* running.ended).code)
-  assert.match(running[errorOutput](), /must be .* to (86,400,000|1d)/)
-  assert.notInclude(running.stdout(), "mailing")
 })
 
 /** Sends SIGTERM during a step that cannot be canceled, and checks that the lock outlasts its lease. */
@@ -229,7 +207,7 @@ const terminateStuck = Effect.fnUntraced(function*(example: Example, ...args: Re
   const [{ expiresInMs, token }] = holders as [{ readonly expiresInMs: number; readonly token: number }]
   assert.isAtMost(expiresInMs, 15_000)
   yield* running.kill("SIGTERM")
-  yield* Effect.sleep("17 seconds") // The TTL, after the second that the scheduled job has to finish.
+  yield* Effect.sleep("17 seconds") // Longer than the TTL.
   assert.deepStrictEqual(yield* holdersOf(locks[example]), [token], `${example} has lost its lock`)
   return running
 })
@@ -246,10 +224,10 @@ const assertAborts = Effect.fnUntraced(function*(example: Example, ...args: Read
   assert.isOk(yield* resume(example, yield* terminateStuck(example, ...args)), `${example} has succeeded`)
 })
 
-/** The abort arrives in the last step, so only a final check can prevent the marker. */
-const stuckTakeover = Effect.gen(function*() {
-  yield* assertAborts("Statements", "2026-01-31T05", "ann")
-  assert.isEmpty(yield* holdersOf("statements/2026-01-31T05/done"))
+/** The abort arrives in the last step, so the work returns normally. That must not complete the key. */
+const stuckJob = Effect.gen(function*() {
+  yield* assertAborts("Invoices", "2026-01-29", "ann")
+  assert.strictEqual(yield* outputOf("Invoices", "2026-01-29", "ann"), "invoicing ann\n")
 })
 
 const stuckElection = Effect.fnUntraced(function*({ stoppedCode }: Language) {
@@ -265,27 +243,25 @@ const stuckWrite = Effect.gen(function*() {
 
 const stuckSteps = (language: Language) =>
   Effect.all([
-    assertAborts("Invoices", "ann"),
     assertAborts("Export", "1", "2"),
-    stuckTakeover,
+    stuckJob,
     stuckElection(language),
     Effect.scoped(stuckWrite)
   ], { concurrency: "unbounded", discard: true })
 
 const abortedWaits = Effect.gen(function*() {
   const { node } = yield* Built
-  const waits = [["Statements", {}], ["Report", {}], ["Export", { permits: 2, take: 2 }]] as const
+  const waits = [["Invoices", {}], ["Report", {}], ["Export", { permits: 2, take: 2 }]] as const
   for (const [example, options] of waits) {
     assert.strictEqual((yield* acquire(node, locks[example], { ttlMs: 600_000, ...options })).status, 200)
     const waiter = yield* launch(example, "1")
     yield* untilQueued(locks[example])
-    assert.isOk(yield* terminate(waiter))
+    assert.isOk(yield* terminate(waiter, "SIGINT"))
     assert.nestedPropertyVal(yield* stateOf(locks[example]), "body.queueLength", 0)
     yield* free(locks[example])
   }
 })
 
-const nightlyTitle = "a takeover with a marker of more than a day fails before its work"
 const takeoverTitle = "one host completes a run that an exception, SIGTERM, a crash and an outage have ended on others"
 
 const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"
@@ -296,8 +272,7 @@ describe.runIf(has(postgresql, "psql", ...languages.flatMap(({ needs }) => needs
     // Without the outer suites, the sequential suites would also wait for each other.
     describe("on the command line", () => {
       it.layer(Layer.effect(Built, build(commandLine)), { concurrent: false })("one at a time", (it) => {
-        it.effect("after SIGTERM, a takeover keeps its lock until a long step has ended", () => stuckTakeover)
-        it.effect(nightlyTitle, () => nightlyTakeover)
+        it.effect("after SIGTERM, a job keeps its lock until a long step has ended", () => stuckJob)
         it.effect(takeoverTitle, () => takeover)
       })
     })
@@ -307,10 +282,9 @@ describe.runIf(has(postgresql, "psql", ...languages.flatMap(({ needs }) => needs
         it.layer(Layer.effect(Built, build(language)), { concurrent: false })("one at a time", (it) => {
           it.effect("after SIGTERM, each program keeps its lock until a long step has ended, and then stops", () =>
             stuckSteps(language))
-          it.effect("SIGTERM ends the wait for a lock", () => abortedWaits)
-          it.effect(nightlyTitle, () => nightlyTakeover)
-          it.effect("a scheduled job stops on a loss, and has a limited time to finish after SIGTERM", () =>
-            scheduledJob(language))
+          it.effect("SIGINT ends the wait for a lock", () => abortedWaits)
+          it.effect("a scheduled job stops on a loss or SIGINT, and is skipped once it has succeeded", () =>
+            scheduledJob)
           it.effect(takeoverTitle, () => takeover)
           it.effect("a leader campaigns again after a loss, and resigns on SIGTERM", () => election(language))
           it.effect("a database write commits, unless the fence has seen a higher token", () => databaseWrite(language))

@@ -13,7 +13,13 @@ const image = "localhost/holdfast-systemd-cron"
 const buildImage = Effect.gen(function*() {
   const directory = yield* tempDir
   const run = runIn(directory)
-  yield* run("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,cron,libatomic1", "bookworm", "root")
+  yield* run(
+    "debootstrap",
+    "--variant=minbase",
+    "--include=systemd,systemd-sysv,dbus,cron,libatomic1",
+    "bookworm",
+    "root"
+  )
   yield* run("tar", "-C", "root", "-cf", "root.tar", ".")
   yield* podman("import", "--quiet", join(directory, "root.tar"), image)
 }).pipe(Effect.scoped)
