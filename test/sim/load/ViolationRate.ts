@@ -1,7 +1,7 @@
 /** Decides whether the seeds with a statistical violation (`Properties.ts`) are more frequent than ADR 21 states. */
 
 /** The share of seeds that may have such a violation. About half as many do. */
-export const rateMax = 1 / 500
+const rateMax = 1 / 500
 
 /** The chance that a run fails although the rate is not exceeded: once in 27 years of nightly runs. */
 const falseAlarmChance = 1e-4

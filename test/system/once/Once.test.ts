@@ -97,27 +97,30 @@ const runKeys = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>, comm
 
 const prerequisites = [Namespaces.obstacle, Toolchains.python, Toolchains.go, Toolchains.java]
 
-it.live.runIf(has(...prerequisites))("five hosts complete each key once, under kills, partitions and failovers", () =>
-  Effect.gen(function*() {
-    const [commands, cables] = [yield* buildHosts, yield* Namespaces.make(3)]
-    const nodes = yield* Cluster.make(cables.map(({ site }) => site))
-    let faultRounds = 0
-    yield* Cluster.settled(nodes)
-    const runs = yield* Effect.raceFirst(runKeys(nodes, commands), injectFaults(nodes, cables, () => faultRounds++))
+it.live.runIf(has(...prerequisites))(
+  "five hosts complete each key once, under kills, partitions and failovers",
+  () =>
+    Effect.gen(function*() {
+      const [commands, cables] = [yield* buildHosts, yield* Namespaces.make(3)]
+      const nodes = yield* Cluster.make(cables.map(({ site }) => site))
+      let faultRounds = 0
+      yield* Cluster.settled(nodes)
+      const runs = yield* Effect.raceFirst(runKeys(nodes, commands), injectFaults(nodes, cables, () => faultRounds++))
 
-    const { leader } = yield* Cluster.settled(nodes.filter(({ isRunning }) => isRunning()))
-    const { body } = yield* leader.request("GET", "/v1/locks/job/history")
-    const completions = body["completions"] as ReadonlyArray<{ readonly runKey: string; readonly token: number }>
-    assert.sameMembers(completions.map(({ runKey }) => runKey), Arr.makeBy(keyCount, (at) => `key-${at}`))
-    const completers = completions.map(({ runKey, token }) => {
-      const ofKey = runs.filter(({ key }) => key === runKey)
-      const completer = ofKey.find((run) => run.token === token)
-      assert.isTrue(completer?.hasFinished, `${runKey} is complete without a finished run`)
-      assert.deepStrictEqual(ofKey.filter((run) => run.token > token), [], `${runKey} ran after its completion`)
-      assert.deepStrictEqual(ofKey.filter((run) => run.hasSucceeded && run !== completer), [])
-      return completer!.host
+      const { leader } = yield* Cluster.settled(nodes.filter(({ isRunning }) => isRunning()))
+      const { body } = yield* leader.request("GET", "/v1/locks/job/history")
+      const completions = body["completions"] as ReadonlyArray<{ readonly runKey: string; readonly token: number }>
+      assert.sameMembers(completions.map(({ runKey }) => runKey), Arr.makeBy(keyCount, (at) => `key-${at}`))
+      const completers = completions.map(({ runKey, token }) => {
+        const ofKey = runs.filter(({ key }) => key === runKey)
+        const completer = ofKey.find((run) => run.token === token)
+        assert.isTrue(completer?.hasFinished, `${runKey} is complete without a finished run`)
+        assert.deepStrictEqual(ofKey.filter((run) => run.token > token), [], `${runKey} ran after its completion`)
+        assert.deepStrictEqual(ofKey.filter((run) => run.hasSucceeded && run !== completer), [])
+        return completer!.host
+      })
+      console.log(`${runs.length} runs completed ${keyCount} keys, in ${faultRounds} rounds of faults`)
+      assert.sameMembers(Arr.dedupe(completers), Object.keys(commands))
+      assert.isAbove(faultRounds, 0)
     })
-    console.log(`${runs.length} runs completed ${keyCount} keys, in ${faultRounds} rounds of faults`)
-    assert.sameMembers(Arr.dedupe(completers), Object.keys(commands))
-    assert.isAbove(faultRounds, 0)
-  }))
+)

@@ -1,3 +1,4 @@
+/** Which missed targets do not prevent a release. */
 import { assert, it } from "@effect/vitest"
 import { classify } from "../../../bench/all/AcceptedMisses.ts"
 

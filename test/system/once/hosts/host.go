@@ -32,11 +32,7 @@ func main() {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		key := lines.Text()
 		_, err := client.Once(context.Background(), "job", key, func(_ context.Context, lock *holdfast.Lock) error {
-			token, err := lock.Token()
-			if err != nil {
-				return err
-			}
-			return work(key, token)
+			return work(key, lock.Token())
 		}, holdfast.WithTTL(3*time.Second))
 		if err == nil {
 			fmt.Println("succeeded", key)
