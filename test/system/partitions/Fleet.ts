@@ -1,10 +1,10 @@
 /**
- * Workers of the recipe on one cluster. All of them append their output to one file, so its lines are in the order of
- * real time, and show whether a partition ever had two workers.
+ * Worker processes on one cluster. All of them append their output to one file, so its lines are in the order of real
+ * time, and show whether a partition ever had two workers.
  */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { appendFileSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { addressesOf } from "../../support/Cluster.ts"
 import { keepOnFailure } from "../../support/Logs.ts"
@@ -12,13 +12,13 @@ import { type Process, start } from "../../support/Process.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import type { TestNode } from "../../support/TestNode.ts"
 import { until } from "../../support/Until.ts"
-import type { Commands, Language } from "./Consumers.ts"
+import type { Commands, Program } from "./Consumers.ts"
 
 export const partitions = 256
 
 export interface Worker extends Process {
   readonly name: string
-  readonly language: Language
+  readonly program: Program
 }
 
 interface Work {
@@ -29,11 +29,11 @@ interface Work {
 
 const linePattern = /^(\w+-\d+) (started|stopped|killed)(?: partition (\d+))?(?: with token (\d+))?$/
 
-/** Returns the work that is running at the end of the log, the number of starts, and the starts that overlapped. */
+/** Returns the work that is running at the end of the log, the partition of each start, and the overlapping starts. */
 const replay = (log: string) => {
   const overlaps: Array<string> = []
   const running = new Map<number, Work>()
-  let starts = 0
+  const starts: Array<number> = []
   for (const line of log.split("\n").slice(0, -1)) {
     const [, worker = "", event, number, token] = linePattern.exec(line) ?? assert.fail(`a corrupt line: ${line}`)
     const partition = Number(number)
@@ -41,7 +41,7 @@ const replay = (log: string) => {
     if (event === "started") {
       if (earlier) overlaps.push(`${line} while ${earlier.worker} was working on it`)
       running.set(partition, { worker, partition, token: Number(token) })
-      starts++
+      starts.push(partition)
     } else if (event === "killed") running.forEach((work, key) => work.worker === worker && running.delete(key))
     else if (earlier?.worker === worker) running.delete(partition)
   }
@@ -61,6 +61,7 @@ export class Fleet {
   readonly #directory: string
   readonly #log: string
   #launches = 0
+  #replayed = { size: 0, history: replay("") }
 
   constructor(nodes: ReadonlyArray<TestNode>, commands: Commands, directory: string) {
     this.nodes = nodes
@@ -77,35 +78,39 @@ export class Fleet {
   })
 
   history() {
-    return replay(readFileSync(this.#log, "utf8"))
+    const { size } = statSync(this.#log)
+    if (size !== this.#replayed.size) this.#replayed = { size, history: replay(readFileSync(this.#log, "utf8")) }
+    return this.#replayed.history
   }
 
   workOf({ name }: Worker): ReadonlyArray<Work> {
     return this.history().running.filter(({ worker }) => worker === name)
   }
 
-  launch(language: Language) {
+  launch(program: Program, { commands = this.#commands, isBroken = false } = {}) {
     return Effect.gen({ self: this }, function*() {
-      const name = `${language}-${++this.#launches}`
+      const name = `${program}-${++this.#launches}`
       const urls = this.nodes.map(({ httpPort }) => `http://127.0.0.1:${httpPort}`)
       const env = {
         ...process.env,
         HOLDFAST_HTTP: urls.join(),
         RPC_NODES: addressesOf(this.nodes).join(),
-        WORKER: name
+        WORKER: name,
+        ...isBroken ? { BROKEN: "1" } : {}
       }
-      const command = ["sh", "-c", `exec "$@" >>work.log`, "sh", ...this.#commands[language]]
-      const worker: Worker = { ...yield* start(command, { cwd: this.#directory, env }), name, language }
+      const command = ["sh", "-c", `exec "$@" >>work.log`, "sh", ...commands[program]]
+      const worker: Worker = { ...yield* start(command, { cwd: this.#directory, env }), name, program }
       yield* keepOnFailure(name, worker.stderr)
       this.workers.push(worker)
+      return worker
     })
   }
 
-  signal(worker: Worker, signal: "SIGTERM" | "SIGKILL"): Effect.Effect<void> {
+  signal(worker: Worker, signal: "SIGINT" | "SIGTERM" | "SIGKILL"): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       this.workers.splice(this.workers.indexOf(worker), 1)
       yield* worker.kill(signal)
-      if (signal === "SIGTERM") return
+      if (signal !== "SIGKILL") return
       yield* worker.ended
       appendFileSync(this.#log, `${worker.name} killed\n`)
     })
@@ -128,12 +133,12 @@ export class Fleet {
     return until("a node lists the locks", list)
   }
 
-  /** Waits until all partitions run in equal shares, and the workers agree on them. Fails after any overlap. */
-  untilBalanced() {
+  /** Waits until these workers run all partitions in equal shares, and agree on them. Fails after any overlap. */
+  untilBalanced(workers: ReadonlyArray<Worker> = this.workers) {
     const isBalanced = Effect.gen({ self: this }, function*() {
       const { overlaps, running } = this.history()
       assert.deepStrictEqual(overlaps, [])
-      const shares = this.workers.map(({ name }) => running.filter(({ worker }) => worker === name).length)
+      const shares = workers.map(({ name }) => running.filter(({ worker }) => worker === name).length)
       const total = shares.reduce((sum, share) => sum + share)
       if (total < partitions || Math.max(...shares) - Math.min(...shares) > 1) return yield* Effect.fail(shares.join())
       const tokens = new Set(running.map(({ token }) => token))

@@ -1,76 +1,140 @@
 /**
- * Runs the recipe that divides 256 partitions among workers in all four languages, on three nodes, and prints the time
- * to balance after each change. `--short` runs four workers. The nightly tier adds twelve workers, an outage, work that
- * does not stop, and a control without exclusive locks.
+ * Divides 256 partitions among workers in all four languages, on three nodes, and prints the time to balance after each
+ * change. `--short` runs five workers. The nightly tier adds twelve workers, an outage, work that does not stop, a
+ * control without the partitions' locks, and a large fleet.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Context, Duration, Effect, Layer } from "effect"
 import * as Toolchains from "../../support/adapters/Toolchains.ts"
-import { settled } from "../../support/Cluster.ts"
+import { addressesOf, settled } from "../../support/Cluster.ts"
 import { has } from "../../support/Prerequisite.ts"
+import { runIn } from "../../support/Process.ts"
+import { launcher } from "../../support/Program.ts"
+import { commitOf } from "../../support/Release.ts"
 import type { TestNode } from "../../support/TestNode.ts"
 import { until, untilTrue } from "../../support/Until.ts"
-import { oneNode, threeNodes, whileDown } from "../Clusters.ts"
+import { oneNode, threeNodes } from "../Clusters.ts"
 import { nightly } from "../Options.ts"
-import { build, type Language, languages, prepare } from "./Consumers.ts"
+import { build, type Commands, languages, type Program, recipeRelease } from "./Consumers.ts"
 import { Fleet, partitions, type Worker } from "./Fleet.ts"
+import { hundredWorkers } from "./Scale.ts"
 
-const makePrograms = Effect.gen(function*() {
-  const clients = yield* prepare
-  return { clients, commands: yield* build(clients, "protected") }
-})
-
-class Programs extends Context.Service<Programs, Effect.Success<typeof makePrograms>>()("test/partitions/Programs") {}
+class Programs extends Context.Service<Programs, Commands>()("test/partitions/Programs") {}
 
 /** Applies a change, waits until the fleet is balanced, and returns how many partitions have started meanwhile. */
 const change = Effect.fnUntraced(function*<E, R>(fleet: Fleet, title: string, action: Effect.Effect<unknown, E, R>) {
-  const before = fleet.history().starts
+  const before = fleet.history().starts.length
   const [time] = yield* Effect.timed(Effect.andThen(action, fleet.untilBalanced()))
-  const [seconds, moves] = [Duration.toSeconds(time).toFixed(1), fleet.history().starts - before]
+  const [seconds, moves] = [Duration.toSeconds(time).toFixed(1), fleet.history().starts.length - before]
   console.log(`${title}: ${fleet.workers.length} workers are balanced after ${seconds} s and ${moves} moves`)
   return moves
 })
 
-const startFleet = Effect.fnUntraced(function*(workersPerLanguage: number) {
-  const { nodes } = yield* threeNodes("current", 2_000)
-  const fleet = yield* Fleet.make(nodes, (yield* Programs).commands)
-  const all = languages.flatMap((language) => Array<Language>(workersPerLanguage).fill(language))
-  yield* change(fleet, "start", Effect.forEach(all, (language) => fleet.launch(language)))
+const launchAll = (fleet: Fleet, programs: ReadonlyArray<Program>, options?: { readonly isBroken: boolean }) =>
+  Effect.forEach(programs, (program) => fleet.launch(program, options))
+
+const assertStopped = Effect.fnUntraced(function*(fleet: Fleet, worker: Worker, javaCode = 143) {
+  assert.strictEqual((yield* worker.ended).code, worker.program === "Java" ? javaCode : 0, worker.stderr())
+  assert.isEmpty(fleet.workOf(worker))
+})
+
+const terminate = Effect.fnUntraced(function*(fleet: Fleet, worker: Worker, signal: "SIGINT" | "SIGTERM") {
+  const tokens = new Set(fleet.workOf(worker).map(({ token }) => token))
+  yield* fleet.signal(worker, signal)
+  yield* assertStopped(fleet, worker, signal === "SIGINT" ? 130 : 143)
+  const held = (yield* fleet.locks()).flatMap(({ holders }) => holders.filter(({ token }) => tokens.has(token)))
+  assert.isEmpty(held, `${worker.name} has left its locks to expire`)
+})
+
+/** Replaces two workers of the recipe. Both kinds run side by side, and every partition keeps being served. */
+const startFromRecipe = Effect.fnUntraced(function*(programs: ReadonlyArray<Program>) {
+  const fleet = yield* Fleet.make((yield* threeNodes("current", 2_000)).nodes, yield* Programs)
+  yield* change(fleet, "the recipe starts", launchAll(fleet, ["recipe", "recipe"]))
+  const [first, second] = fleet.workers
+  const [pioneer] = yield* launchAll(fleet, programs.slice(0, 1))
+  const isQueued = (locks: ReadonlyArray<{ queueLength: number }>) => locks.every(({ queueLength }) => queueLength > 0)
+  yield* until("the call waits for all partitions", Effect.map(fleet.locks(), (locks) => isQueued(locks) || null))
+  yield* terminate(fleet, first!, "SIGTERM")
+  yield* untilTrue(() => [second!, pioneer!].every((worker) => fleet.workOf(worker).length === partitions / 2))
+  const rest = Effect.andThen(launchAll(fleet, programs.slice(1)), terminate(fleet, second!, "SIGTERM"))
+  yield* change(fleet, "the call replaces the recipe", rest)
   return fleet
 })
 
 /** The assignment usually moves fewer than 10 more than it must. An assignment by remainder would move most. */
 const extraMovesMax = 32
 
-const assertStopped = Effect.fnUntraced(function*(fleet: Fleet, worker: Worker) {
-  assert.strictEqual((yield* worker.ended).code, worker.language === "Java" ? 143 : 0, worker.stderr())
-  assert.isEmpty(fleet.workOf(worker))
-})
-
-const terminate = Effect.fnUntraced(function*(fleet: Fleet, worker: Worker) {
-  const tokens = new Set(fleet.workOf(worker).map(({ token }) => token))
-  yield* fleet.signal(worker, "SIGTERM")
-  yield* assertStopped(fleet, worker)
-  const held = (yield* fleet.locks()).flatMap(({ holders }) => holders.filter(({ token }) => tokens.has(token)))
-  assert.isEmpty(held, `${worker.name} has left its locks to expire`)
-})
-
-const rollingDeployment = Effect.fnUntraced(function*(fleet: Fleet) {
+/** Starts `surge` new workers at a time, and then stops as many old ones. */
+const rollingDeployment = Effect.fnUntraced(function*(fleet: Fleet, surge: number) {
   const movesMax = Math.ceil(partitions / (fleet.workers.length + 1)) + extraMovesMax
-  for (const old of fleet.workers.slice()) {
-    assert.isAtMost(yield* change(fleet, `a ${old.language} worker starts`, fleet.launch(old.language)), movesMax)
-    assert.isAtMost(yield* change(fleet, `SIGTERM to ${old.name}`, terminate(fleet, old)), movesMax)
+  for (const old = fleet.workers.slice(); old.length > 0;) {
+    const batch = old.splice(0, surge)
+    const programs = batch.map(({ program }) => program)
+    assert.isAtMost(yield* change(fleet, `${programs.join(", ")} start`, launchAll(fleet, programs)), surge * movesMax)
+    for (const worker of batch) {
+      assert.isAtMost(yield* change(fleet, `SIGINT to ${worker.name}`, terminate(fleet, worker, "SIGINT")), movesMax)
+    }
   }
+})
+
+const countFailures = ({ stderr }: Worker): number => stderr().split("injected").length - 1
+
+/** A quarter of the partitions fail everywhere, long enough to suspend a worker that counted them wrongly. */
+const failingPartitions = Effect.fnUntraced(function*(fleet: Fleet) {
+  const before = fleet.history().starts.length
+  const starts = () => fleet.history().starts.slice(before)
+  const fail = fleet.whileWorkIs("failing", untilTrue(() => starts().length >= 2 * partitions / 4))
+  yield* change(fleet, "a quarter of the partitions fail", fail)
+  assert.isEmpty(starts().filter((partition) => partition % 4 !== 0))
+  assert.isEmpty(fleet.workers.filter((worker) => countFailures(worker) === 0).map(({ name }) => name))
+})
+
+const failingWorkers = Effect.fnUntraced(function*(fleet: Fleet, programs: ReadonlyArray<Program>) {
+  const healthy = fleet.workers.slice()
+  const broken = yield* launchAll(fleet, programs, { isBroken: true })
+  const isSuspended = ({ stderr }: Worker) => stderr().includes("gives them up")
+  yield* until("the failing workers give up", Effect.sync(() => broken.every(isSuspended) || null), 60_000)
+  yield* fleet.untilBalanced(healthy)
+  const stop = Effect.forEach(broken, (worker) => terminate(fleet, worker, "SIGTERM"))
+  yield* change(fleet, `${programs.length} failing workers stop`, stop)
+})
+
+/** One worker is killed after it has joined, and its successors every two seconds. */
+const crashLoop = Effect.fnUntraced(function*(fleet: Fleet) {
+  const healthy = fleet.workers.slice(0, -1)
+  const countServed = () => healthy.flatMap((worker) => fleet.workOf(worker)).length
+  let served = partitions
+  const loop = Effect.forEach(languages, (program) =>
+    Effect.gen(function*() {
+      yield* fleet.signal(fleet.workers.at(-1)!, "SIGKILL")
+      yield* Effect.andThen(fleet.launch(program), Effect.sleep("2 seconds"))
+      served = Math.min(served, countServed())
+    }))
+  yield* change(fleet, "a crash loop", loop)
+  console.log(`During the crash loop, the other workers served at least ${served} partitions`)
+  // The departure of the first may be moving a few more partitions.
+  assert.isAtLeast(served, partitions - Math.ceil(partitions / fleet.workers.length) - extraMovesMax)
+})
+
+const assertListed = Effect.fnUntraced(function*({ nodes, workers }: Fleet) {
+  const run = runIn(import.meta.dirname, { HOLDFAST_NODES: addressesOf(nodes).join() })
+  const listing = yield* run(process.execPath, launcher, "locks", "orders/", "--limit=10")
+  const shares = Array.from(listing.matchAll(/ active +(\d+) /g), ([, share]) => Number(share))
+  assert.deepStrictEqual([shares.length, shares.reduce((sum, share) => sum + share, 0)], [workers.length, partitions])
 })
 
 const killLeader = Effect.fnUntraced(function*({ nodes }: Fleet) {
   const { leader } = yield* settled(nodes)
   yield* leader.kill("SIGKILL")
-  return leader
 })
 
-const failWork = (fleet: Fleet) =>
-  fleet.whileWorkIs("failing", untilTrue(() => fleet.workers.every(({ stderr }) => /injected failure/.test(stderr()))))
+const outage = Effect.fnUntraced(function*(fleet: Fleet) {
+  const running = fleet.nodes.filter(({ isRunning }) => isRunning())
+  yield* Effect.forEach(running, (node) => node.kill("SIGKILL"))
+  yield* launchAll(fleet, languages)
+  yield* Effect.all([untilTrue(() => fleet.history().running.length === 0), Effect.sleep("16 seconds")])
+  yield* change(fleet, "an outage ends", Effect.forEach(fleet.nodes, (node) => node.start))
+})
 
 const requestCounter = /^holdfast_((?:http_requests|rpc_requests|stream_responses)_total\S*) (\d+)$/gm
 
@@ -89,7 +153,7 @@ const countRequests = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>
 /** An election or a late event causes reads, so this waits for one period without them. */
 const untilOnlyRenewals = Effect.fnUntraced(function*({ nodes, workers }: Fleet, seconds: number) {
   // RPC has no counter for each operation. A TypeScript worker renews one session three times per TTL.
-  const rpcMax = workers.filter(({ language }) => language === "TypeScript").length * Math.ceil(seconds * 0.3 + 1)
+  const rpcMax = workers.filter(({ program }) => program === "TypeScript").length * Math.ceil(seconds * 0.3 + 1)
   const isExpected = ([name, count]: readonly [string, number]) =>
     name.startsWith("rpc") ? count <= rpcMax : /renew|ping|readyz/.test(name)
   const period = Effect.gen(function*() {
@@ -103,78 +167,76 @@ const untilOnlyRenewals = Effect.fnUntraced(function*({ nodes, workers }: Fleet,
   yield* until("the fleet only renews its locks", period, 4 * seconds * 1_000 + 30_000)
 })
 
-const fourWorkers = Effect.gen(function*() {
-  const fleet = yield* startFleet(1)
-  yield* change(fleet, "partitions fail", failWork(fleet))
-  yield* rollingDeployment(fleet)
+const fiveWorkers = Effect.gen(function*() {
+  const fleet = yield* startFromRecipe(languages)
+  yield* assertListed(fleet)
+  yield* failingPartitions(fleet)
+  yield* rollingDeployment(fleet, languages.length)
   yield* untilOnlyRenewals(fleet, 4)
+  yield* failingWorkers(fleet, ["Go", "Java"])
+  yield* crashLoop(fleet)
   const crash = Effect.andThen(killLeader(fleet), fleet.signal(fleet.workers[0]!, "SIGKILL"))
   yield* change(fleet, "SIGKILL to the leader node and a worker", crash)
 })
 
 const twelveWorkers = Effect.gen(function*() {
-  const fleet = yield* startFleet(3)
-  yield* rollingDeployment(fleet)
+  const fleet = yield* startFromRecipe([...languages, ...languages, "TypeScript", "Go"])
+  yield* rollingDeployment(fleet, 1)
   // This period includes the message that an idle watch receives every 15 seconds.
   yield* untilOnlyRenewals(fleet, 20)
-  for (const language of languages) {
-    const worker = fleet.workers.find((one) => one.language === language)!
+  yield* failingPartitions(fleet)
+  yield* failingWorkers(fleet, languages)
+  yield* crashLoop(fleet)
+  for (const worker of fleet.workers.slice(0, languages.length)) {
     yield* change(fleet, `SIGKILL to ${worker.name}`, fleet.signal(worker, "SIGKILL"))
   }
-  const join = Effect.forEach(languages, (language) => fleet.launch(language))
-  yield* change(fleet, "four workers start during a failover", Effect.andThen(killLeader(fleet), join))
-})
-
-const outage = Effect.gen(function*() {
-  const { nodes } = yield* oneNode("current")
-  const fleet = yield* Fleet.make(nodes, (yield* Programs).commands)
-  const join = Effect.forEach(languages, (language) => fleet.launch(language))
-  yield* change(fleet, "start", join)
-  yield* whileDown(nodes[0], Effect.andThen(join, untilTrue(() => fleet.history().running.length === 0)))
-  yield* change(fleet, "the outage ends", Effect.void)
-  assert.lengthOf(fleet.history().running, partitions)
+  yield* change(fleet, "five start during a failover", Effect.andThen(killLeader(fleet), launchAll(fleet, languages)))
+  yield* outage(fleet)
 })
 
 const stuckWork = Effect.gen(function*() {
-  const fleet = yield* startFleet(1)
-  for (const worker of fleet.workers.slice()) {
-    yield* change(fleet, `a ${worker.language} worker starts`, fleet.launch(worker.language))
-    const stuck = fleet.workOf(worker).filter(({ partition }) => partition % 4 === 0)
-    const assertKeepsLocks = Effect.gen(function*() {
-      yield* fleet.signal(worker, "SIGTERM")
-      yield* Effect.sleep("12 seconds") // Longer than the TTL.
-      assert.sameDeepMembers([...fleet.workOf(worker)], stuck)
-      yield* untilTrue(() => fleet.history().running.length === partitions)
-    })
-    yield* fleet.whileWorkIs("stuck", assertKeepsLocks)
-    yield* change(fleet, `the work of ${worker.name} stops`, assertStopped(fleet, worker))
-  }
+  const fleet = yield* Fleet.make((yield* oneNode("current")).nodes, yield* Programs)
+  yield* change(fleet, "start", launchAll(fleet, [...languages, "Go"]))
+  const stopping = fleet.workers.slice(0, -1)
+  const stuck = stopping.flatMap((worker) => fleet.workOf(worker)).filter(({ partition }) => partition % 4 === 0)
+  const assertKeepLocks = Effect.gen(function*() {
+    yield* Effect.forEach(stopping, (worker) => fleet.signal(worker, "SIGTERM"))
+    yield* Effect.sleep("12 seconds") // Longer than the TTL.
+    assert.sameDeepMembers(stopping.flatMap((worker) => fleet.workOf(worker)), stuck)
+    yield* untilTrue(() => fleet.history().running.length === partitions)
+  })
+  yield* fleet.whileWorkIs("stuck", assertKeepLocks)
+  yield* change(fleet, "the work stops", Effect.forEach(stopping, (worker) => assertStopped(fleet, worker)))
 })
 
 const control = Effect.gen(function*() {
-  const commands = yield* build((yield* Programs).clients, "unprotected")
+  const commands = yield* build("unprotected")
   for (const language of languages) {
     yield* Effect.scoped(Effect.gen(function*() {
-      const fleet = yield* Fleet.make((yield* oneNode("current")).nodes, commands)
+      const fleet = yield* Fleet.make((yield* oneNode("current")).nodes, yield* Programs)
       yield* Effect.andThen(fleet.launch(language), fleet.untilBalanced())
       // The old worker cannot stop in time, however slow the new one is.
-      const join = Effect.andThen(fleet.launch(language), Effect.catchDefect(fleet.untilBalanced(), Effect.succeed))
+      const join = Effect.andThen(
+        fleet.launch(language, { commands }),
+        Effect.catchDefect(fleet.untilBalanced(), Effect.succeed)
+      )
       assert.instanceOf(yield* fleet.whileWorkIs("stuck", join), Error)
       assert.isNotEmpty(fleet.history().overlaps)
     }))
   }
 })
 
-describe.runIf(has(Toolchains.python, Toolchains.go, Toolchains.java))("The recipe that divides partitions", () => {
-  layer(Layer.effect(Programs, makePrograms), { excludeTestServices: true })((it) => {
-    it.effect("four workers rebalance without overlap after failed work, a deployment, a crash and a failover", () =>
-      fourWorkers)
+const prerequisites = [Toolchains.python, Toolchains.go, Toolchains.java, commitOf(recipeRelease)]
+
+describe.runIf(has(...prerequisites))("Workers that divide partitions", () => {
+  layer(Layer.effect(Programs, build("protected")), { excludeTestServices: true })((it) => {
+    it.effect("five workers rebalance without overlap after deployments, failures, crashes and a failover", () =>
+      fiveWorkers)
     nightly(() => {
-      it.effect("twelve workers rebalance without overlap after a deployment, crashes and a failover", () =>
-        twelveWorkers)
-      it.effect("an outage stops all work and ends no worker, and every partition runs again afterward", () => outage)
+      it.effect("twelve workers rebalance without overlap after all of that and an outage", () => twelveWorkers)
+      it.effect("100 workers balance 4,096 partitions, and a change moves under three shares", () => hundredWorkers)
       it.effect("after SIGTERM, a partition that does not stop keeps its lock, and the others move", () => stuckWork)
-      it.effect("without exclusive locks, a join gives a partition two workers in each language", () => control)
+      it.effect("without the partitions' locks, a join gives a partition two workers in each language", () => control)
     })
   })
 })
