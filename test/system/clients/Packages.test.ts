@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { findPython, goPackage, kubernetesModule, pythonPackage, root } from "../../../scripts/packages/tools.ts"
 import { apiListers, clientsDirectory, clientsSurface, kubernetesSurface } from "../../../scripts/surface/clients.ts"
 import { assertFakeMatches } from "../../scenarios/fakes/Replay.ts"
-import { adapters } from "../../support/adapters/Programs.ts"
+import { adapters, etcdClient } from "../../support/adapters/Programs.ts"
 import { go, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
 import { has } from "../../support/Prerequisite.ts"
 import { type Command, runIn } from "../../support/Process.ts"
@@ -23,6 +23,7 @@ import { withPublicTestsOf } from "./publicTests.ts"
 import { pytest } from "./pytest.ts"
 import { checkReleasedGoTests, checkReleasedPythonTests } from "./releasedTests.ts"
 import { assertSamplesFailOver } from "./samples.ts"
+import { checkAllGoCode } from "./staticcheck.ts"
 
 const modules = [...pythonDependencies, "pytest", "ruff", "mypy", "psycopg"]
 const python = findPython(...modules) ?? "python3"
@@ -72,6 +73,7 @@ describe.runIf(has(go))("The Go package", () => {
   const unformatted = runIn(goPackage)("gofmt", "-l", ".", ...programs)
   itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
   itSucceeds("passes go vet", vet(goPackage, join(adapters, "go")))
+  itSucceeds("passes Staticcheck, like all other Go code", checkAllGoCode, etcdClient)
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
   itSucceeds("passes go test -race", goTest(goPackage, "-race", "-gcflags=all=-dwarf=false"))
   const replay = ["test", "-count=1", "-vet=all", "-tags=replay", "-run=Replay", "./internal/memory", "-args"]
