@@ -39,10 +39,11 @@ func (c *claim) fits(holders []*claim) bool {
 }
 
 func (s *Server) acquire(ctx context.Context, current *session, req *request) response {
-	if resp, isDone := s.alreadyDone(req); isDone {
-		return resp
-	}
+	done, isDone := s.alreadyDone(req)
 	if current == nil || current.isKept {
+		if isDone {
+			return done
+		}
 		return problem("session-expired")
 	}
 	earlier := current.requests[req.Seq]
@@ -51,8 +52,13 @@ func (s *Server) acquire(ctx context.Context, current *session, req *request) re
 		return problem("request-stale")
 	}
 	if !isRetry {
-		if c = current.claims[req.Name]; c == nil {
+		switch c = current.claims[req.Name]; {
+		case isDone:
+			c = &claim{request: req, rejection: "already-done"}
+		case c == nil:
 			c = s.enqueue(current, req)
+		case c.RunKey != req.RunKey:
+			c = &claim{request: req, rejection: "mode-conflict"}
 		}
 		current.remember(req, c)
 	}
@@ -108,7 +114,7 @@ func (s *Server) wait(ctx context.Context, c *claim, req *request) response {
 
 func (s *Server) outcome(c *claim) response {
 	if c.token == 0 {
-		if resp, isDone := s.alreadyDone(c.request); isDone {
+		if resp, isDone := s.alreadyDone(c.request); isDone && c.rejection == "already-done" {
 			return resp
 		}
 		resp := problem(c.rejection)

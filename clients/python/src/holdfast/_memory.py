@@ -198,17 +198,22 @@ class MemoryServer:
     def _completion(self, name: str, field: str, value: object) -> Json | None:
         return next((record for record in self._completions.get(name, ()) if record[field] == value), None)
 
+    def _already_done(self, acquire: Json) -> Response:
+        return _problem(409, "already-done", **self._completion(acquire["name"], "runKey", acquire["runKey"]) or {})
+
     async def _acquire(self, body: Json) -> Response:
-        if "runKey" in body and (record := self._completion(body["name"], "runKey", body["runKey"])):
-            return _problem(409, "already-done", **record)
+        is_done = "runKey" in body and self._completion(body["name"], "runKey", body["runKey"]) is not None
         if (session := self._sessions.get(body["session"])) is None or session.is_kept:
-            return _problem(404, "session-expired")
+            return self._already_done(body) if is_done else _problem(404, "session-expired")
         name, seq = body["name"], body.get("seq", 0)
         claim = session.requests.get(seq) or session.claims.get(name) or _Claim(session, name, body)
         if session.is_stale(body) or not isinstance(claim, _Claim) or claim.name != name:
             return _problem(409, "request-stale")
-        if seq not in session.requests and not claim.is_active:
-            self._enqueue(claim)
+        if seq not in session.requests:
+            if is_done or claim.fields.get("runKey") != body.get("runKey"):
+                claim = _Claim(session, name, body, rejection="already-done" if is_done else "mode-conflict")
+            elif not claim.is_active:
+                self._enqueue(claim)
         if seq:
             session.requests[seq] = claim
         return self._outcome(claim) if claim.token or claim.rejection else await self._wait(claim, body)
@@ -242,9 +247,7 @@ class MemoryServer:
         if claim.rejection == "lock-held":
             return _problem(409, claim.rejection, holders=self.holders(claim.name))
         if claim.rejection == "already-done":
-            return _problem(
-                409, claim.rejection, **self._completion(claim.name, "runKey", claim.fields["runKey"]) or {}
-            )
+            return self._already_done(claim.fields)
         if claim.rejection is not None:
             return _problem(404 if claim.rejection == "session-expired" else 409, claim.rejection)
         hold = {"holdEndsInMs": _millis_until(claim.ends_at)} if claim.is_active and claim.ends_at < math.inf else {}
