@@ -157,10 +157,11 @@ export const EventId = Schema.String.check(Schema.isPattern(/^(0|[1-9]\d{0,14})\
 
 const Subject = Schema.String.check(Schema.isPattern(/^(?!.*\*)[ -~\u00a1-\u2027\u202a-\ud7ff\ue000-\uffff]{1,1024}$/))
 
+const describedBy = (constraints: Readonly<Record<Field, string>>) => <S extends Schema.Top>(field: Field, schema: S) =>
+  schema.annotate({ description: constraints[field] })
+
 export const makeFields = (limits: Limits) => {
-  const constraints = describeConstraints(limits)
-  const described = <S extends Schema.Top>(field: Field, schema: S) =>
-    schema.annotate({ description: constraints[field] })
+  const described = describedBy(describeConstraints(limits))
   return {
     name: described("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
     session: described("session", SessionId),

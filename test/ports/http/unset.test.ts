@@ -11,6 +11,8 @@ import { encode, json, open, parse, post, type Request, send } from "./RawHttp.t
 
 /** Passed through: the zero value is valid for these fields, and harmless if it was not intended. */
 const passedThrough = [
+  "byPrefix",
+  "complete",
   "contains",
   "cursor",
   "dryRun",
