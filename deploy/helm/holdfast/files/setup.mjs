@@ -33,12 +33,15 @@ const holdfast = (...args) => run(args)
 
 const holdfastJson = async (...args) => JSON.parse(await holdfast(...args, "--json"))
 
-/** Records every name that was ever declared, because a restore can bring back an account at any time. */
+/**
+ * Records every name that was ever declared, because a restore can bring back an account at any time. The field
+ * `names` is left empty: after a rollback, the hook of 0.9.0 would revoke the accounts in it.
+ */
 const recordNames = async (declared) => {
-  const earlier = (await get(`configmaps/${ACCOUNTS_CONFIG_MAP}`))?.data.names.split(",") ?? []
-  const names = new Set([...earlier, ...Object.keys(declared)])
-  await record(ACCOUNTS_CONFIG_MAP, { names: [...names].join() })
-  return names
+  const { everDeclared = "", names = "" } = (await get(`configmaps/${ACCOUNTS_CONFIG_MAP}`))?.data ?? {}
+  const all = new Set([...`${everDeclared},${names}`.split(",").filter(Boolean), ...Object.keys(declared)])
+  await record(ACCOUNTS_CONFIG_MAP, { everDeclared: [...all].join(), names: "" })
+  return all
 }
 
 /** An account that has left the values keeps its keys, because Helm easily drops values by mistake. */
@@ -53,7 +56,8 @@ const applyAccounts = async () => {
   for (const { account } of dropped) {
     console.log(
       `The account ${account} is no longer in the values, so it has no permissions. Its keys work again if you add ` +
-        `it back. To revoke them: holdfast key revoke ${account}`
+        `it back. To manage it by hand, delete its name from the ConfigMap ${ACCOUNTS_CONFIG_MAP}. ` +
+        `To revoke its keys: holdfast key revoke ${account}`
     )
   }
 }
