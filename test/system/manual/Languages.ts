@@ -106,7 +106,9 @@ const go: Language = {
   needs: [Toolchains.go],
   stoppedCode: 0,
   build: Effect.fnUntraced(function*(project) {
-    yield* save(project, go, (name) => `go/${name}/main.go`)
+    // A variant may have lost its only use of this import.
+    const connect = (source: string) => project.connect(source) + (source.includes(`"time"`) ? "var _ time.Time\n" : "")
+    yield* save({ ...project, connect }, go, (name) => `go/${name}/main.go`)
     const run = runIn(join(project.directory, "go"))
     yield* run("go", "mod", "init", "example")
     yield* run("go", "mod", "edit", "-require=holdfast@v0.0.0", `-replace=holdfast=${goPackage}`)
