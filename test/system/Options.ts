@@ -56,6 +56,7 @@ export const suites = {
     seed: text("Test another sample than the fixed one, and only report its score"),
     sample: text("The number of mutants of each area (default 10)")
   },
+  once: {},
   package: { node: text("The Node binary that runs the package (default: this one)") },
   partitions: {},
   power: { cuts: text("The number of power cuts for each cluster (default 3)"), seed },
