@@ -165,11 +165,12 @@ func (h *httpSender) roundTrip(ctx context.Context, req request) (*response, err
 }
 
 func (h *httpSender) renewBatch(ctx context.Context, batch []*attempt) {
-	d, calls, items, expiresAt := h.driver, make([]*call, len(batch)), make([]any, len(batch)), forever
+	d, calls, items := h.driver, make([]*call, len(batch)), make([]any, len(batch))
+	now, lease := d.now(), forever
 	for i, a := range batch {
-		calls[i], items[i], expiresAt = a.call, a.body, min(expiresAt, a.call.expiresAt)
+		calls[i], items[i], lease = a.call, a.body, min(lease, a.call.leaseLeft(now))
 	}
-	overdue := d.after(min((expiresAt-d.now())/4, maxFallbackDelay), func() { h.testRoute(calls) })
+	overdue := d.after(min(lease/4, maxFallbackDelay), func() { h.testRoute(calls) })
 	resp, err := h.roundTrip(ctx, request{method: opRenewMany, body: fields{"sessions": items}})
 	overdue.Stop()
 	d.mu.Lock()

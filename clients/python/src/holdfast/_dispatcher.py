@@ -148,7 +148,7 @@ class Dispatcher:
         time, requests = now(), self._requests
         if stuck := requests or (self._waits if self._driver.active is None else None):
             self._warn_if_stuck(next(iter(stuck)))
-        leases = [_lease_left(call, time) for call in requests if call.lane is Lane.RENEWAL]
+        leases = [call.lease_left(time) for call in requests if call.lane is Lane.RENEWAL]
         deadlines = [call.deadline for call in (*requests, *self._waits)] if self._driver.active is None else []
         load = Load(
             sessions=sessions,
@@ -346,11 +346,6 @@ class Dispatcher:
             failures.setdefault(call.latest.channel.node, call.error)
         errors = ", ".join(f"{node} ({error})" for node, error in failures.items())
         return Unavailable(f"no node is available: {errors or 'earlier requests have had no response'}")
-
-
-def _lease_left(renewal: Call, time: float) -> float:
-    """A lease that has run out is no longer urgent: the outage may be long, and the next leader restarts the TTL."""
-    return renewal.lease_end - time if time < renewal.lease_end else renewal.ttl / 3
 
 
 def _millis(seconds: float) -> int:

@@ -121,7 +121,7 @@ class HttpChannel(BaseChannel):
 
     async def _fall_back(self, calls: list[Call]) -> None:
         """Renews singly while a batch is overdue, because a proxy that blocks the route can look like an outage."""
-        delay = min(_MAX_FALLBACK_DELAY, *((call.lease_end - now()) / 4 for call in calls))
+        delay = min(_MAX_FALLBACK_DELAY, *(call.lease_left(now()) / 4 for call in calls))
         await asyncio.wait([call.result for call in calls], timeout=delay)
         for probe in calls:  # In a real outage, this adds one request to the batch, and not one per session.
             if not probe.result.done():

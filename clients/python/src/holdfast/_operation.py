@@ -107,6 +107,10 @@ class Call:
     is_batched: bool | None = None
     """For a renewal over HTTP: None before its first batch, and False once it must be sent singly."""
 
+    def lease_left(self, time: float) -> float:
+        """A lease that has run out is no longer urgent: the outage may be long, and a new leader restarts the TTL."""
+        return self.lease_end - time if time < self.lease_end else self.ttl / 3
+
 
 @dataclass(eq=False, slots=True)
 class Attempt:

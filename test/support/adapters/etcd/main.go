@@ -27,11 +27,12 @@ const (
 )
 
 type command struct {
-	Op, Name, Value   string
-	ID, Client, TTLMs int
-	WaitMs            time.Duration
-	Nodes             []string
+	Op, Name, Value           string
+	ID, Client, TTLMs, WaitMs int
+	Nodes                     []string
 }
+
+func (c command) wait() time.Duration { return minWait + time.Duration(c.WaitMs)*time.Millisecond }
 
 func (c command) emit(event, field string, value interface{}) {
 	line, _ := json.Marshal(map[string]interface{}{"id": c.ID, "event": event, field: value})
@@ -92,7 +93,7 @@ func run(client *clientv3.Client, c command, checks <-chan struct{}) error {
 	if os.Args[1] == "election" {
 		acquire = campaign
 	}
-	ctx, cancel := context.WithTimeout(sessionCtx, minWait+c.WaitMs*time.Millisecond)
+	ctx, cancel := context.WithTimeout(sessionCtx, c.wait())
 	defer cancel()
 	// After a timeout, this client deletes its key without a deadline. Do not wait for that.
 	acquired := make(chan *grant, 1)
@@ -103,7 +104,7 @@ func run(client *clientv3.Client, c command, checks <-chan struct{}) error {
 	var held *grant
 	select {
 	case held = <-acquired:
-	case <-time.After(minWait + c.WaitMs*time.Millisecond + requestTimeout):
+	case <-time.After(c.wait() + requestTimeout):
 	}
 	// It also reports success to a waiter whose lease has expired, as it does with etcd itself.
 	if held == nil || !held.isHeld(client) {
