@@ -144,14 +144,17 @@ it.live("The thread renews a client's sessions in batches of 1,000, with one con
     assert.deepStrictEqual([new Set(sessions).size, acceptedConnections()], [1_201, requests.length])
   }))
 
-it.live("The thread renews sessions singly behind a gateway that does not forward batches", () =>
-  Effect.gen(function*() {
-    const { sessions, target } = yield* startNode({ statusOf: ({ url }) => url!.endsWith("-many") ? 404 : 200 })
-    const { watch } = yield* startClient([target])
-    watch("early", { renewedAt: startedAt - 300_000 }, dueOnce[1])
-    watch("due", ...dueOnce)
-    yield* untilTrue(() => sessions.includes("early") && sessions.includes("due"))
-  }))
+it.live.each([404, 503])(
+  "The thread renews sessions singly behind a gateway that fails batches with %d",
+  (status) =>
+    Effect.gen(function*() {
+      const { sessions, target } = yield* startNode({ statusOf: ({ url }) => url!.endsWith("-many") ? status : 200 })
+      const { watch } = yield* startClient([target])
+      watch("early", { renewedAt: startedAt - 300_000 }, dueOnce[1])
+      watch("due", ...dueOnce)
+      yield* untilTrue(() => sessions.includes("early") && sessions.includes("due"))
+    })
+)
 
 it.live("The thread keeps serving a client after another one has closed", () =>
   Effect.gen(function*() {

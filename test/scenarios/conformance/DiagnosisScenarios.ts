@@ -107,10 +107,6 @@ export const diagnosis: Scenario = {
     Effect.fnUntraced(function*(context, variant) {
       const { cluster, name } = context
       const [expected, stage, sentence] = variants[variant]!
-      const { version } = yield* cluster.send<{ version: string }>("GET", "/cluster/status")
-      // An older node neither remembers a force-released session nor accepts reports.
-      const isOlder = /^0\.[1-4]\./.test(version)
-      if (isOlder && variant === "freedSession") return
       const { client, heal = Effect.void, holder } = yield* stage(context)
       const lost = yield* holder.events.next("lost")
       // Plain HTTP has no pings, so unanswered renewals may be all that the client observes.
@@ -120,7 +116,6 @@ export const diagnosis: Scenario = {
       assert.match(lost.message, sentence)
       assert.ok(lost.message.includes(`"${name}" (token ${holder.token})`), lost.message)
       yield* Effect.andThen(heal, holder.finish)
-      if (isOlder) return
       // After an outage, a report waits for the client's next response from a node.
       yield* cycle(client, { name: `${name}/next` })
       const read = Effect.delay(cluster.send<Losses>("GET", `/v1/losses?name=${encodeURIComponent(name)}`), 250)
@@ -136,7 +131,6 @@ export const diagnosis: Scenario = {
 export const revokedAccount: Scenario = {
   title: "diagnosis: a holder that is also waiting names the credentials when its account is revoked",
   run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
-    const { version } = yield* cluster.send<{ version: string }>("GET", "/cluster/status")
     const revoked = `${account.name}-revoked`
     const adapter = yield* spawn({ HOLDFAST_KEY: (yield* cluster.createKey(revoked)).key })
     const client = yield* adapter.open(cluster.urls())
@@ -144,7 +138,6 @@ export const revokedAccount: Scenario = {
     yield* enqueue(cluster, client, { name, ttlMs: renewedTtlMs })
     yield* cluster.send("DELETE", `/access/accounts/${revoked}`)
     const { cause, message } = yield* holder.events.next("lost")
-    // An older node does not report why the wait has ended.
-    if (!/^0\.[1-6]\./.test(version)) assert.equal(cause, "credentials", message)
+    assert.equal(cause, "credentials", message)
   })
 }

@@ -4,5 +4,6 @@
  */
 export const outdatedTests: ReadonlyArray<string> = [
   // These spy on the release's own copy of a private class. The current tests include them unchanged.
-  "client needs ten times the work for ten times the locks"
+  "client needs ten times the work for ten times the locks",
+  "an inner block leaves no loss listener on the outer lock"
 ]
