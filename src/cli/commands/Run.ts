@@ -29,7 +29,7 @@ import { processLabelFlag, withClient } from "../requests/LockClientSetup.ts"
 import { type Hold, hold, type HoldRequest } from "../run/HeldLocks.ts"
 import { inherited } from "../run/InheritedDescriptors.ts"
 import { missingInterpreterOf } from "../run/MissingInterpreter.ts"
-import { completeRun, reportSkip, stoppedBeforeCompletion } from "../run/Once.ts"
+import { completeRun, leftoversStopped, reportSkip, stoppedBeforeCompletion } from "../run/Once.ts"
 import { type CommandLine, runUnderLease } from "../run/RunningCommand.ts"
 import { codeOf, make as makeSignals, signalOf, type Signals } from "../run/Signals.ts"
 import * as Supervisor from "../run/Supervisor.ts"
@@ -204,9 +204,11 @@ const runJob = Effect.fnUntraced(function*(
   const env = given.noKey ? { ...lease.env, ...withoutKey } : lease.env
   const options = { ...given, reportsStoppedSuccess: hasRunKey }
   const running = runUnderLease({ ...lease, env }, commandLine, signals, supervisor, options)
-  const { code, wasStopped } = yield* explainNotFound(running, commandLine[0], given)
+  const { code, hasLeftovers, wasStopped } = yield* explainNotFound(running, commandLine[0], given)
   if (hasRunKey && code === 0) {
-    yield* wasStopped ? stoppedBeforeCompletion : completeRun(complete, signals)
+    if (wasStopped) return yield* stoppedBeforeCompletion
+    if (hasLeftovers) return yield* leftoversStopped
+    yield* completeRun(complete, signals)
   } else if (!signals.causedFailure(code)) {
     // A scheduler retries a job that it has stopped, and a minimum hold would skip that retry.
     const kept = yield* finish

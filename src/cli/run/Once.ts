@@ -24,6 +24,13 @@ export const stoppedBeforeCompletion = new ExitWith({
     "another host may repeat the job"
 })
 
+/** A background process, such as an upload or the end of a pipeline, may have been part of the work. */
+export const leftoversStopped = new ExitWith({
+  code: unconfirmed,
+  message: "the command exited with 0 before its other processes, so its run key is not complete: " +
+    "another host may repeat the job. Make the command `wait` for them"
+})
+
 /** The work is done, so the first termination signal does not interrupt the completion, which has its own timeout. */
 export const completeRun = (complete: Effect.Effect<void, CompletionUnconfirmed>, signals: Signals) =>
   Effect.suspend(() => {

@@ -117,6 +117,15 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     slow
   )
 
+  it.effect("a background process prevents the completion only if run has to stop it", () =>
+    Effect.gen(function*() {
+      const stopped = yield* once("background", "key", "sleep 60 &")
+      assert.strictEqual(stopped.code, 76)
+      assert.match(stopped.stderr, /stopped sleep .*\n.*`wait` for them\n$/)
+      assert.deepInclude(yield* once("background", "key", "echo ran &"), { code: 0, stdout: "ran\n" })
+      assert.isTrue(yield* isComplete("background"))
+    }), slow)
+
   it.effect("a missing, empty or long key, and each contradicting option, is a usage error", () =>
     Effect.gen(function*() {
       const keys = [["--once"], ["--once", ""], ["--once="], ["--once", "é".repeat(65)], ["--once", "a\r"]]

@@ -17,7 +17,7 @@ import { aMinute, env, killMarked, shell, started } from "../support/Supervised.
 /** `worker NAME [CHILD…]` logs each signal, and runs until the file NAME exists. Each name is the next one's parent. */
 const worker = `#!/bin/sh
 name=$1; shift
-for signal in TERM INT USR1 USR2; do trap "echo $name $signal >> log" $signal; done
+for signal in TERM INT HUP USR1 USR2; do trap "echo $name $signal >> log" $signal; done
 [ $# = 0 ] || env --default-signal "$0" "$@" &
 echo $$ > "$name.pid"
 until [ -e "$name" ]; do sleep 0.05 & wait $!; done 2> /dev/null
@@ -132,6 +132,39 @@ describe.runIf(hasProcFs)("A stop by `run`", { concurrent: true }, () => {
       job.end("a")
       yield* Effect.sleep("1 second")
       yield* job.assertLog("a TERM", "b TERM", "c TERM")
+    }))
+
+  it.live.each(["warning", "notice"])(
+    "after a %s, only the second SIGTERM to `run` is forwarded",
+    (stop) =>
+      Effect.gen(function*() {
+        const job = yield* startJob("exec ./worker a", ["a"])
+        if (stop === "warning") leave(job, 7)
+        else job.notice("SIGTERM", 10 * aMinute)
+        yield* job.assertLog("a TERM")
+        job.signal("SIGTERM", true)
+        yield* job.assertLog("a TERM")
+        job.signal("SIGTERM", true)
+        yield* job.assertLog("a TERM", "a TERM")
+      })
+  )
+
+  it.live("a notice with SIGHUP reaches a process once, and does not replace a forwarded SIGTERM", () =>
+    Effect.gen(function*() {
+      const job = yield* startJob("./worker a; exit", ["a"])
+      job.notice("SIGHUP", 10 * aMinute)
+      yield* job.assertLog("a HUP")
+      job.signal("SIGTERM", true)
+      yield* job.assertLog("a HUP", "a TERM")
+    }))
+
+  it.live("a forwarded SIGHUP does not replace the warning", () =>
+    Effect.gen(function*() {
+      const job = yield* startJob("exec ./worker a", ["a"])
+      job.signal("SIGHUP", true)
+      yield* job.assertLog("a HUP")
+      leave(job, 7)
+      yield* job.assertLog("a HUP", "a TERM")
     }))
 
   it.live("a warning reaches all processes at once if signalsGroup is set", () =>

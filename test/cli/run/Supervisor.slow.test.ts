@@ -354,7 +354,7 @@ describe.runIf(hasProcFs)("The command's process group", { concurrent: true }, (
       yield* untilMarked(mark, 3)
       const both = [child.pid, Number(readFileSync(file, "utf8"))]
       for (const signal of ["SIGSTOP", "SIGKILL"]) for (const pid of both) process.kill(pid, signal)
-      yield* untilMarked(mark, 0)
+      assert.isEmpty(yield* untilMarked(mark, 0))
     }))
 
   it.live("the command's process group is killed at the deadline if the CLI process is frozen", () =>
