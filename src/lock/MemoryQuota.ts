@@ -11,7 +11,7 @@
  * record, and a completion is therefore never rejected.
  */
 import { plain } from "./AcquireParams.ts"
-import { bytesOfCompletion, completionsPerLockMax } from "./Completions.ts"
+import { bytesOfCompletion } from "./Completions.ts"
 import type { KeyOperation } from "./keys/EtcdTxnSchemas.ts"
 import type { Acquire, LockChange, LockCommand, Transact, TransactBatch } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
@@ -133,18 +133,14 @@ const checkRunKeyShare = (
   inFlight: number,
   share: number
 ): QuotaExceeded | undefined => {
-  if (!isNew(state, command) || !addsRecord(state, command)) return undefined
   const { accounts, completions } = state
+  if (!isNew(state, command) || !completions.needsReservation(command.lock, command.params.runKey!)) return undefined
   if (completions.bytes + inFlight > share) return { _tag: "RunKeysFull" }
   const account = accountOf(state, command)
   if (account === undefined || accounts.limitsOf(account) === undefined) return undefined
   const isFull = completions.bytesOfAccount(account) + inFlight > share * shareOfAccount
   return isFull ? { _tag: "RunKeysFull", account } : undefined
 }
-
-/** A lock with all its records replaces the oldest one, and claims with the same key share one record. */
-const addsRecord = ({ completions, locks }: LockState, { lock, params }: Acquire): boolean =>
-  completions.of(lock).length < completionsPerLockMax && locks.get(lock)?.first?.params.runKey !== params.runKey
 
 export const bytesOfState = ({ completions, records }: LockState): number => records.bytes + completions.bytes
 

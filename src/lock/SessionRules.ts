@@ -3,6 +3,7 @@
  */
 import { assignAccount, checkSessionLimit } from "./AccountRules.ts"
 import { leaveQueues } from "./BulkWaiterRemoval.ts"
+import type { Claim } from "./Claim.ts"
 import { noticesForSession } from "./ForceReleaseRules.ts"
 import { type EndSession, isPlainRenewal, type OpenSession, type RenewSession } from "./LockCommand.ts"
 import type { LockState } from "./LockState.ts"
@@ -42,10 +43,15 @@ export const renewSession = (state: LockState, command: RenewSession): void => {
 
 /**
  * Removes the waiters of a session whose client has finished (minimum hold), and ends the session if it holds no locks.
- * Returns whether the session still exists.
+ * A grant with a run key ends too, because its run can no longer complete. Returns whether the session still exists.
  */
 const retainOnlyGrants = (state: LockState, session: Session): boolean => {
   leaveQueues(state, session)
+  const runs: Array<Claim> = []
+  for (let claim = session.firstClaim; claim !== undefined; claim = claim.nextOfSession) {
+    if (claim.params.runKey !== undefined) runs.push(claim)
+  }
+  for (const claim of runs) state.end(claim, "session-ended")
   if (session.firstClaim === undefined) state.endSession(session, "closed")
   return session.firstClaim !== undefined
 }

@@ -7,7 +7,7 @@
  */
 import { checkSessionLimit } from "./Accounts.ts"
 import type { Acquire, OpenSession, SessionCommand } from "./Commands.ts"
-import { endSession, leaveQueues } from "./Expiry.ts"
+import { endSession, free, leaveQueues } from "./Expiry.ts"
 import { noticesFor } from "./ForceRelease.ts"
 import { mustExpire } from "./LossNotifications.ts"
 import { isStale } from "./RequestDedup.ts"
@@ -58,6 +58,8 @@ export const renew = (state: State, command: SessionCommand): void => {
   if (!session.hasClientLeft) extendLease(state, session, command)
   if (session.hasClientLeft) {
     leaveQueues(state, session)
+    // A run key excludes a minimum hold.
+    for (const claim of session.claims) if (claim.command.params.runKey !== undefined) free(state, claim)
     if (session.claims.length === 0) {
       endSession(state, session, "closed")
       return settlePlain(state, request, "SessionExpired")

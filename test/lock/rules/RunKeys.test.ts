@@ -95,6 +95,7 @@ describe("A completion", () => {
   it.each<[string, number, LockCommand]>([
     ["a plain release", 2, release("x", "ann", 1)],
     ["the end of the session", 2, end("ann")],
+    ["a renewal that would start a minimum hold", 2, Command.leave("ann", 5_000)],
     ["an expiry", 1_001, tick],
     ["a force-release", 2, free("x", "l", { withinMs: 0 })],
     ["a withdrawal", 2, Command.abandon("x", acquire("run", "ann"))]
@@ -247,6 +248,23 @@ describe("The memory share of run keys", () => {
     assert.isUndefined(verdict(table, acquire("x", "other", { runKey: "-3" }), 9))
     assert.isUndefined(verdict(table, acquire("x", "other", monday), 0.3))
     assert.isUndefined(verdict(table, another("other"), 0.3))
+  })
+
+  it("grows neither with the waiters for one key, nor with those of a lock that has all its records", () => {
+    const table = filled()
+    table.apply(0, [another("app")])
+    const before = table.completionUsage()
+    table.apply(
+      0,
+      Array.makeBy(20, (at) => [
+        queue(`same ${at}`, "app", { ...monday, lock: "another", owner: `${at}` }),
+        queue(`full ${at}`, "app", { runKey: `new ${at}`, owner: `${at}` })
+      ]).flat()
+    )
+    assert.strictEqual(table.totals().waiting, 39)
+    assert.deepStrictEqual(table.completionUsage(), before)
+    table.apply(0, [release("failed", "app", completionsPerLockMax + 1, { lock: "another" })])
+    assert.deepStrictEqual(table.completionUsage(), before)
   })
 
   it("is reserved by the acquire, so that its completion adds nothing", () => {
