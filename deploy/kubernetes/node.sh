@@ -1,6 +1,6 @@
 # `start` runs this pod's node, and `leave` is its preStop hook. The pod's name determines its role: holdfast-0,
 # holdfast-1 and holdfast-2 bootstrap the cluster, and additional pods are members only while they run.
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC3028 # The container runtime sets HOSTNAME.
 set -u
 service="${HOSTNAME%-*}"
 number="${HOSTNAME##*-}"

@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: 5b4e0a55f0014fa076a2bc7c2c02ec4a8a1dd823f3e82233398a0d8a4b33a3d2
+        checksum/script: e8f46907bd28ce356bdb989e60eacdbebbd7c02d72257970037dfc7284755e02
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten after it has drained its clients.
       terminationGracePeriodSeconds: 65

@@ -51,7 +51,7 @@ const nfpmConfig = (tree: string, version: string, arch: string) => ({
     { type: "tree", src: tree, dst: "/usr/lib/holdfast" },
     { type: "symlink", src: "../lib/holdfast/bin/holdfast", dst: "/usr/bin/holdfast", file_info: { mode: 0o777 } },
     { type: "config|noreplace", src: `${tree}/deploy/systemd/holdfast.env`, dst: "/etc/holdfast/holdfast.env" },
-    { src: `${tree}/deploy/systemd/*.{service,timer}`, dst: "/usr/lib/systemd/system/" },
+    { src: `${tree}/deploy/systemd/holdfast.service`, dst: "/usr/lib/systemd/system/" },
     { src: "bash", dst: completions.bash },
     { src: "fish", dst: completions.fish },
     { src: "zsh", dst: completions.zsh, packager: "rpm" },
