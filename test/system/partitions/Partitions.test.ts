@@ -152,8 +152,10 @@ const countRequests = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>
 
 /** An election or a late event causes reads, so this waits for one period without them. */
 const untilOnlyRenewals = Effect.fnUntraced(function*({ nodes, workers }: Fleet, seconds: number) {
-  // RPC has no counter for each operation. A TypeScript worker renews one session three times per TTL.
-  const rpcMax = workers.filter(({ program }) => program === "TypeScript").length * Math.ceil(seconds * 0.3 + 1)
+  // RPC has no counter for each operation. A TypeScript worker renews one session three times per TTL, and its idle
+  // watch checks its node every 15 seconds.
+  const rpcMax = workers.filter(({ program }) => program === "TypeScript").length *
+    (Math.ceil(seconds * 0.3) + Math.ceil(seconds / 15))
   const isExpected = ([name, count]: readonly [string, number]) =>
     name.startsWith("rpc") ? count <= rpcMax : /renew|ping|readyz/.test(name)
   const period = Effect.gen(function*() {
