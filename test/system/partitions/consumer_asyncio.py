@@ -9,6 +9,7 @@ from holdfast import AsyncClient, AsyncLock
 async def consume(partition: int, lock: AsyncLock) -> None:
     print(f"started partition {partition} with token {lock.token}")
     while True:
+        lock.check()
         await asyncio.sleep(0.1)  # Your work goes here, one step at a time.
 
 
