@@ -69,11 +69,10 @@ const make = Effect.gen(function*() {
       orUnavailable(Effect.flatMap(node.administer(request), (outcome) => toResult(request, outcome)))
     )
   // A node without a leader still serves backups, because it may be the only survivor.
-  const takeBackup = Effect.suspend(() =>
-    node.freshness.staleness === "behind"
-      ? Effect.fail(new SnapshotRefused({ message: "this node is behind its leader; use another node" }))
-      : node.takeSnapshot
-  )
+  const takeBackup = Effect.suspend(() => {
+    const message = backupObstacle(node.freshness)
+    return message === null ? node.takeSnapshot : Effect.fail(new SnapshotRefused({ message }))
+  })
   return ClusterAdmin.of({
     members: Effect.map(status, ({ leaderId, members }) => ({ leaderId, members })),
     init: node.init,
@@ -92,6 +91,13 @@ const make = Effect.gen(function*() {
     })
   })
 })
+
+const backupObstacle = ({ isKnown, staleness }: RaftNode["Service"]["freshness"]): string | null => {
+  if (staleness === "behind") return "this node is behind its leader; use another node"
+  // Only a leader can tell the node which of the entries after its last snapshot to apply.
+  return isKnown ? null : "this node has not caught up with a leader since it started; use another node, or stop " +
+    "this one and run `holdfast snapshot save FILE --data-dir DIR`"
+}
 
 const toResult = (
   request: AdminRequest,

@@ -62,6 +62,16 @@ describe("A cluster that has lost two of three disks", () => {
     assert.match(String(change), recoveryHint)
   })
 
+  clusterTest("the surviving node serves a backup, unless a restart has left its log unapplied", function*() {
+    const { cluster, left } = yield* lostTwo
+    const download = Effect.suspend(() =>
+      Effect.flatMap(adminOf(cluster.at(left).node), (admin) => admin.downloadSnapshot)
+    )
+    yield* during(download)
+    yield* Effect.andThen(cluster.crash(left), cluster.start(left))
+    assert.include((yield* Effect.flip(during(download))).detail, "snapshot save FILE --data-dir DIR")
+  })
+
   clusterTest("a node with a new disk still counts as missing, and reports why it is not admitted", function*() {
     const logs = makeLogs()
     yield* logs.keep(Effect.gen(function*() {
