@@ -99,7 +99,7 @@ const etcd = fromConfig(({ connectionsMax, etcdPort, host }) =>
     : EtcdPort.layer({ host, port: etcdPort, connectionsMax })
 )
 
-/** Keeps a restored cluster and the cluster that it replaces from both serving. Built before the node listens. */
+/** Keeps a restored cluster and the cluster that it replaces from both serving. Built before the node. */
 const succession = fromConfig(({ dataDir, host, raftPort }) =>
   Layer.effect(
     Supersession.RecordSupersession,

@@ -22,12 +22,14 @@ export const checkKey = Effect.fnUntraced(function*(access: AccessTable, entries
   return yield* new NodeRefused({ by: [], message: missingKey })
 })
 
-/** An earlier release served clients without a key, and a rolling upgrade must not cost all of them their locks. */
+/** Releases before 0.10.0 served clients without a key, and a rolling upgrade must not cost all of them their locks. */
 export const checkUpgrade = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
-  const wasUpgraded = Option.exists(yield* Effect.serviceOption(StoreOrigin), (origin) => origin.wasUpgraded)
-  if (!wasUpgraded || !rejectsGuests(yield* NodeConfig) || replayAccess(access, entries).requiresAuthentication) return
+  const isOld = Option.exists(yield* Effect.serviceOption(StoreOrigin), predatesExposureRule)
+  if (!isOld || !rejectsGuests(yield* NodeConfig) || replayAccess(access, entries).requiresAuthentication) return
   return yield* new NodeRefused({ by: [], message: wouldRejectGuests })
 })
+
+const predatesExposureRule = ({ createdBy }: StoreOrigin["Service"]): boolean => /^(0\.\d\.|$)/.test(createdBy)
 
 const wouldRejectGuests = "authentication is disabled in this cluster, and this node listens beyond loopback, so it " +
   "would now reject every client without a key. To keep serving them, set --insecure or HOLDFAST_INSECURE=true. " +

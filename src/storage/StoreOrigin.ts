@@ -17,6 +17,8 @@ export const record = (dataDir: string): Effect.Effect<void> =>
 export class StoreOrigin extends Context.Service<StoreOrigin, {
   /** Whether the data may come from another release. */
   readonly wasUpgraded: boolean
+  /** The release that created the data, or an empty string if that is unknown. */
+  readonly createdBy: string
 }>()("storage/StoreOrigin") {
   static readonly layer = ({ dataDir }: { readonly dataDir: string }): Layer.Layer<StoreOrigin, never, LogStore> =>
     Layer.effect(
@@ -25,13 +27,13 @@ export class StoreOrigin extends Context.Service<StoreOrigin, {
         const { entries, start } = (yield* LogStore).recovered
         if (start.index === 0 && entries.length === 0) {
           yield* record(dataDir)
-          return { wasUpgraded: false }
+          return { wasUpgraded: false, createdBy: version }
         }
         const createdBy = yield* Effect.orElseSucceed(
           Effect.tryPromise(() => readFile(pathIn(dataDir), "utf8")),
           () => ""
         )
-        return { wasUpgraded: createdBy.trim() !== version }
+        return { wasUpgraded: createdBy.trim() !== version, createdBy: createdBy.trim() }
       })
     )
 }

@@ -11,7 +11,8 @@ import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
 import * as RestoreConfirmation from "../../../src/node/succession/RestoreConfirmation.ts"
 import { successorIdOf } from "../../../src/node/succession/SuccessorId.ts"
 import { RecordSupersession } from "../../../src/node/succession/Supersession.ts"
-import { ClusterId, type NodeId } from "../../../src/raft/Membership.ts"
+import { ClusterId, NodeId } from "../../../src/raft/Membership.ts"
+import { ConnectionEnded, type Medium } from "../../../src/transport/ByteTransport.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
@@ -102,6 +103,12 @@ describe("A running cluster keeps serving", () => {
   })
 })
 
+interface StartOptions {
+  readonly key?: ClusterKey
+  readonly over?: Medium
+  readonly peers?: NodeConfig["Service"]["peers"]
+}
+
 describe("The first start of a restored node", () => {
   const unconfirmed = Effect.gen(function*() {
     const setup = yield* restoredBeside()
@@ -114,23 +121,25 @@ describe("The first start of a restored node", () => {
       storeId: null
     }))
     yield* RestoreConfirmation.request(dataDir, { clusterId, members })
-    // The memory network lets only a listening node dial, and no member dials this port.
-    yield* cluster.network.medium(restored, { host: "127.0.0.1", port: 1 }).listen(() => {})
+    // The memory network lets only a listening node dial.
+    const dialer = cluster.network.medium(NodeId.make("dialer"))
+    yield* dialer.listen(() => {})
+    const medium: Medium = { ...cluster.network.medium(restored), dial: dialer.dial }
     /** Returns why the node does not start. */
-    const start = (key: ClusterKey = peerKey) =>
-      RestoreConfirmation.confirm(cluster.network.medium(restored)).pipe(
+    const start = ({ key = peerKey, over = medium, peers = new Map() }: StartOptions = {}) =>
+      RestoreConfirmation.confirm(over).pipe(
         Effect.provide(Layer.provide(Layer.fresh(cluster.disk(restored).layer), serverDefaults)),
-        Effect.provideService(NodeConfig, { ...configOf(restored, new Map(), {}), dataDir }),
+        Effect.provideService(NodeConfig, { ...configOf(restored, peers, {}), dataDir }),
         Effect.provideService(ClusterKeys, Effect.succeed([key])),
         Effect.match({ onSuccess: () => "starts", onFailure: ({ message }) => message }),
         (confirm) => during(confirm, 30_000)
       )
-    return { ...setup, dataDir, start }
+    return { ...setup, dataDir, medium, members, start }
   })
 
   clusterTest("it is blocked by a member that has a leader, until the operator decides", function*() {
     const { cluster, dataDir, grants, old, start } = yield* unconfirmed
-    assert.match(yield* start(), /may still be serving: node2 at 127\.0\.0\.1:9082 has a leader/)
+    assert.match(yield* start(), /may still be serving: node\d at \S+ has a leader/)
     assert.isTrue(yield* grants(old[0]))
     yield* Effect.forEach(old, cluster.crash)
     assert.match(yield* start(), /has a leader.*delete \S+restore-blocked/)
@@ -138,6 +147,26 @@ describe("The first start of a restored node", () => {
     assert.strictEqual(yield* start(), "starts")
     assert.isEmpty(readdirSync(dataDir))
   })
+
+  for (const how of ["dials it", "is in its peers"]) {
+    clusterTest(`it is blocked by a member that is newer than the backup, and ${how}`, function*() {
+      const { clusterId, dataDir, grants, medium, members, old, start } = yield* unconfirmed
+      yield* RestoreConfirmation.request(dataDir, { clusterId, members: members.slice(0, 1) })
+      const peers = new Map([[old[0], { host: "127.0.0.1", port: 9082 }]])
+      const options = how === "dials it" ? {} : { peers, over: { ...medium, listen: () => Effect.void } }
+      assert.match(yield* start(options), /node\d at \S+ has a leader/)
+      assert.isTrue(yield* grants(old[0]))
+    })
+  }
+
+  for (const code of ["EAI_AGAIN", "ENETUNREACH"]) {
+    clusterTest(`it fails while its own machine cannot dial (${code}), and then asks again`, function*() {
+      const { medium, start } = yield* unconfirmed
+      const dial = () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code }))
+      assert.include(yield* start({ over: { ...medium, dial } }), `cannot be dialed from this machine (${code})`)
+      assert.include(yield* start(), "has a leader")
+    })
+  }
 
   clusterTest("the operator can make it start without asking", function*() {
     const { dataDir, start } = yield* unconfirmed
@@ -154,8 +183,8 @@ describe("The first start of a restored node", () => {
 
   clusterTest("it is blocked by a member with another key", function*() {
     assert.match(
-      yield* (yield* unconfirmed).start(newKey([])),
-      /node2 at \S+ rejects this node .*different cluster key/
+      yield* (yield* unconfirmed).start({ key: newKey([]) }),
+      /node\d at \S+ rejects this node .*different cluster key/
     )
   })
 
@@ -181,13 +210,12 @@ describe("The first start of a restored node", () => {
   })
 
   clusterTest("it fails while a member accepts connections without responding, and then asks again", function*() {
-    const { cluster, old, restored, start } = yield* unconfirmed
+    const { cluster, old, start } = yield* unconfirmed
     yield* Effect.forEach(old, cluster.crash)
     yield* Effect.scoped(Effect.gen(function*() {
       yield* cluster.network.medium(old[0]).listen(() => {})
       assert.match(yield* start(), /node2 at \S+ accepts connections and does not respond/)
     }))
-    yield* cluster.network.isolate(restored)
     assert.strictEqual(yield* start(), "starts")
   })
 })

@@ -98,9 +98,11 @@ describe("A node with a key beyond loopback, on data with authentication disable
       assert.match(stdout, /snapshot restore +entry \d+ of cluster \w+, with no keys +restore/)
     }))
 
-  it.live("does not start on the data of an earlier release, unless either remedy is applied", () =>
+  it.live("does not start on data from before 0.10.0, unless either remedy is applied", () =>
     Effect.gen(function*() {
       const { dataDir, exposed, operate } = yield* openCluster
+      writeFileSync(join(dataDir, "created-by"), "0.10.99\n")
+      yield* Effect.scoped(RealNode.start(dataDir, exposed))
       writeFileSync(join(dataDir, "created-by"), "0.9.0\n")
       const { message } = yield* Effect.scoped(Effect.flip(RealNode.start(dataDir, exposed)))
       assert.match(message, /HOLDFAST_INSECURE=true.*`holdfast auth enable`/)

@@ -74,7 +74,7 @@ describe.runIf(has(Namespaces.obstacle))("The lost majority returns", () => {
         yield* untilPrints(b, "locks", /job/)
         const { code, output } = yield* a.run(start)
         assert.strictEqual(code, 1)
-        assert.match(output, /the old cluster may still be serving: b at \S+ has a leader/)
+        assert.match(output, /the old cluster may still be serving: [bc] at \S+ has a leader/)
         assert.isTrue(existsSync(join(a.folder, "holdfast", "restore-blocked")))
         // The operator keeps the old cluster.
         rmSync(join(a.folder, "holdfast"), { recursive: true })
