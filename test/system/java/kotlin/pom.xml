@@ -7,11 +7,21 @@
   <artifactId>holdfast-kotlin-check</artifactId>
   <version>1</version>
 
+  <properties>
+    <kotlin.version>2.5.0</kotlin.version>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-compiler</artifactId>
-      <version>2.5.0</version>
+      <version>${kotlin.version}</version>
+    </dependency>
+    <!-- Maven would select the older version of the coroutines, which the compiler's output cannot run on. -->
+    <dependency>
+      <groupId>org.jetbrains.kotlin</groupId>
+      <artifactId>kotlin-stdlib</artifactId>
+      <version>${kotlin.version}</version>
     </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
