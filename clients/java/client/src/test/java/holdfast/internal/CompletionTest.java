@@ -147,4 +147,20 @@ class CompletionTest {
                 .isInstanceOfSatisfying(
                         RejectedException.class, e -> assertThat(e.limit()).contains("run-keys"));
     }
+
+    @Test
+    void progressTimeoutDoesNotApplyToTheCompletion() {
+        var options = LockOptions.builder().progress(Duration.ofSeconds(1)).build();
+        DefaultLock lock = sim.result(engine.acquire(new Claim("x", "k", options, TTL, 0, List.of(), 0))
+                .start());
+        lock.session.onBlockStarted();
+        lock.beat();
+        sim.advance(TTL / 2);
+        sim.reject(Op.RELEASE, 503, "no-leader");
+        var completion = complete(lock);
+        sim.advance(3 * TTL);
+        sim.faults.clear();
+        sim.advance(2_000);
+        assertThat(sim.result(completion)).isTrue();
+    }
 }

@@ -154,4 +154,18 @@ class RunningWorkTest {
         sim.advance(TTL);
         assertThat(sim.isTaken("x")).isFalse();
     }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void renewalsOfABlockEndWhenItsKeyIsRejected(boolean isAfterOutage) {
+        startBlock(client);
+        if (isAfterOutage) {
+            sim.outage(() -> {}, TTL);
+        }
+        sim.reject(Op.RENEW, 401, "unauthenticated");
+        sim.advance(TTL);
+        sim.sent.clear();
+        sim.advance(10 * TTL);
+        assertThat(sim.sent(Op.RENEW)).isEmpty();
+    }
 }

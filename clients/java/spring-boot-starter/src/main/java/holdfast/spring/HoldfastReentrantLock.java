@@ -126,7 +126,7 @@ public class HoldfastReentrantLock implements Lock {
         if (hold == null || hold.isReplaceable() || hold.grant.isHeld()) {
             return false;
         }
-        hold.isReported = true;
+        hold.onLossReported();
         return true;
     }
 

@@ -6,12 +6,15 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
 
 /** The locks that each thread holds in one registry. Every method applies to the calling thread. */
 final class ThreadHolds {
     private static final System.Logger LOGGER = System.getLogger(HoldfastReentrantLock.class.getName());
     private static final Duration OWNER_CHECK_INTERVAL = Duration.ofMillis(500);
+    private static final String INITIATOR = LockRegistryLeaderInitiator.class.getName();
 
     @SuppressWarnings("ThreadLocalUsage") // Each registry has its own locks, and removes a thread's last entry.
     private final ThreadLocal<@Nullable Map<String, Hold>> holds = new ThreadLocal<>();
@@ -26,12 +29,14 @@ final class ThreadHolds {
         final HoldfastLock grant;
         int count = 1;
         /** Whether {@code tryLock} has reported the loss. */
-        boolean isReported;
+        private boolean isReported;
 
         private final Thread owner = Thread.currentThread();
         private final Timer ownerCheck = new Timer();
         private volatile boolean isExposed;
         private volatile boolean isRemoved;
+        /** Whether a leader initiator has learned of the loss. It never unlocks a lost lock. */
+        private volatile boolean isReportedToInitiator;
 
         private Hold(HoldfastLock grant) {
             this.grant = grant;
@@ -40,6 +45,17 @@ final class ThreadHolds {
         /** The leader initiator never unlocks a lost lock, and expects to acquire it again. */
         boolean isReplaceable() {
             return isReported && count == 1;
+        }
+
+        void onLossReported() {
+            isReported = true;
+            isReportedToInitiator = isReplaceable() && isOwnerInInitiator();
+        }
+
+        /** Only the stack shows that an initiator has stopped, because its thread may return to a pool. */
+        private boolean isOwnerInInitiator() {
+            return Stream.of(owner.getStackTrace())
+                    .anyMatch(frame -> frame.getClassName().startsWith(INITIATOR));
         }
 
         /** Returns the grant for the application, whose other threads may then rely on it. */
@@ -55,12 +71,12 @@ final class ThreadHolds {
             if (isRemoved) {
                 return;
             }
-            if (isAlive) {
-                ownerCheck.set(OWNER_CHECK_INTERVAL, this::checkOwner);
+            if (isReportedToInitiator && !isOwnerInInitiator()) {
+                grant.releaseAsync();
                 return;
             }
-            if (isReplaceable()) {
-                grant.releaseAsync(); // The leader initiator has stepped down, and was then stopped.
+            if (isAlive) {
+                ownerCheck.set(OWNER_CHECK_INTERVAL, this::checkOwner);
                 return;
             }
             String problem = "Thread \"" + owner.getName() + "\" has ended without unlocking " + grant;

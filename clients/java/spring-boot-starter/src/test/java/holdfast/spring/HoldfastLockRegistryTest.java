@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.core.task.support.TaskExecutorAdapter;
 import org.springframework.integration.leader.Context;
 import org.springframework.integration.leader.DefaultCandidate;
 import org.springframework.integration.support.leader.LockRegistryLeaderInitiator;
@@ -248,20 +250,64 @@ class HoldfastLockRegistryTest {
         assertThat(requested).hasSize(6).allMatch(LockOptions::renewsUntilReleased);
     }
 
+    /** Causes a loss while the cluster keeps the grant. The interrupt keeps the client from waiting for the holder. */
+    private void closeClient() {
+        Thread.currentThread().interrupt();
+        client.close();
+        Thread.interrupted();
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void lostLockOfAnEndedThreadIsReleasedIfTheLossWasReportedOrThePropertyIsSet(boolean isReported)
-            throws InterruptedException {
-        var lock = new HoldfastLockRegistry(client, "", !isReported).obtain("x");
-        var owner = Thread.ofPlatform().start(() -> {
+    void lostLockOfAnEndedThreadIsReleasedOnlyIfThePropertyIsSet(boolean isSet) throws InterruptedException {
+        var lock = new HoldfastLockRegistry(client, "", isSet).obtain("x");
+        var isReentered = new CompletableFuture<Boolean>();
+        Thread.ofPlatform().start(() -> {
             lock.lock();
-            Thread.currentThread().interrupt(); // The client would wait for this lock, which is asynchronous.
-            client.close();
-            if (isReported) {
-                assertThat(lock.tryLock()).isFalse();
+            closeClient();
+            isReentered.complete(lock.tryLock());
+        });
+        assertThat(isReentered.join()).isFalse();
+        assertThat(warnings.take()).contains(isSet ? "Releasing" : "stays held");
+        var rival = cluster.client("rival", ofHours(1));
+        if (isSet) {
+            rival.acquire("x").close();
+        } else {
+            assertThat(rival.tryAcquire("x")).isEmpty();
+        }
+    }
+
+    @Test
+    void lostLockOfALeaderInitiatorOnAPooledThreadIsReleasedWhenItHasStopped() throws InterruptedException {
+        var elected = new CountDownLatch(1);
+        var revoking = new CountDownLatch(1);
+        var workStopped = new CompletableFuture<Boolean>();
+        var initiator = new LockRegistryLeaderInitiator(registry, new DefaultCandidate("one", "leader") {
+            @Override
+            public void onGranted(Context context) {
+                elected.countDown();
+            }
+
+            @Override
+            public void onRevoked(Context context) {
+                revoking.countDown();
+                workStopped.join();
             }
         });
-        owner.join();
-        cluster.client("rival", ofHours(1)).acquire("x").close();
+        var rival = cluster.client("rival", ofHours(1));
+        try (var pool = Executors.newSingleThreadExecutor()) {
+            initiator.setTaskExecutor(new TaskExecutorAdapter(pool));
+            initiator.setApplicationEventPublisher(event -> {});
+            initiator.start();
+            elected.await();
+            closeClient();
+            revoking.await();
+            initiator.stop();
+            Thread.sleep(1_200); // The registry checks the owner twice a second.
+            boolean isKept = rival.holders("app/leader").size() == 1;
+            workStopped.complete(true);
+            assertThat(isKept).isTrue();
+            rival.acquire("app/leader").close();
+        }
     }
 }
