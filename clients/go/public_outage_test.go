@@ -67,6 +67,19 @@ func TestWorkKeepsItsMinimumHoldAfterAnOutageOnlyIfItSucceeds(t *testing.T) {
 	})
 }
 
+func TestRenewalsResumeIfWorkThatStalledAfterTheLossMakesProgress(t *testing.T) {
+	OnBothTransports(t, func(s *Simulation) {
+		block := startBlock(s.T, s.Client, background, "x", WithProgress(SimulatedTTL))
+		outage(s, block.Lock)
+		for range 10 {
+			block.Beat()
+			s.RunTo(s.Now() + SimulatedTTL/2)
+		}
+		s.WantGranted(true, block.Lock)
+		WantLoss(s.T, block.end(), ReasonExpired)
+	})
+}
+
 func TestRenewalsAfterAnOutageEndWithTheLease(t *testing.T) {
 	type test struct {
 		options []Option

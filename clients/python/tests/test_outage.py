@@ -82,6 +82,16 @@ async def test_block_keeps_its_minimum_hold_after_an_outage_only_if_it_ends_norm
     assert len(net.server.holders("lock")) == holders
 
 
+@simulated
+async def test_renewals_resume_if_work_that_stalled_after_the_loss_makes_progress(net: Network) -> None:
+    _block, session = await begin(net, progress=TTL)
+    await outage(net)
+    for _ in range(10):
+        session.beat()
+        await asyncio.sleep(TTL / 2)
+    assert (session.loss, len(net.server.holders("lock"))) == (LossReason.EXPIRED, 1)
+
+
 def revoke_key(net: Network) -> None:
     net.script = lambda _: {**problem(401, "unauthenticated"), "keyKnown": True}
 

@@ -31,6 +31,7 @@ const fleet = join(root, "bench/standing/fleet.py")
 const backlog = join(root, "bench/backlog")
 const features = join(root, "bench/features")
 const peers = join(root, "bench/peers")
+const onceHosts = join(root, "test/system/once/hosts")
 
 const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
 const inPython = (...args: Command) => runIn(pythonPackage)("nice", python, "-m", ...args)
@@ -48,7 +49,7 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
     ...filesOf("py")
   ]
   const sources = ["src", "tests", ...programs]
-  const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
+  const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport, onceHosts]
   itSucceeds(
     "passes ruff",
     Effect.andThen(inPython("ruff", "check", ...ruff), inPython("ruff", "format", "--check", ...ruff))
@@ -69,7 +70,7 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
 })
 
 describe.runIf(has(go))("The Go package", () => {
-  const programs = [adapters, controllerModule, peers, backlog, features, apiListers, ...filesOf("go")]
+  const programs = [adapters, controllerModule, peers, backlog, features, apiListers, onceHosts, ...filesOf("go")]
   const unformatted = runIn(goPackage)("gofmt", "-l", ".", ...programs)
   itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
   itSucceeds("passes go vet", vet(goPackage, join(adapters, "go")))
