@@ -10,6 +10,7 @@ import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type * as StreamProtocol from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, preamble } from "../../src/api/rpc/Wire.ts"
 import * as StreamProtocolClient from "../../src/client/transport/StreamProtocolClient.ts"
+import { currentRelease } from "../../src/data/Releases.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 import { listen } from "../support/Listener.ts"
 
@@ -47,7 +48,7 @@ layer(RpcTestServer.layer(), { excludeTestServices: true })("A connection to a n
       yield* link.send([ping(3)])
       yield* link.until(4)
       assert.deepStrictEqual(link.received, [
-        { _tag: "Leader", address: null },
+        { _tag: "Leader", address: null, api: currentRelease.httpApi },
         { _tag: "Pong", id: 1 },
         { _tag: "Pong", id: 2 },
         { _tag: "Pong", id: 3 }
