@@ -98,7 +98,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The OpenAPI descri
           // Generators treat a field with a default as always present.
           assert.notProperty(property, "default", `${name}.${field}`)
           const takesNull = property.type === undefined || property.type.includes("null")
-          const mayBeUnset = !required.includes(field) && !["token", "expiresInMs", "to"].includes(field)
+          const mayBeUnset = !required.includes(field) && !["token", "expiresInMs", "to", "runKey"].includes(field)
           assert.strictEqual(takesNull || "$ref" in property, mayBeUnset || "$ref" in property, field)
         }
       }
