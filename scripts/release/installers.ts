@@ -50,6 +50,7 @@ const nfpmConfig = (tree: string, version: string, arch: string) => ({
   contents: [
     { type: "tree", src: tree, dst: "/usr/lib/holdfast" },
     { type: "symlink", src: "../lib/holdfast/bin/holdfast", dst: "/usr/bin/holdfast", file_info: { mode: 0o777 } },
+    { type: "symlink", src: "../../lib/holdfast/docs", dst: "/usr/share/doc/holdfast", file_info: { mode: 0o777 } },
     { type: "config|noreplace", src: `${tree}/deploy/systemd/holdfast.env`, dst: "/etc/holdfast/holdfast.env" },
     { src: `${tree}/deploy/systemd/holdfast.service`, dst: "/usr/lib/systemd/system/" },
     { src: "bash", dst: completions.bash },

@@ -47,7 +47,8 @@ const flags = {
   once: Flag.String("once").pipe(
     Flag.withDescription("A run key, such as today's date: skip the command if it has already succeeded for this key"),
     Flag.withMetavar("key"),
-    Flag.filter(isRunKey, expectedRunKey),
+    // `"$A $B"` with unset variables would be the same key for every run.
+    Flag.filter((key) => key.trim() !== "" && isRunKey(key), expectedRunKey),
     Flag.optional
   ),
   ttl: durationFlag("ttl").pipe(

@@ -128,7 +128,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 
   it.effect("a missing, empty or long key, and each contradicting option, is a usage error", () =>
     Effect.gen(function*() {
-      const keys = [["--once"], ["--once", ""], ["--once="], ["--once", "é".repeat(65)], ["--once", "a\r"]]
+      const keys = [
+        ["--once"],
+        ["--once", ""],
+        ["--once", " "],
+        ["--once="],
+        ["--once", "é".repeat(65)],
+        ["--once", "a\r"]
+      ]
       const options = ["--lock=other", "--shared", "--permits=2", "--take=2", "--at-least=1m"]
       for (const flags of [...keys, ...options.map((option) => ["--once=key", option])]) {
         const { code } = yield* holdfast(
