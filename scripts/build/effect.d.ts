@@ -13,6 +13,7 @@ declare namespace Schema {
   type Natural = Of<number>
   type Int = Of<number>
   type Boolean = Of<boolean>
+  type Unknown = Of<unknown>
   type Literal<Value> = Of<Value>
   type Literals<Values extends ReadonlyArray<unknown>> = Of<Values[number]>
   type $Array<Item extends Of<unknown>> = Of<ReadonlyArray<Item["Type"]>>
