@@ -70,9 +70,8 @@ export const argsOf = (
 /** The settings with which a node forms a cluster without `holdfast init`. Flags override them. */
 export const disposable = { HOLDFAST_BOOTSTRAP: "auto" }
 
-/** A node that an earlier release has started first is upgraded with the default settings, as a user's node is. */
-const environmentOf = ({ host = "127.0.0.1", release = "current" }: Place) => ({
-  ...release === "current" && disposable,
+const environmentOf = ({ host = "127.0.0.1" }: Place) => ({
+  ...disposable,
   ...!isLoopback(host) && { HOLDFAST_INSECURE: "true" }
 })
 
