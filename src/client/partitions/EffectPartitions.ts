@@ -9,8 +9,12 @@ import { acquireBlock, CurrentLock, lockOf, runWork } from "../Lock.ts"
 import { type DurationInput, requestOf } from "../LockOptionsValidation.ts"
 import { defaultsOf, runWorker } from "./Worker.ts"
 
-export type Partitions = (name: string, count: number, options?: { readonly ttl?: DurationInput | undefined }) => <R>(
-  work: (partition: number) => Effect.Effect<unknown, unknown, R>
+export type Partitions = (
+  name: string,
+  count: number,
+  options?: { readonly ttl?: DurationInput | undefined }
+) => <E, R>(
+  work: (partition: number) => Effect.Effect<unknown, E, R>
 ) => Effect.Effect<void, AcquireError, Exclude<Exclude<R, CurrentLock>, Scope.Scope>>
 
 export const partitionsOf = (client: Client["Service"]): Partitions => (name, count, { ttl } = {}) => (work) =>

@@ -7,7 +7,7 @@ import { TestClock } from "effect/testing"
 import { TestCluster } from "../../../src/testing/TestCluster.ts"
 
 /** Work that fails or ends instead of running until it is interrupted. */
-export type Behavior = (partition: number) => Effect.Effect<unknown, unknown>
+export type Behavior = (partition: number) => Effect.Effect<unknown, string>
 
 export class VirtualFleet {
   /** The worker of each partition whose work is running. */

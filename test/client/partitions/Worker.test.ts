@@ -4,7 +4,7 @@ import { Deferred, Effect, Exit, Fiber, Scope, Stream } from "effect"
 import { TestCluster } from "../../../src/testing/TestCluster.ts"
 import { pass, withFleet } from "./VirtualFleet.ts"
 
-const failure = Effect.fail(new Error("injected failure"))
+const failure = Effect.fail("injected failure")
 
 it.effect("the first worker starts at once, the next joins after one TTL, and a stable fleet restarts nothing", () =>
   withFleet(

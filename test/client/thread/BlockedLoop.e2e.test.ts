@@ -82,18 +82,18 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       }
     }))
 
-  it.effect("keeps 1,000 sessions over RPC and over HTTP", () =>
+  it.effect("keeps 1,000 sessions for 20 seconds, over RPC and over HTTP", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       yield* cluster.healed
       const locks: Array<Lock> = []
       for (const nodes of [Cluster.addressesOf(cluster.nodes), urlsOf(cluster.nodes)]) {
-        const client = yield* open({ nodes })
+        const client = yield* open({ nodes, ttl: "15 seconds" })
         // A lock with a progress timeout has a session of its own.
         const acquire = (_: unknown, at: number) => client.acquire(`${nodes[0]} ${at}`, { progress: "1 hour" })
         locks.push(...yield* Effect.promise(() => Promise.all(Array.from({ length: 1_000 }, acquire))))
       }
-      block(1.5 * ttl)
+      block(20_000)
       assert.deepStrictEqual(new Set(locks.map(fateOf)), new Set(["held"]))
     }))
 

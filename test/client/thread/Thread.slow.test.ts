@@ -188,7 +188,7 @@ it.live("The thread sends nothing to a server that no credentials verify, and tr
     const otherPin = { pin: "0".repeat(32), key: null, own: null }
     const replyWith = Effect.fnUntraced(function*(session: string, ...verifiers: HttpTarget["verifiers"]) {
       const { nextReport, watch } = yield* startClient([{ ...target, name: "holdfast", verifiers }])
-      watch(session)
+      watch(session, ...dueOnce)
       return (yield* nextReport).reply
     })
     assert.property(yield* replyWith("other pin", otherPin), "error")
@@ -203,7 +203,7 @@ it.live("The thread trusts the default CAs of the client's thread", () =>
     const { target } = yield* startNode({ isTls: true })
     const targets = [{ ...target, name: "holdfast", verifiers: [byTrustStore] }]
     const { nextReport, watch } = yield* startClient(targets, [key.certificate])
-    watch("blocked")
+    watch("blocked", ...dueOnce)
     assert.property((yield* nextReport).reply, "status")
   }))
 

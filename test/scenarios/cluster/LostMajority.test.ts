@@ -67,7 +67,7 @@ describe("A cluster that has lost two of three disks", () => {
     const download = Effect.suspend(() =>
       Effect.flatMap(adminOf(cluster.at(left).node), (admin) => admin.downloadSnapshot)
     )
-    yield* during(download)
+    yield* Effect.asVoid(during(download))
     yield* Effect.andThen(cluster.crash(left), cluster.start(left))
     assert.include((yield* Effect.flip(during(download))).detail, "snapshot save FILE --data-dir DIR")
   })

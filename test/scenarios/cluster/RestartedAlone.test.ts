@@ -29,7 +29,9 @@ describe.each([["no snapshot", false], ["a snapshot from before the grant", true
       ]
       for (const millis of [0, 10_000]) {
         yield* pass(millis)
-        for (const { _tag, detail } of yield* during(Effect.forEach(reads, Effect.flip))) {
+        for (
+          const { _tag, detail } of yield* during(Effect.forEach(reads, (read) => Effect.flip(Effect.asVoid(read))))
+        ) {
           assert.strictEqual(_tag, "NoLeader")
           assert.match(detail, /does not know the locks yet.*Missing: /)
         }

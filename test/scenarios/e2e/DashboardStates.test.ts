@@ -13,6 +13,7 @@ import * as Cluster from "../../support/Cluster.ts"
 import { runToEnd } from "../../support/Holdfast.ts"
 import { has } from "../../support/Prerequisite.ts"
 import { tempDir } from "../../support/TempDir.ts"
+import { until } from "../../support/Until.ts"
 
 const paths = {
   cluster: "/",
@@ -68,7 +69,15 @@ const goTo = (page: Page, path: string) => Effect.promise(() => page.evaluate(`l
 const check = Effect.fnUntraced(function*(page: Page, name: string, expected: RegExp, isCurrent = false) {
   yield* waitForText(page, "main", expected)
   yield* Effect.promise(() => page.getByText("Loading…").first().waitFor({ state: "detached" }))
-  if (!isCurrent) assert.notMatch(yield* Effect.promise(() => page.locator("body").innerText()), claims, name)
+  // A response that was in flight when the state changed can still be shown for a moment.
+  const claim = Effect.promise(async () => claims.exec(await page.locator("body").innerText())?.[0])
+  if (!isCurrent) {
+    yield* until(
+      `${name} claims nothing`,
+      Effect.filterOrFail(claim, (found) => !found, String).pipe(Effect.as(true)),
+      10_000
+    )
+  }
   assert.strictEqual(yield* Effect.promise(() => page.evaluate(overflow)), 0, name)
   if (name === "cluster") assert.deepStrictEqual(yield* axeViolations(page), [])
 })
