@@ -6,6 +6,7 @@ import { Deferred, Effect, Exit, Fiber } from "effect"
 import { once } from "node:events"
 import { connect as connectHttp2, createServer, type ServerHttp2Stream } from "node:http2"
 import { connect, type Socket } from "node:net"
+import { Duplex } from "node:stream"
 import { text } from "node:stream/consumers"
 import { Budget } from "../../../src/limiters/Budget.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
@@ -93,22 +94,30 @@ describe("PacedSocket", () => {
       yield* until(() => closedCount() === 40)
     }))
 
-  it.effect("A gRPC response and its trailers leave in one write", () =>
+  /** Counts the writes to the socket for ten calls. */
+  const countWrites = Effect.fnUntraced(function*(isPaced: boolean) {
+    const { client, paced, socket } = yield* connectPaced(unlimited())
+    const plain = new Duplex({ read: () => {}, write: (bytes, _, done) => void socket.write(bytes, done) })
+    if (!isPaced) paced.on("data", (bytes) => plain.push(bytes))
+    createServer().on("stream", (stream: ServerHttp2Stream) => {
+      const call = new Call(stream.resume(), { buffers: new Budget(1_000), messageBytesMax: 0, pacer: unlimited() })
+      stream.on("end", () => {
+        Effect.runSync(call.sendLast(Buffer.from("response")))
+        call.end()
+      })
+    }).emit("connection", isPaced ? paced : plain)
+    const session = connectHttp2("http://localhost", { createConnection: () => client }).on("error", () => {})
+    const callOnce = Effect.promise(() => once(session.request({ ":method": "POST" }).end().resume(), "trailers"))
+    yield* callOnce
+    const write = vi.spyOn(socket, "write")
+    yield* Effect.replicateEffect(callOnce, 10)
+    return write.mock.calls.length
+  })
+
+  it.effect("A gRPC response and its trailers leave in one write, but in several without the paced socket", () =>
     Effect.gen(function*() {
-      const { client, paced, socket } = yield* connectPaced(unlimited())
-      createServer().on("stream", (stream: ServerHttp2Stream) => {
-        const call = new Call(stream.resume(), { buffers: new Budget(1_000), messageBytesMax: 0, pacer: unlimited() })
-        stream.on("end", () => {
-          Effect.runSync(call.sendLast(Buffer.from("response")))
-          call.end()
-        })
-      }).emit("connection", paced)
-      const session = connectHttp2("http://localhost", { createConnection: () => client }).on("error", () => {})
-      const callOnce = Effect.promise(() => once(session.request({ ":method": "POST" }).end().resume(), "trailers"))
-      yield* callOnce
-      const write = vi.spyOn(socket, "write")
-      yield* Effect.replicateEffect(callOnce, 10)
-      assert.lengthOf(write.mock.calls, 10)
+      assert.strictEqual(yield* countWrites(true), 10)
+      assert.isAtLeast(yield* countWrites(false), 20)
     }))
 
   it.effect.each([false, true])(
