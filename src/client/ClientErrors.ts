@@ -115,7 +115,7 @@ export class LockLost extends Schema.TaggedError<LockLost>()("LockLost", {
 
 /**
  * The work of `once` has returned, but its key is not known to be complete, so another host may repeat the work. Either
- * the work was told to stop before it returned, or the cluster did not confirm the completion. `cause` says which.
+ * the work was asked to stop before it returned, or the cluster did not confirm the completion. `cause` says which.
  *
  * @example
  * ```ts

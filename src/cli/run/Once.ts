@@ -17,10 +17,10 @@ export const reportSkip = (name: string, { completedAtMs, label, runKey, token }
       `of ${JSON.stringify(name)} at ${localTime(completedAtMs)}`
   ))
 
-/** A job that was told to stop may be half done, whatever its exit code. */
+/** A job that was asked to stop may be half done, whatever its exit code. */
 export const stoppedBeforeCompletion = new ExitWith({
   code: unconfirmed,
-  message: "the command exited with 0 after it was told to stop, so its run key is not complete: " +
+  message: "the command exited with 0 after it was asked to stop, so its run key is not complete: " +
     "another host may repeat the job"
 })
 

@@ -76,7 +76,7 @@ export class Client extends Context.Service<Client, {
   readonly release: (lock: HeldLock | Block) => Effect.Effect<void>
   /** Called when the work under a lock has ended. Releases the lock, or keeps it for the rest of its minimum hold. */
   readonly finish: (lock: HeldLock | Block) => Effect.Effect<void>
-  /** Called when the work of a run key has returned. Completes the key unless the work was told to stop. */
+  /** Called when the work of a run key has returned. Completes the key unless the work was asked to stop. */
   readonly complete: (lock: HeldLock) => Effect.Effect<void, CompletionUnconfirmed>
   /**
    * Starts a block inside the innermost of these blocks that belongs to this client and covers the request. Returns

@@ -291,7 +291,7 @@ export class HeldLock implements Handle {
 
   /**
    * Called when the work of a run key has returned. Completes the key and ends the grant, which is renewed until then.
-   * Work that was told to stop may be half done, so its lock is only released.
+   * Work that was asked to stop may be half done, so its lock is only released.
    */
   complete(done: (error: CompletionUnconfirmed | null) => void): void {
     const stop = this.loss ?? (this.#notice ? new Error("the lock is being force-released") : null) ??
