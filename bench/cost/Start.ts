@@ -25,6 +25,12 @@ const { setTimeout } = timers
 globalThis.setTimeout = timers.setTimeout = (callback) => setTimeout(callback, 3_600_000)
 `
 
+/**
+ * Otherwise V8 searches for random primes at its start, and schedules garbage collections by the real clock, so that
+ * the count depends on the machine's load. Most other flags would make V8 reject the code cache of Node's own modules.
+ */
+const v8Flag = "--predictable"
+
 const cachegrind = ["valgrind", "--quiet", "--tool=cachegrind", "--cache-sim=no"]
 
 export const counts = Effect.fnUntraced(
@@ -42,7 +48,7 @@ export const counts = Effect.fnUntraced(
     // The nodes' time passes so slowly that none of their timeouts expires either.
     yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.uninterruptible(Effect.promise(round)), "20 millis")))
     const run = (within: Command, args: Command) =>
-      outputOf([...within, PinnedNode.executable(), "--require=./preload.cjs", ...args], {
+      outputOf([...within, PinnedNode.executable(), v8Flag, "--require=./preload.cjs", ...args], {
         cwd: directory,
         env: { PATH: process.env["PATH"], XDG_CACHE_HOME: directory }
       })
