@@ -138,3 +138,14 @@ it("the table of routes marks a field as optional unless every variant of the bo
     ["`POST /a/{id}`", "Acquire", "`now?`, `name`, `session?`, `ttlMs?`"]
   ])
 })
+
+it.each([
+  [["name", "now"], ["`GET /locks/{name}` or `/lock`"]],
+  [["name"], ["`GET /locks/{name}`", "`GET /lock`"]]
+])("the table of routes merges two routes only if they differ in the name alone: %j", (fields, requests) => {
+  const route = (names: Array<string>) => ({
+    get: { summary: "Read", parameters: names.map((name) => ({ name, in: "query", required: true })) }
+  })
+  const paths = { "/locks/{name}": route(["now"]), "/lock": route(fields) }
+  assert.deepStrictEqual(routesOf({ paths, components: { schemas: {} } }).map(([request]) => request), requests)
+})

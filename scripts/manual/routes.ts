@@ -1,5 +1,6 @@
 /** Generates the table of HTTP routes from the OpenAPI document. */
 import { OpenApi } from "effect/http-api"
+import { isDeepStrictEqual } from "node:util"
 import { Api } from "../../src/api/Api.ts"
 import { codeList, type Table } from "./table.ts"
 
@@ -40,14 +41,31 @@ const fieldsOf = (document: Document, { parameters = [], requestBody }: Operatio
   ]
 }
 
-export const routesOf = (document: Document): Table["rows"] =>
-  Object.entries(document.paths).flatMap(([path, operations]) =>
-    Object.entries(operations).map(([method, operation]) => [
-      `\`${method.toUpperCase()} ${path}\``,
-      operation.summary,
-      codeList(fieldsOf(document, operation))
-    ])
+/** The path of the route that takes a lock's name as a field instead. */
+const withoutName = (method: string, path: string): string =>
+  path.replace("/locks/{name}", method === "get" ? "/lock" : "/locks")
+
+/** Two routes share a row if their fields differ only in the lock's name. */
+export const routesOf = (document: Document): Table["rows"] => {
+  const routes = Object.entries(document.paths).flatMap(([path, operations]) =>
+    Object.entries(operations).map(([method, operation]) => ({
+      method,
+      path,
+      summary: operation.summary,
+      fields: fieldsOf(document, operation)
+    }))
   )
+  const twinOf = ({ fields, method, path }: typeof routes[number]) =>
+    routes.find((other) =>
+      other.method === method && other.path === withoutName(method, path) &&
+      isDeepStrictEqual(other.fields, ["name", ...fields])
+    )
+  const twins = new Set(routes.map(twinOf))
+  return routes.filter((route) => !twins.has(route)).map((route) => {
+    const [request, twin] = [`\`${route.method.toUpperCase()} ${route.path}\``, twinOf(route)]
+    return [twin ? `${request} or \`${twin.path}\`` : request, route.summary, codeList(route.fields)]
+  })
+}
 
 export const routesTable = (): Table => ({
   source: "src/api/Api.ts",

@@ -65,8 +65,8 @@ export const statusOf = (node: HostAndPort): Effect.Effect<Status, NoAnswer> =>
   Effect.scoped(Effect.map(connect(node), ({ status }) => status))
 
 /**
- * A node's status and `goesBackTo`, the oldest release to which the node can be downgraded. `goesBackTo` is null if no
- * downgrade is possible.
+ * A node's status and `goesBackTo`, which is the previous release if the node can be downgraded to it, and otherwise
+ * null.
  */
 export interface NodeStatusReport {
   readonly status: Status
