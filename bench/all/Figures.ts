@@ -4,6 +4,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import type * as Backlog from "../backlog/Report.ts"
+import type * as Features from "../features/Trials.ts"
 import type * as Packages from "../gray/Packages.ts"
 import type * as Gray from "../gray/Targets.ts"
 import type { Machine } from "../lib/Machine.ts"
@@ -32,6 +33,7 @@ export interface Results {
   readonly restarts: ReadonlyArray<Standing.Row>
   readonly reconnects: ReadonlyArray<Standing.Row>
   readonly peers: ReadonlyArray<Row>
+  readonly features: ReadonlyArray<Features.Row>
   readonly backlog: ReadonlyArray<Backlog.Row>
   readonly start: ReadonlyArray<Start.Row>
   readonly footprint: ReadonlyArray<Footprint.Row>
@@ -46,6 +48,7 @@ export const parts = [
   "sites",
   "start",
   "peers",
+  "features",
   "standing",
   "active",
   "restarts",

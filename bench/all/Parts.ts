@@ -8,6 +8,8 @@ import type { NoAnswer } from "../../test/support/Http.ts"
 import * as Backlog from "../backlog/Backlog.ts"
 import * as BacklogReport from "../backlog/Report.ts"
 import * as Failover from "../failover/Failover.ts"
+import { interfaceNames } from "../features/Interfaces.ts"
+import * as Features from "../features/Trials.ts"
 import * as Gray from "../gray/Gray.ts"
 import * as Packages from "../gray/Packages.ts"
 import { own } from "../gray/Systems.ts"
@@ -110,6 +112,16 @@ const failover = Effect.map(
 
 const peerLoads = ["fleet", "contended", "single", "shared"] as const
 
+const featureCases: Features.Options = {
+  features: ["lock", "contended", "election", "once", "skip", "partitions", "get"],
+  interfaces: interfaceNames,
+  inputs: ["small", "large"],
+  workers: 16,
+  millis: 700,
+  seed: 1,
+  release: "current"
+}
+
 /** Twice the TTL of the holders. */
 const routeSeconds = 10
 
@@ -125,6 +137,7 @@ export const measurements: { readonly [P in Part]: Measurement<Results[P]> } = {
     measure: (runs) =>
       checked(Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds: 3, runs }), Ratios.misses)
   },
+  features: { measure: () => checked(Effect.orDie(Features.measure(featureCases)), noTargets) },
   standing: standingFleet(3_000, ["go", "etcd"], ["killed-leader"]),
   // On a slow core, the handshakes of a faster ramp would overload the nodes before the fault.
   active: standingFleet(3_000, ["go"], ["active-killed-leader", "active-frozen-leader"], 50),

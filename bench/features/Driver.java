@@ -1,18 +1,25 @@
 // The driver for the Java package, with one thread per worker. Interfaces.ts describes its input and output.
 import holdfast.HoldfastClient;
+import holdfast.HoldfastLock;
 import holdfast.LockEvent;
 import holdfast.LockOptions;
+import holdfast.OnceResult;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 public class Driver {
+  static final int PARTITION_COUNT = 8;
+  static final String COMPLETED_KEY = "completed";
+
   interface Action {
     void run() throws Exception;
   }
@@ -55,6 +62,32 @@ public class Driver {
       });
     }
 
+    OnceResult<Long> once(String key) throws Exception {
+      return client.once(name, key, options().build(), (HoldfastLock lock) -> lock.token());
+    }
+
+    void runOnce() throws Exception {
+      observe(once(UUID.randomUUID().toString()) instanceof OnceResult.Ran<Long> run ? run.value() : 0);
+    }
+
+    void skip() throws Exception {
+      observe(once(COMPLETED_KEY) instanceof OnceResult.AlreadyDone<Long> run ? run.token() : 0);
+    }
+
+    void serveAll() {
+      var caller = Thread.currentThread();
+      var served = new AtomicInteger();
+      try {
+        client.partitions(name, PARTITION_COUNT, (partition, lock) -> {
+          if (partition == 0) observe(lock.token());
+          if (served.incrementAndGet() == PARTITION_COUNT) caller.interrupt();
+          Thread.sleep(Long.MAX_VALUE);
+        });
+      } catch (InterruptedException stopped) {
+        // The interrupt is how a caller stops one call.
+      }
+    }
+
     void watch() throws Exception {
       try (var events = client.watch(name)) {
         repeat(() -> {
@@ -67,15 +100,18 @@ public class Driver {
     }
   }
 
-  static final Map<String, Task> TASKS = Map.of(
-      "lock", w -> w.repeat(() -> w.hold(w.options())),
-      "shared", w -> w.repeat(() -> w.hold(w.options().shared())),
-      "permits", w -> w.repeat(() -> w.hold(w.options().permits(3))),
-      "several", w -> w.repeat(w::holdSeveral),
-      "election", w -> w.repeat(w::lead),
-      "watch", Worker::watch,
-      "get", w -> w.repeat(() -> w.observe(w.client.holders(w.name).get(0).token())),
-      "check", w -> w.repeat(() -> w.observe(w.client.check(w.name, w.token) ? w.token : 0)));
+  static final Map<String, Task> TASKS = Map.ofEntries(
+      Map.entry("lock", w -> w.repeat(() -> w.hold(w.options()))),
+      Map.entry("shared", w -> w.repeat(() -> w.hold(w.options().shared()))),
+      Map.entry("permits", w -> w.repeat(() -> w.hold(w.options().permits(3)))),
+      Map.entry("several", w -> w.repeat(w::holdSeveral)),
+      Map.entry("election", w -> w.repeat(w::lead)),
+      Map.entry("once", w -> w.repeat(w::runOnce)),
+      Map.entry("skip", w -> w.repeat(w::skip)),
+      Map.entry("partitions", w -> w.repeat(w::serveAll)),
+      Map.entry("watch", Worker::watch),
+      Map.entry("get", w -> w.repeat(() -> w.observe(w.client.holders(w.name).get(0).token()))),
+      Map.entry("check", w -> w.repeat(() -> w.observe(w.client.check(w.name, w.token) ? w.token : 0))));
 
   static Thread start(Task task, Worker worker) {
     var thread = new Thread(() -> {

@@ -14,6 +14,12 @@ export type Operation =
   | "several"
   /** Campaigns, reads the leader, compares its value, and resigns. */
   | "election"
+  /** Runs work under the lock with a new run key, and completes the key. */
+  | "once"
+  /** Makes the same call with `completedKey`, and observes the run that completed it. */
+  | "skip"
+  /** Starts the only worker of `partitionCount` partitions, observes partition 0, and stops when all are served. */
+  | "partitions"
   /** Acquires and releases the lock, and waits until an open watch reports the release. */
   | "watch"
   /** Acquires the lock, force-releases it, and checks that its token is no longer valid. */
@@ -30,12 +36,18 @@ export type Operation =
 
 export const listLength = 100
 
+export const partitionCount = 8
+
+export const completedKey = "completed"
+
 export interface Feature {
   readonly operation: Operation
   /** Whether all workers use one lock. */
   readonly isContended?: true
   /** The acquire fields with which the benchmark itself holds each lock meanwhile. */
   readonly heldWith?: object
+  /** Whether the benchmark completes `completedKey` of each lock beforehand, and forgets all keys afterward. */
+  readonly usesRunKeys?: true
   /** The tokens that the operations on one lock observe. */
   readonly tokens: "increasing" | "distinct" | "held"
 }
@@ -59,6 +71,9 @@ export const features = {
   "permits": sharing("permits", { permits: 3 }),
   "several": write("several"),
   "election": write("election"),
+  "once": { ...write("once"), usesRunKeys: true },
+  "skip": { operation: "skip", usesRunKeys: true, tokens: "held" },
+  "partitions": write("partitions"),
   "watch": write("watch"),
   "force-release": write("free"),
   "get": read("get"),
@@ -77,7 +92,7 @@ export const featureNames = Object.keys(features) as Array<FeatureName>
 export interface Target {
   readonly name: string
   readonly value: string
-  /** The token with which the benchmark holds the lock, or 0. */
+  /** The token with which the benchmark holds the lock or has completed its key, or 0. */
   readonly token: number
 }
 

@@ -10,8 +10,16 @@ import type { Release } from "../../test/support/Release.ts"
 import * as BatchClient from "../scale/BatchClient.ts"
 import * as Sessions from "../scale/Sessions.ts"
 import { launcherOf } from "../standing/Systems.ts"
-import { type Feature, type FeatureName, features, isCorrect, listLength, type Target } from "./Features.ts"
-import { type InputName, inputNames, inputs, tableLocks } from "./Inputs.ts"
+import {
+  completedKey,
+  type Feature,
+  type FeatureName,
+  features,
+  isCorrect,
+  listLength,
+  type Target
+} from "./Features.ts"
+import { type InputName, inputs, tableLocks } from "./Inputs.ts"
 import { type Driver, type InterfaceName, type Leader, startDriver } from "./Interfaces.ts"
 
 export interface Options {
@@ -65,7 +73,9 @@ const fillTable = Effect.fnUntraced(function*({ leader }: TestCluster) {
   yield* Sessions.hold(client, yield* Sessions.open(client, tableLocks / locksEach, Sessions.longTtlMillis), locksEach)
 }, Effect.scoped)
 
-/** The workers' targets. If the feature needs held locks, they are held until the scope closes. */
+const concurrently = { concurrency: 32 }
+
+/** The workers' targets. If the feature needs held locks or completed keys, they last until the scope closes. */
 const prepare = Effect.fnUntraced(function*({ call }: TestCluster, feature: Feature, drawn: ReadonlyArray<Target>) {
   const { session } = yield* Effect.acquireRelease(
     call("POST", "/v1/sessions", { ttlMs: Sessions.longTtlMillis }),
@@ -74,11 +84,18 @@ const prepare = Effect.fnUntraced(function*({ call }: TestCluster, feature: Feat
   const hold = Effect.fnUntraced(function*({ name, value }: Target) {
     const names = feature.operation === "list" ? Array.makeBy(listLength, (at) => `${name}/${at}`) : [name]
     const acquire = (name: string) => call("POST", "/v1/locks/acquire", { name, session, value, ...feature.heldWith })
-    const [first] = yield* Effect.forEach(names, acquire, { concurrency: 32 })
+    const [first] = yield* Effect.forEach(names, acquire, concurrently)
     return { name, value, token: Number(first!["token"]) }
   })
+  const complete = Effect.fnUntraced(function*({ name, value }: Target) {
+    yield* Effect.addFinalizer(() => call("POST", "/v1/locks/forget", { name }))
+    const { token } = yield* call("POST", "/v1/locks/acquire", { name, session, runKey: completedKey })
+    yield* call("POST", "/v1/locks/release", { name, session, token, complete: true })
+    return { name, value, token: Number(token) }
+  })
+  if (feature.usesRunKeys) return yield* Effect.forEach(drawn, complete, concurrently)
   const distinct = feature.isContended ? drawn.slice(0, 1) : drawn
-  const locks = feature.heldWith === undefined ? distinct : yield* Effect.forEach(distinct, hold)
+  const locks = feature.heldWith === undefined ? distinct : yield* Effect.forEach(distinct, hold, concurrently)
   return drawn.map(({ value }, worker): Target => ({ ...locks[worker % locks.length]!, value }))
 })
 
@@ -122,19 +139,20 @@ const runCase = Effect.fnUntraced(function*(cluster: TestCluster, [driver, name,
   return [{ feature: name, interface: driver.name, input, operations, ...times } satisfies Row]
 }, Effect.scoped)
 
+const warmUpMillis = 600
+
 export const measure = Effect.fnUntraced(function*(options: Options) {
   const cluster = yield* startCluster(options.release)
   const started = yield* Effect.forEach(options.interfaces, (via) => startDriver(via, cluster.leader, options.workers))
   const offers = Array.cartesian(started.filter((driver) => driver !== null), options.features)
   /** The inputs of a feature run in succession, so that a change in the machine's speed affects all of them. */
-  const pass = Effect.fnUntraced(function*(title: string, names: ReadonlyArray<InputName>) {
+  const pass = Effect.fnUntraced(function*(title: string, names: ReadonlyArray<InputName>, millis = options.millis) {
     yield* Console.error(title)
     const cases = Array.cartesianWith(offers, names, (offer, input): Case => [...offer, input])
-    return Array.flatten(yield* Effect.forEach(cases, (one) => runCase(cluster, one, options)))
+    return Array.flatten(yield* Effect.forEach(cases, (one) => runCase(cluster, one, { ...options, millis })))
   })
-  const withoutTable = (names: ReadonlyArray<InputName>) => names.filter((name) => name !== "table")
-  yield* pass("Warming up", withoutTable(inputNames))
-  const rows = yield* pass("Measuring", withoutTable(options.inputs))
+  yield* pass("Warming up", ["random"], warmUpMillis)
+  const rows = yield* pass("Measuring", options.inputs.filter((name) => name !== "table"))
   if (!options.inputs.includes("table")) return rows
   yield* fillTable(cluster)
   return [...rows, ...yield* pass(`Measuring with ${tableLocks} other locks`, ["table"])]

@@ -2,7 +2,9 @@
 
 import json
 import sys
+import threading
 import time
+import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -10,6 +12,9 @@ from dataclasses import dataclass
 from typing import Unpack
 
 from holdfast import Client, Lock, LockOptions
+
+PARTITION_COUNT = 8
+COMPLETED_KEY = "completed"
 
 
 @dataclass
@@ -44,6 +49,24 @@ class Worker:
         leader = self.client.leader(self.name)
         self.observe(leader.token if leader and leader.value == self.value else 0)
 
+    def once(self, key: str, *, runs: bool) -> None:
+        result = self.client.once(self.name, key, lambda _: None, value=self.value)
+        self.observe(result.token if result.ran == runs else 0)
+
+    def serve_all(self) -> None:
+        served: set[int] = set()
+        stop = threading.Event()
+
+        def serve(partition: int, lock: Lock) -> None:
+            if partition == 0:
+                self.observe(lock.token)
+            served.add(partition)
+            if len(served) == PARTITION_COUNT:
+                stop.set()
+            lock.sleep(3600)
+
+        self.client.partitions(self.name, PARTITION_COUNT, serve, cancel=stop)
+
     def watch(self) -> None:
         def cycle() -> None:
             token = self.hold(value=self.value)
@@ -60,6 +83,9 @@ TASKS: dict[str, Callable[[Worker], None]] = {
     "permits": lambda w: w.repeat(lambda: w.hold(value=w.value, permits=3)),
     "several": lambda w: w.repeat(w.hold_several),
     "election": lambda w: w.repeat(lambda: w.client.lead(w.name, w.confirm_leader, value=w.value)),
+    "once": lambda w: w.repeat(lambda: w.once(uuid.uuid4().hex, runs=True)),
+    "skip": lambda w: w.repeat(lambda: w.once(COMPLETED_KEY, runs=False)),
+    "partitions": lambda w: w.repeat(w.serve_all),
     "watch": Worker.watch,
     "get": lambda w: w.repeat(lambda: w.observe(w.client.holders(w.name)[0].token)),
     "check": lambda w: w.repeat(lambda: w.observe(w.token if w.client.check(w.name, w.token) else 0)),

@@ -4,6 +4,7 @@
 import { Array, Number as Num, Record } from "effect"
 import { commandOf, type Figures, type Part, type Results, runsMin, type Taken } from "../all/Figures.ts"
 import { scenarios } from "../backlog/Scenarios.ts"
+import type { InterfaceName } from "../features/Interfaces.ts"
 import { own } from "../gray/Systems.ts"
 import { ratio, spread } from "../lib/Measured.ts"
 import * as Ordinary from "../ordinary/Targets.ts"
@@ -26,6 +27,7 @@ export const sectionsOf = (figures: Figures): Readonly<Record<string, string>> =
     sites: section("sites", (rows) => table(Sites.head, rows.map(Sites.cellsOf))),
     start: section("start", (rows) => table(Start.head, Start.cellsOf(rows))),
     peers: section("peers", peers),
+    features: section("features", features),
     standing: `${standing(figures)}\n\n${origin(figures, standingParts)}`,
     backlog: section("backlog", backlog),
     failover: section("failover", failover),
@@ -80,6 +82,40 @@ const peers = (rows: Results["peers"]): string => {
     ]
   )
   return `${text}\n\n${versionsOf(rows)}`
+}
+
+const interfaceTitles: Readonly<Record<InterfaceName, string>> = {
+  http: "Plain HTTP",
+  stream: "Streaming API",
+  rpc: "TypeScript over RPC",
+  typescript: "TypeScript on a stream",
+  go: "Go",
+  python: "Python",
+  java: "Java",
+  redis: "Redis port",
+  etcd: "etcd port",
+  cli: "Command line, two workers"
+}
+
+const features = (rows: Results["features"]): string => {
+  const names = Array.dedupe(rows.map(({ feature }) => feature))
+  const microsOf = (via: string, name: string, input: string) =>
+    rows.find((row) => row.interface === via && row.feature === name && row.input === input)?.micros
+  const cellOf = (via: string, name: string): string => {
+    const micros = microsOf(via, name, "small")
+    return micros === undefined ? "" : number(micros / 1_000, 1)
+  }
+  const growthOf = (name: string): string => {
+    const large = rows.filter(({ feature, input }) => feature === name && input === "large")
+    return `${median(large, (row) => row.micros / microsOf(row.interface, name, "small")!, 1)}×`
+  }
+  return table(
+    ["ms per operation", ...names.map((name) => `\`${name}\``)],
+    [
+      ...Object.entries(interfaceTitles).map(([via, title]) => [title, ...names.map((name) => cellOf(via, name))]),
+      ["*With large inputs*", ...names.map(growthOf)]
+    ]
+  )
 }
 
 const standingParts = ["standing", "active", "restarts", "reconnects"] as const

@@ -2,8 +2,15 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
+	"sync/atomic"
 
 	"holdfast"
+)
+
+const (
+	partitionCount = 8
+	completedKey   = "completed"
 )
 
 func connectHoldfast(url string) tasks {
@@ -13,6 +20,10 @@ func connectHoldfast(url string) tasks {
 		w.observe(lock.Token())
 		check(lock.Release(ctx))
 		return lock.Token()
+	}
+	once := func(w worker, key string) holdfast.OnceResult {
+		work := func(context.Context, *holdfast.Lock) error { return nil }
+		return must(client.Once(ctx, w.name, key, work, holdfast.WithValue(w.value)))
 	}
 	return tasks{
 		"lock":    loop(func(w worker) { hold(w) }),
@@ -31,6 +42,27 @@ func connectHoldfast(url string) tasks {
 				w.observeIf(leader.Value == w.value, leader.Token)
 				return nil
 			}, holdfast.WithValue(w.value)))
+		}),
+		"once": loop(func(w worker) {
+			result := once(w, rand.Text())
+			w.observeIf(result.Ran, result.Token)
+		}),
+		"skip": loop(func(w worker) { w.observe(once(w, completedKey).Token) }),
+		"partitions": loop(func(w worker) {
+			serving, stop := context.WithCancel(ctx)
+			defer stop()
+			var served atomic.Int32
+			serve := func(ctx context.Context, partition int, lock *holdfast.Lock) error {
+				if partition == 0 {
+					w.observe(lock.Token())
+				}
+				if served.Add(1) == partitionCount {
+					stop()
+				}
+				<-ctx.Done()
+				return nil
+			}
+			check(client.Partitions(serving, w.name, partitionCount, serve))
 		}),
 		"watch": func(w worker) {
 			events := must(client.Watch(ctx, w.name))

@@ -2,7 +2,8 @@
  * What the TypeScript driver needs from an interface. A function is absent if the interface does not offer it. A read
  * returns the lock's holders.
  */
-import type { Holder } from "../../../src/promise.ts"
+import assert from "node:assert"
+import type * as Holdfast from "../../../src/promise.ts"
 
 export interface Claim {
   readonly value: string
@@ -12,7 +13,7 @@ export interface Claim {
 
 export type Work = (token: number) => Promise<void> | void
 
-export type Holders = ReadonlyArray<Pick<Holder, "token" | "value">>
+export type Holders = ReadonlyArray<Pick<Holdfast.Holder, "token" | "value">>
 
 export interface Event {
   readonly event: string
@@ -29,6 +30,14 @@ export interface Client {
   readonly lead?: Client["hold"]
   /** Passes the token of the first lock to the work. */
   readonly holdAll?: (names: ReadonlyArray<string>, claim: Claim, work: Work) => Promise<void>
+  /** If the key is complete, returns the token of the run that completed it. */
+  readonly once?: (name: string, key: string, claim: Claim, work: Work) => Promise<number | undefined>
+  readonly partitions?: (
+    name: string,
+    count: number,
+    options: Holdfast.PartitionOptions,
+    work: Holdfast.PartitionWork
+  ) => Promise<void>
   readonly free?: (name: string, token: number) => Promise<unknown>
   readonly check: (name: string, token: number) => Promise<boolean>
   readonly watch?: (prefix: string) => AsyncGenerator<Event>
@@ -42,9 +51,11 @@ export interface Client {
 
 /** The fields of the JSON replies that the drivers read. Each reply has only some of them. */
 export interface Reply {
+  readonly type?: string
   readonly session: string
   readonly token: number
   readonly valid: boolean
+  readonly completed: boolean
   readonly holders: Holders
   readonly history: Holders
   readonly locks: ReadonlyArray<{ readonly holders: Holders }>
@@ -52,3 +63,25 @@ export interface Reply {
 
 /** For sessions that the drivers do not renew, and for waits. It outlasts a run. */
 export const hourMillis = 3_600_000
+
+/** The only problem that a driver expects. */
+export const isAlreadyDone = ({ type }: Reply): boolean => type === "/problems/already-done"
+
+/** The operations that consist of an acquire and a release, for the interfaces without a library. */
+export const cyclesOf = (
+  send: (operation: "acquire" | "release", fields: object) => Promise<Reply>
+): Pick<Client, "hold" | "share" | "lead" | "once"> => {
+  const hold: Client["hold"] = async (name, claim, work) => {
+    const { token } = await send("acquire", { name, waitMs: hourMillis, ...claim })
+    await work(token)
+    await send("release", { name, token })
+  }
+  const once: Client["once"] = async (name, runKey, claim, work) => {
+    const reply = await send("acquire", { name, runKey, waitMs: hourMillis, ...claim })
+    if (isAlreadyDone(reply)) return reply.token
+    await work(reply.token)
+    const { completed } = await send("release", { name, token: reply.token, complete: true })
+    return void assert.ok(completed)
+  }
+  return { hold, share: hold, lead: hold, once }
+}

@@ -6,7 +6,7 @@ import { once } from "node:events"
 import { Agent, type IncomingMessage, request } from "node:http"
 import { createInterface } from "node:readline"
 import { text } from "node:stream/consumers"
-import { type Client, hourMillis, type Reply } from "./Client.ts"
+import { type Client, cyclesOf, hourMillis, isAlreadyDone, type Reply } from "./Client.ts"
 
 export const connect = async (url: string): Promise<Client> => {
   const agent = new Agent({ keepAlive: true })
@@ -14,29 +14,27 @@ export const connect = async (url: string): Promise<Client> => {
     const headers = body === undefined ? {} : { "content-type": "application/json" }
     const outgoing = request(`${url}/v1/${path}`, { method, headers, agent }).end(JSON.stringify(body))
     const [response] = await once(outgoing, "response")
-    if (response.statusCode >= 300) assert.fail(await text(response))
     return response
   }
-  const post = async (path: string, body: object): Promise<Reply> =>
-    JSON.parse(await text(await send("POST", path, body)))
-  const get = async (path: string, query: string): Promise<Reply> =>
-    JSON.parse(await text(await send("GET", path + encodeURIComponent(query))))
+  const call = async (method: string, path: string, body?: object): Promise<Reply> => {
+    const response = await send(method, path, body)
+    const json = await text(response)
+    const reply: Reply = JSON.parse(json)
+    assert.ok(response.statusCode! < 300 || isAlreadyDone(reply), json)
+    return reply
+  }
+  const post = (path: string, body: object) => call("POST", path, body)
+  const get = (path: string, query: string) => call("GET", path + encodeURIComponent(query))
   const find = (path: string) => async (query: string) => (await get(path, query)).locks.flatMap((lock) => lock.holders)
 
   const { session } = await post("sessions", { ttlMs: hourMillis })
-  const hold: Client["hold"] = async (name, claim, work) => {
-    const { token } = await post("locks/acquire", { name, session, waitMs: hourMillis, ...claim })
-    await work(token)
-    await post("locks/release", { name, session, token })
-  }
   return {
-    hold,
-    share: hold,
-    lead: hold,
+    ...cyclesOf((operation, fields) => post(`locks/${operation}`, { session, ...fields })),
     free: (name, token) => post("locks/free", { name, token, withinMs: 0 }),
     check: async (name, token) => (await post("locks/check", { name, token })).valid,
     async *watch(prefix) {
       const response = await send("GET", `events?prefix=${encodeURIComponent(prefix)}`)
+      assert.equal(response.statusCode, 200)
       using _ = { [Symbol.dispose]: () => response.on("error", () => {}).destroy() }
       let event = ""
       for await (const line of createInterface(response)) {

@@ -13,6 +13,11 @@ export const connect = async (library: string, address: string): Promise<Client>
     share: hold,
     lead: (name, { value }, work) => client.elect(name, { value }).lead(({ token }) => work(token)),
     holdAll: (names, claim, work) => client.withLocks(names, claim, ({ locks }) => work(locks[0]!.token)),
+    async once(name, key, claim, work) {
+      const result = await client.once(name, key, claim, ({ token }) => work(token))
+      return result.ran ? undefined : result.token
+    },
+    partitions: (name, count, options, work) => client.partitions(name, count, options, work),
     free: (name, token) => client.free(name, { token, within: 0 }),
     check: (name, token) => client.check(name, token),
     async *watch(prefix) {

@@ -2,7 +2,7 @@
  * The streaming API without a client library: one session on one WebSocket.
  */
 import { once } from "node:events"
-import { type Client, hourMillis, type Reply } from "./Client.ts"
+import { type Client, cyclesOf, hourMillis, isAlreadyDone, type Reply } from "./Client.ts"
 
 const pingMillis = 10_000
 
@@ -11,7 +11,7 @@ export const connect = async (url: string): Promise<Client> => {
   const pending = new Map<number, PromiseWithResolvers<Reply>>()
   socket.addEventListener("message", ({ data }) => {
     for (const reply of JSON.parse(data)) {
-      if (reply.status >= 300) pending.get(reply.id)?.reject(new Error(reply.detail))
+      if (reply.status >= 300 && !isAlreadyDone(reply)) pending.get(reply.id)?.reject(new Error(reply.detail))
       else pending.get(reply.id)?.resolve(reply)
       pending.delete(reply.id)
     }
@@ -26,16 +26,8 @@ export const connect = async (url: string): Promise<Client> => {
   setInterval(() => void send("ping"), pingMillis)
 
   const { session } = await send("open", { ttlMs: hourMillis })
-  const next = () => ({ session, seqDone: seq, seq: ++seq })
-  const hold: Client["hold"] = async (name, claim, work) => {
-    const { token } = await send("acquire", { name, waitMs: hourMillis, ...claim, ...next() })
-    await work(token)
-    await send("release", { name, token, ...next() })
-  }
   return {
-    hold,
-    share: hold,
-    lead: hold,
+    ...cyclesOf((operation, fields) => send(operation, { ...fields, session, seqDone: seq, seq: ++seq })),
     free: (name, token) => send("free", { name, token, withinMs: 0 }),
     check: async (name, token) => (await send("check", { name, token })).valid,
     get: async (name) => (await send("get", { name })).holders

@@ -4,8 +4,10 @@
  */
 /* oxlint-disable no-await-in-loop -- a worker runs one operation at a time */
 import assert from "node:assert"
+import { randomUUID } from "node:crypto"
+import * as Events from "node:events"
 import { createInterface } from "node:readline"
-import { listLength, type Observation, type Operation, type Target } from "../Features.ts"
+import { completedKey, listLength, type Observation, type Operation, partitionCount, type Target } from "../Features.ts"
 import * as Cli from "./Cli.ts"
 import type { Client, Event, Holders } from "./Client.ts"
 import * as Http from "./Http.ts"
@@ -24,8 +26,17 @@ const awaitRelease = async (events: AsyncIterator<Event>, token: number): Promis
   if (event.event !== "released" || event.token !== token) return awaitRelease(events, token)
 }
 
+const serveAll = (partitions: NonNullable<Client["partitions"]>, name: string, observe: (token: number) => void) => {
+  const [served, stop] = [new Set<number>(), new AbortController()]
+  return partitions(name, partitionCount, { signal: stop.signal }, async ({ partition, signal, token }) => {
+    if (partition === 0) observe(token)
+    if (served.add(partition).size === partitionCount) stop.abort()
+    if (!signal.aborted) await Events.once(signal, "abort")
+  })
+}
+
 const tasksOf = (
-  { check, explain, free, get, history, hold, holdAll, lead, list, search, share, watch }: Client,
+  { check, explain, free, get, history, hold, holdAll, lead, list, once, partitions, search, share, watch }: Client,
   { name, token: held, value }: Target,
   observe: (token: number) => void,
   repeat: Repeat
@@ -69,6 +80,9 @@ const tasksOf = (
     permits: share && loop(() => share(name, { value, permits: 3 }, observe)),
     several: holdAll && loop(() => holdAll([0, 1, 2, 3].map((at) => `${name}/${at}`), { value }, observe)),
     election: lead && loop(() => lead(name, { value }, confirmLeader)),
+    once: once && loop(async () => assert.equal(await once(name, randomUUID(), { value }, observe), undefined)),
+    skip: once && loop(async () => observe(await once(name, completedKey, { value }, () => {}) ?? 0)),
+    partitions: partitions && loop(() => serveAll(partitions, name, observe)),
     watch: watch && watching,
     free: free && loop(forceRelease),
     get: reading(get),
