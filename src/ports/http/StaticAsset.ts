@@ -5,7 +5,7 @@
  * on every use. After an upgrade, a page therefore never mixes files from two releases.
  */
 import { Effect } from "effect"
-import { HttpEffect, HttpServerRequest, HttpServerResponse } from "effect/http"
+import { HttpServerRequest, HttpServerResponse } from "effect/http"
 import { createHash } from "node:crypto"
 import { gzip } from "node:zlib"
 
@@ -60,13 +60,14 @@ const compress = (text: string) =>
 
 export const respond = Effect.fnUntraced(function*(file: StaticAsset) {
   const request = yield* HttpServerRequest.HttpServerRequest
-  yield* overrideHeaders({
+  const headers = {
+    ...file.headers,
     "cache-control": request.url.endsWith(`?${file.hash}`) ? "public, max-age=31536000, immutable" : "no-cache",
     // A weak ETag, because the plain and compressed forms share it.
     etag: `W/"${file.hash}"`,
     vary: "accept-encoding"
-  })
-  const { headers, type: contentType } = file
+  }
+  const contentType = file.type
   if (request.headers["if-none-match"]?.includes(`"${file.hash}"`)) {
     return HttpServerResponse.empty({ status: 304, headers })
   }
@@ -77,9 +78,5 @@ export const respond = Effect.fnUntraced(function*(file: StaticAsset) {
     })
     : HttpServerResponse.text(file.text, { contentType, headers })
 })
-
-/** Sets headers just before the response is sent, overriding the root middleware's `no-store` cache header. */
-const overrideHeaders = (headers: Readonly<Record<string, string>>) =>
-  HttpEffect.appendPreResponseHandler((_, response) => Effect.succeed(HttpServerResponse.setHeaders(response, headers)))
 
 const acceptsGzip = (accepted = ""): boolean => /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(accepted)
