@@ -58,6 +58,18 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       assert.isFalse(client.alpnProtocol)
     }))
 
+  it.effect.each([40_000, 1_000_000])(
+    "a request over TLS with %d bytes of headers gets status 431, and loses its connection",
+    (bytes) =>
+      Effect.gen(function*() {
+        const client = yield* encrypted(yield* HttpTestServer.port)
+        const received = receivedBy(client)
+        client.write(encode({ target: "/healthz", headers: { padding: "x".repeat(bytes) } }))
+        yield* untilTrue(() => client.closed)
+        assert.match(received(), /^HTTP\/1.1 431 /)
+      })
+  )
+
   it.effect("the HTTP port presents the cluster key that the TLS server name selects, or else the oldest key", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port

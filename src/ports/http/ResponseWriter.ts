@@ -2,10 +2,11 @@
  * Writes a response to `node:http`. A response that precedes the end of its request's body reaches the client, and the
  * node reads only a limited part of that body.
  */
-import { Cause, Effect, Exit, Latch, Stream } from "effect"
+import { Cause, Effect, Latch, Stream } from "effect"
 import { Cookies, type HttpServerResponse } from "effect/http"
 import { Buffer } from "node:buffer"
 import type { ServerResponse } from "node:http"
+import type { Socket } from "node:net"
 import { apiVersion } from "./ApiVersion.ts"
 import type { ServerRequest } from "./ServerRequest.ts"
 
@@ -20,7 +21,7 @@ const defaultEntries = Object.entries(defaultHeaders)
 const discardedBytesMax = 256 * 1024
 
 /** The time that a client gets to read its response. Closing a socket with unread input resets the connection. */
-const lingerMillis = 500
+export const lingerMillis = 500
 
 /** A body in memory is written synchronously. */
 export const writeResponse = (request: ServerRequest, response: Response): Effect.Effect<void> => {
@@ -28,7 +29,7 @@ export const writeResponse = (request: ServerRequest, response: Response): Effec
   try {
     return write(request, response)
   } catch (defect) {
-    request.response.destroy()
+    abort(request.response)
     return Effect.logError("Cannot write an HTTP response", Cause.die(defect))
   }
 }
@@ -41,16 +42,28 @@ const write = (request: ServerRequest, response: Response): Effect.Effect<void> 
     (source.awaitsContinueOn !== null || (source.declaredBytes ?? 0) - source.bodyBytes > discardedBytesMax)
   if (rejectsBody && headers["connection"] === undefined) head.push("connection", "close")
   output.writeHead(status, head)
-  if (body._tag === "Stream" && method !== "HEAD") return writeStream(output, body.stream)
-  const content = contentOf(body)
-  if (!source.complete) {
-    return writeEarly(request, content, rejectsBody || !output.shouldKeepAlive || headers["connection"] === "close")
+  const closes = rejectsBody || !output.shouldKeepAlive || headers["connection"] === "close"
+  if (body._tag === "Stream" && method !== "HEAD") {
+    return Effect.flatMap(
+      writeStream(output, body.stream),
+      () => source.complete || closes ? end(output, "") : writeEarly(request, "", false)
+    )
   }
+  return source.complete ? end(output, contentOf(body)) : writeEarly(request, contentOf(body), closes)
+}
+
+const end = (output: ServerResponse, content: string | Uint8Array): Effect.Effect<void> => {
   output.end(content)
   return Effect.void
 }
 
-/** Names and values in turn, which Node.js processes faster than an object. */
+/** Closes the connection. A pipelined response has no socket until the earlier responses have been sent. */
+const abort = (output: ServerResponse): void => {
+  if (output.socket === null) output.once("socket", (socket: Socket) => socket.destroy())
+  else output.destroy()
+}
+
+/** Alternating names and values, which Node.js processes faster than an object. */
 const headOf = ({ cookies, headers }: Response): Array<string> => {
   const head: Array<string> = []
   for (const name of Object.keys(headers)) head.push(name, headers[name]!)
@@ -63,7 +76,7 @@ const contentOf = (body: Response["body"]): string | Uint8Array => {
   // Node.js sends text in one piece with the head.
   if (body._tag === "Uint8Array") return body.text ?? body.body
   if (body._tag === "Empty" || body._tag === "Stream") return ""
-  throw new Error(`broken invariant: no route responds with a body of the kind ${body._tag}`)
+  throw new Error(`broken invariant: no route responds with a body of type ${body._tag}`)
 }
 
 /**
@@ -74,7 +87,11 @@ const writeEarly = ({ response: output, source }: ServerRequest, content: string
   const written = Latch.makeUnsafe()
   output.cork()
   output.flushHeaders()
-  output.write(content, () => written.openUnsafe())
+  output.write(content, () => {
+    if (output.socket !== null) return void written.openUnsafe()
+    // A pipelined response without a body calls back before it is sent. Node.js sends it after this event.
+    output.once("socket", () => process.nextTick(() => written.openUnsafe()))
+  })
   output.uncork()
   return Effect.interruptible(Effect.gen(function*() {
     yield* written.await
@@ -95,6 +112,6 @@ const writeStream = (output: ServerResponse, body: Stream.Stream<Uint8Array, unk
   }).pipe(
     Effect.interruptible,
     // A partial body must not look complete.
-    Effect.onExit((exit) => Effect.sync(() => Exit.isSuccess(exit) ? output.end() : output.destroy()))
+    Effect.onError(() => Effect.sync(() => abort(output)))
   )
 }

@@ -42,6 +42,21 @@ const urlsIn = (received: string): ReadonlyArray<string> => received.match(/(?<=
 const headOf = (headers: Readonly<Record<string, string>>) => encode({ target: "/early", headers })
 const last = encode({ target: "/last", headers: { connection: "close" } })
 
+/** Pipelines a request behind one that is answered later. Returns what the client receives until the server closes. */
+const sendBehindSlowRequest = Effect.fnUntraced(function*(bytes: Buffer, handler: Handler) {
+  const done = yield* Latch.make()
+  const { port, requests } = yield* serve((request) =>
+    request.url === "/slow" ? Effect.andThen(done.await, echoUrl(request)) : handler(request)
+  )
+  const client = yield* connect(port)
+  client.socket.write(Buffer.concat([encode({ target: "/slow" }), bytes]))
+  yield* untilTrue(() => requests.length === 2)
+  yield* send(port, { target: "/other" })
+  yield* done.open
+  yield* untilTrue(() => client.socket.closed)
+  return client.received
+})
+
 describe("A response that precedes its request's body", () => {
   it.live("the connection serves the next request if the body is short enough to discard", () =>
     Effect.gen(function*() {
@@ -79,19 +94,24 @@ describe("A response that precedes its request's body", () => {
       assert.deepStrictEqual([status, headers["connection"]], [200, "close"])
     }))
 
-  it.live("the connection closes only after the response to an earlier request", () =>
+  it.live.each([["GET", ["/slow", "/early"]], ["HEAD", ["/slow"]]] as const)(
+    "for %s, the connection closes only after the response to an earlier request",
+    ([method, urls]) =>
+      Effect.gen(function*() {
+        const early = encode({ method, target: "/early", headers: { "content-length": "8000000" } })
+        const received = yield* sendBehindSlowRequest(early, echoUrl)
+        assert.deepStrictEqual([urlsIn(received), received.match(/ 200 OK/g)?.length], [urls, 2])
+      })
+  )
+
+  it.live("after a streamed response, the server stops reading a long body", () =>
     Effect.gen(function*() {
-      const done = yield* Latch.make()
-      const { port, requests } = yield* serve((request) =>
-        request.url === "/slow" ? Effect.andThen(done.await, echoUrl(request)) : echoUrl(request)
-      )
-      const client = yield* connect(port)
-      client.socket.write(Buffer.concat([encode({ target: "/slow" }), headOf({ "content-length": "8000000" })]))
-      yield* untilTrue(() => requests.length === 2)
-      yield* send(port, { target: "/other" })
-      yield* done.open
-      yield* untilTrue(() => client.socket.closed)
-      assert.deepStrictEqual(urlsIn(client.received), ["/slow", "/early"])
+      const response = HttpServerResponse.stream(Stream.make(Buffer.from("<part>")))
+      const { port, requests } = yield* serve(() => Effect.succeed(response))
+      const head = Buffer.concat([headOf({ "transfer-encoding": "chunked" }), Buffer.from("7a1200\r\n")])
+      const received = yield* exchange(port, Buffer.concat([head, Buffer.alloc(8_000_000)]))
+      assert.deepStrictEqual(urlsIn(received), ["part"])
+      assert.isBelow(requests[0]!.source.socket.bytesRead, 1_000_000)
     }))
 })
 
@@ -164,6 +184,13 @@ describe("A response that cannot be completed", () => {
       yield* fails.open
       yield* untilTrue(() => client.socket.closed)
       assert.strictEqual(parse(client.received).body, "4\r\npart\r\n")
+    }))
+
+  it.live("a failed stream behind a pending request closes the connection after the earlier response", () =>
+    Effect.gen(function*() {
+      const response = HttpServerResponse.stream(Stream.fail("broken"))
+      const received = yield* sendBehindSlowRequest(encode({ target: "/" }), () => Effect.succeed(response))
+      assert.deepStrictEqual(urlsIn(received), ["/slow"])
     }))
 
   it.live("an invalid header closes the connection, and is logged", () => {
