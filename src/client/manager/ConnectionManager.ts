@@ -341,7 +341,8 @@ export class ConnectionManager {
   #retry(): void {
     if (this.#active === null) return
     const resendMillis = Math.max(this.#timeouts.renewalMillis, this.#httpDelayMillis, this.#timeouts.fractionOfTtl(4))
-    if (Math.min(this.#timeouts.stalledMillis, this.#now - this.#resentAt) > resendMillis) {
+    const isDue = Math.min(this.#timeouts.stalledMillis, this.#now - this.#resentAt) > resendMillis
+    if (isDue && !this.#timeouts.toleratesDelay(this.#active)) {
       this.#resentAt = this.#now
       this.#actions.push({ type: "resend", ageMillis: divide(resendMillis, 2) })
     }
@@ -469,6 +470,8 @@ export class ConnectionManager {
   #dialLeader(): boolean {
     const leader = this.#leader
     if (!this.#mayFollowLeader || this.#spare?.reaches(leader) === true) return false
+    // The handshakes of a fleet would sustain an overload.
+    if (this.#now - this.#timeouts.loadedAt < constants.laterDialMillis) return false
     const taken = new Set([...this.#open, ...this.#dialer.pending].map(({ address }) => address))
     const { addresses } = this.#dialer
     const known = addresses.filter(({ name, node }) => name === leader || node === leader)
@@ -482,7 +485,8 @@ export class ConnectionManager {
     const [now, isUpgrade] = [this.#now, active.kind === "http"]
     const backoff = isUpgrade ? this.#upgrading : this.#searching
     const spread = isUpgrade ? fallbackMillis : Math.min(searchSpreadMillisMax, divide(2 * this.#load.ttlMillis, 3))
-    if (now - backoff.since < backoff.delay(0, searchMillis) + divide(spread * backoff.jitter, 1_000)) return
+    const since = Math.max(backoff.since, this.#timeouts.loadedAt)
+    if (now - since < backoff.delay(0, searchMillis) + divide(spread * backoff.jitter, 1_000)) return
     if (this.#dialer.pending.some(({ dialedAt }) => now - dialedAt < laterDialMillis)) return
     this.#dialStream(backoff, this.#dialer.addresses.filter((address) => isUpgrade || this.#mayReachOtherNode(address)))
   }

@@ -36,8 +36,7 @@ export const constants = {
   pingMillis: 1_000,
   /**
    * A waiter's ping interval is a quarter of its newest wait's age, up to this value. A tick restarts that age if it
-   * reports more waits, or both a response and a sent wait. A waiter's renewal has the same timeout, also over HTTP,
-   * unless the node has been silent since `pingMillis` before the renewal.
+   * reports more waits, or both a response and a sent wait.
    */
   waitPingMillisMax: 4_500,
   /** A stream's shortest ping interval is this multiple of its latest pong's delay, up to `silentMillisMax`. */
@@ -56,7 +55,7 @@ export const constants = {
   secondDialMillis: 250,
   /** The same after that majority. */
   thirdDialMillis: 4_000,
-  /** The same after more, and before a search. */
+  /** The same after more, and before a search. Also the delay of a dial to the leader after a late response. */
   laterDialMillis: 10_000,
   /** Dials to connect without a backoff: one per address, at least two, and at most this many. */
   quickDialsMax: 5,
@@ -89,7 +88,7 @@ export const constants = {
   searchMillis: 1_000,
   /** Random extra delay of a search for a spare; at most two thirds of the TTL. */
   searchSpreadMillisMax: 10_000,
-  /** The longest backoff. */
+  /** The longest backoff, and the longest time for which late responses delay searches and dials to the leader. */
   backoffMillisMax: 60_000,
   /** A backoff resets when its reason has been absent for this long. */
   backoffResetMillis: 15_000,

@@ -14,6 +14,8 @@ interface Manager {
   readonly spare: () => Connection | null
 }
 
+const isLeaseAtRisk = ({ leaseMillis, ttlMillis }: Load): boolean => leaseMillis < divide(ttlMillis, 3)
+
 export class Timeouts {
   /** How long the active connection has left a request unanswered. */
   stalledMillis = 0
@@ -21,6 +23,9 @@ export class Timeouts {
   #activity = 0
   #isRenewingInBulk = false
   #newWaitAt = -never
+  /** The first and the latest tick of a period with late responses. */
+  #lateSince = -never
+  #lateAt = -never
   #raisedMillis = 0
   #raisedAt = 0
 
@@ -36,9 +41,12 @@ export class Timeouts {
     this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
     if (load.hasProgress) this.#manager.active()?.recordResponse(now, this.stalledMillis)
     // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-    const isAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
-    const countedMillisMax = isAtRisk ? never : this.requestTickMillis + constants.busyTickMillis
+    const countedMillisMax = isLeaseAtRisk(load) ? never : this.requestTickMillis + constants.busyTickMillis
     this.stalledMillis = Math.min(load.oldestMillis, this.stalledMillis + Math.min(elapsedMillis, countedMillisMax))
+    if (this.stalledMillis > constants.timeoutMillis) {
+      if (now - this.#lateAt >= constants.backoffResetMillis) this.#lateSince = now
+      this.#lateAt = now
+    }
     const gain = load.hasProgress ? constants.activityMillis : 0
     this.#activity = Math.min(Math.max(this.#activity - elapsedMillis, 0) + gain, constants.activityMillisMax)
   }
@@ -58,6 +66,11 @@ export class Timeouts {
 
   get isBusy(): boolean {
     return this.#activity >= constants.busyMillis
+  }
+
+  /** When a late response last indicated an overload. A delay that persists is the client's usual one. */
+  get loadedAt(): number {
+    return !this.isBusy && this.#manager.now() - this.#lateSince < constants.backoffMillisMax ? this.#lateAt : -never
   }
 
   /** Whether the application awaits a response. Otherwise only the leases limit how long a response may take. */
@@ -83,11 +96,8 @@ export class Timeouts {
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
   get renewalMillis(): number {
     const { leaseMillis, renewals, requests, waits } = this.#manager.load()
-    // A node that still responds is probably loaded, and must not lose all of its long waiters at once.
-    const quietMillis = this.#manager.now() - (this.#manager.active()?.respondedAt ?? -never)
-    const waiterMillis = quietMillis < this.stalledMillis + constants.pingMillis ? this.waitDelayMillis : 0
-    const millisMax = waits === 0 || this.#isRenewingInBulk ? constants.renewalMillisMax : waiterMillis
-    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
+    const isRenewing = renewals > 0 && requests === renewals && (waits === 0 || this.#isRenewingInBulk)
+    return isRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
   }
 
   get pongMillis(): number {
@@ -105,8 +115,20 @@ export class Timeouts {
     return clamp(this.#manager.load().oldestMillis, constants.pingMillis, this.fractionOfTtl(4))
   }
 
+  /**
+   * Whether a holder or waiter keeps its stream despite a late response. A switch or a resend would add to an overload,
+   * whereas a faulty node fails its pings or reports that it is not ready.
+   */
+  toleratesDelay({ kind }: Connection): boolean {
+    const load = this.#manager.load()
+    const isHolder = kind === "stream" && load.sessions > 0 && !this.isBusy
+    return isHolder && !isLeaseAtRisk(load) && this.stalledMillis <= this.fractionOfTtl(3)
+  }
+
   /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
-  isOverdue({ awaitsPong, measuredAt, pingedAt, pongMillis }: Connection): boolean {
+  isOverdue(active: Connection): boolean {
+    if (this.toleratesDelay(active)) return false
+    const { awaitsPong, measuredAt, pingedAt, pongMillis } = active
     const now = this.#manager.now()
     const { leaseMillis, ttlMillis } = this.#manager.load()
     const quietMillis = Math.max(now - measuredAt, awaitsPong ? now - pingedAt : pongMillis)

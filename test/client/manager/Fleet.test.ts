@@ -83,7 +83,7 @@ it.each([
   expect(countAt("a")).toBe(3_000)
   for (const world of fleet.clients) world.resetDelay()
   fleet.failLeader(fault, electionMillis)
-  fleet.run(25_000)
+  fleet.run(35_000)
   expect(fleet.lost).toBe(0)
   // The others have found the new leader slow, and stay away for a while.
   expect(countAt("b")).toBeGreaterThan(2_500)

@@ -31,7 +31,7 @@ type Manager struct {
 	raisedTimeoutMillis int64
 
 	steppedAt, tickedAt, usedAt, acquiredAt, raisedAt, switchedAt, resentAt int64
-	newWaitAt, faultySince, unconfirmedSince                                int64
+	newWaitAt, lateAt, lateSince, faultySince, unconfirmedSince             int64
 }
 
 // New returns a manager without addresses.
@@ -41,7 +41,7 @@ func New(options Options) *Manager {
 		TickMillis: Never, options: options, load: Load{TTLMillis: Never, LeaseMillis: Never, DeadlineMillis: Never},
 		connecting: unused, replacing: unused, rerouting: unused, following: unused, searching: unused,
 		usedAt: -Never, acquiredAt: -Never, switchedAt: -Never, resentAt: -Never, newWaitAt: -Never,
-		steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
+		lateAt: -Never, lateSince: -Never, steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
 	}
 	m.dialer = dialer{Options: options, emit: m.emit}
 	m.searching.jitter = m.dialer.random()
@@ -125,9 +125,11 @@ func (m *Manager) tick(load Load) {
 		m.active.recordResponse(m.now, m.stalledMillis)
 	}
 	// A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-	isAtRisk := load.LeaseMillis < load.TTLMillis/3
-	counted := choose(isAtRisk, elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
+	counted := choose(m.isLeaseAtRisk(), elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
 	m.stalledMillis = min(load.OldestMillis, m.stalledMillis+counted)
+	if m.stalledMillis > timeoutMillis {
+		m.lateSince, m.lateAt = choose(m.now-m.lateAt < backoffResetMillis, m.lateSince, m.now), m.now
+	}
 	m.activity = min(max(m.activity-elapsed, 0)+choose(load.HasProgress, activityMillis, 0), activityMillisMax)
 	if m.hasWork() || load.HasProgress {
 		m.usedAt = m.now
@@ -194,6 +196,13 @@ func (m *Manager) connections() []*connection {
 func (m *Manager) hasWork() bool { return m.load.Sessions+m.load.Waits+m.load.Requests > 0 }
 func (m *Manager) isBusy() bool  { return m.activity >= busyMillis }
 
+func (m *Manager) isLeaseAtRisk() bool { return m.load.LeaseMillis < m.load.TTLMillis/3 }
+
+// loadedAt returns when a late response last indicated an overload. A delay that persists is the client's usual one.
+func (m *Manager) loadedAt() int64 {
+	return choose(!m.isBusy() && m.now-m.lateSince < backoffMillisMax, m.lateAt, -Never)
+}
+
 // hasCaller reports whether the application awaits a response. Otherwise only the leases limit how long one may take.
 func (m *Manager) hasCaller() bool {
 	return m.load.Requests > m.load.Renewals || m.load.Waits > 0 || m.isBusy()
@@ -235,11 +244,8 @@ func (m *Manager) baseTimeoutMillis() int64 {
 
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
 func (m *Manager) renewalMillis() int64 {
-	// A node that still responds is probably loaded, and must not lose all of its long waiters at once.
-	hasResponded := m.active != nil && m.now-m.active.respondedAt < m.stalledMillis+pingMillis
-	waiterMillis := choose(hasResponded, m.waitDelayMillis(), 0)
-	millisMax := choose(m.load.Waits == 0 || m.isRenewingInBulk, renewalMillisMax, waiterMillis)
-	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millisMax), 0)
+	isRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals && (m.load.Waits == 0 || m.isRenewingInBulk)
+	return choose(isRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
 }
 
 // waitDelayMillis returns the acceptable delay for waiters, which grows with the age of the newest wait.
@@ -271,12 +277,19 @@ func (m *Manager) resetFailover() {
 	m.raisedTimeoutMillis, m.replacing.attempts, m.wasBroken = 0, 0, false
 }
 
+// toleratesDelay reports whether a holder or waiter keeps its stream despite a late response. A switch or a resend would
+// add to an overload, whereas a faulty node fails its pings or reports that it is not ready.
+func (m *Manager) toleratesDelay(active *connection) bool {
+	isHolder := active.kind == Stream && m.load.Sessions > 0 && !m.isBusy()
+	return isHolder && !m.isLeaseAtRisk() && m.stalledMillis <= m.scaled(Never, 3)
+}
+
 // isOverdue excuses a leader that completes other requests over a working link. It is loaded, and a switch would add to
 // its load.
 func (m *Manager) isOverdue(active *connection) bool {
 	quietMillis := max(m.now-active.measuredAt, choose(active.awaitsPong, m.now-active.pingedAt, active.pongMillis))
 	mayWait := m.isOnLeader() && m.load.LeaseMillis >= m.load.TTLMillis/6
-	return min(m.stalledMillis, choose(mayWait, quietMillis, Never)) > m.timeoutMillis()
+	return !m.toleratesDelay(active) && min(m.stalledMillis, choose(mayWait, quietMillis, Never)) > m.timeoutMillis()
 }
 
 func (m *Manager) faultsOf(c *connection) int64 {
@@ -448,7 +461,7 @@ func (m *Manager) retry() {
 		return
 	}
 	resendMillis := max(max(m.renewalMillis(), m.httpDelayMillis()), m.scaled(Never, 4))
-	if min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
+	if !m.toleratesDelay(m.active) && min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
 		m.resentAt = m.now
 		m.emit(Action{Type: Resend, AgeMillis: resendMillis / 2})
 	}
@@ -601,6 +614,9 @@ func (m *Manager) dialLeader() bool {
 	if !m.mayFollowLeader() || (m.spare != nil && m.spare.reaches(m.leader)) {
 		return false
 	}
+	if m.now-m.loadedAt() < laterDialMillis {
+		return false // The handshakes of a fleet would sustain an overload.
+	}
 	candidates := filter(m.dialer.addresses, func(a *address) bool { return a.name == m.leader || a.node == m.leader })
 	if candidates == nil {
 		candidates = filter(m.dialer.addresses, func(a *address) bool { return a.node == "" })
@@ -615,7 +631,7 @@ func (m *Manager) search() {
 		b, spread = &m.upgrading, fallbackMillis
 	}
 	isDialing := slices.ContainsFunc(m.dialer.pending, func(dial *connection) bool { return m.now-dial.dialedAt < laterDialMillis })
-	if isDialing || m.now-b.since < b.delay(0, searchMillis, backoffMillisMax)+spread*b.jitter/1_000 {
+	if isDialing || m.now-max(b.since, m.loadedAt()) < b.delay(0, searchMillis, backoffMillisMax)+spread*b.jitter/1_000 {
 		return
 	}
 	isUpgrade := m.active.kind == HTTP

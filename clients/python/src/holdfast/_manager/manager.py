@@ -45,6 +45,7 @@ class ConnectionManager:
         """The duration of the handshake with which the client last connected."""
         self._ticked_at = self._activity = self._raised_timeout_millis = self._raised_at = 0
         self._used_at = self._acquired_at = self._switched_at = self._resent_at = self._new_wait_at = -NEVER
+        self._late_since = self._late_at = -NEVER  # The first and the latest tick of a period with late responses.
         self._stepped_at = self._faulty_since = self._unconfirmed_since = NEVER
 
     @property
@@ -110,9 +111,12 @@ class ConnectionManager:
         if load.has_progress and self._active is not None:
             self._active.record_response(now, self._stalled_millis)
         # A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-        is_at_risk = load.lease_millis < load.ttl_millis // 3
-        counted = elapsed if is_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
+        counted = elapsed if self._is_lease_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
         self._stalled_millis = min(load.oldest_millis, self._stalled_millis + counted)
+        if self._stalled_millis > c.TIMEOUT_MILLIS:
+            if now - self._late_at >= c.BACKOFF_RESET_MILLIS:
+                self._late_since = now
+            self._late_at = now
         gain = c.ACTIVITY_MILLIS if load.has_progress else 0
         self._activity = min(max(self._activity - elapsed, 0) + gain, c.ACTIVITY_MILLIS_MAX)
         if self._has_work or load.has_progress:
@@ -173,6 +177,15 @@ class ConnectionManager:
         return self._activity >= c.BUSY_MILLIS
 
     @property
+    def _is_lease_at_risk(self) -> bool:
+        return self._load.lease_millis < self._load.ttl_millis // 3
+
+    @property
+    def _loaded_at(self) -> int:
+        """When a late response last indicated an overload. A delay that persists is the client's usual one."""
+        return self._late_at if not self._is_busy and self._now - self._late_since < c.BACKOFF_MILLIS_MAX else -NEVER
+
+    @property
     def _has_caller(self) -> bool:
         """Whether the application awaits a response. Otherwise only the leases limit how long a response may take."""
         return self._load.requests > self._load.renewals or self._load.waits > 0 or self._is_busy
@@ -213,11 +226,8 @@ class ConnectionManager:
     def _renewal_millis(self) -> int:
         """Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease."""
         load = self._load
-        # A node that still responds is probably loaded, and must not lose all of its long waiters at once.
-        quiet_millis = self._now - self._active.responded_at if self._active else NEVER
-        waiter_millis = self._wait_delay_millis if quiet_millis < self._stalled_millis + c.PING_MILLIS else 0
-        millis_max = c.RENEWAL_MILLIS_MAX if load.waits == 0 or self._is_renewing_in_bulk else waiter_millis
-        return min(load.lease_millis // 2, millis_max) if load.requests == load.renewals > 0 else 0
+        is_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or self._is_renewing_in_bulk)
+        return min(load.lease_millis // 2, c.RENEWAL_MILLIS_MAX) if is_renewing else 0
 
     @property
     def _wait_delay_millis(self) -> int:
@@ -248,12 +258,17 @@ class ConnectionManager:
         self._raised_timeout_millis = self._replacing.attempts = 0
         self._was_broken = False
 
+    def _tolerates_delay(self, active: Connection) -> bool:
+        """A switch or a resend would add to an overload, whereas a faulty node fails its pings or is not ready."""
+        is_holder = active.kind == "stream" and self._load.sessions > 0 and not self._is_busy
+        return is_holder and not self._is_lease_at_risk and self._stalled_millis <= self._scaled(NEVER, 3)
+
     def _is_overdue(self, active: Connection) -> bool:
         """A leader that completes other requests over a working link is loaded, and a switch would add to its load."""
         pong_millis = self._now - active.pinged_at if active.awaits_pong else active.pong_millis
         may_wait = self._is_on_leader and self._load.lease_millis >= self._load.ttl_millis // 6
         quiet_millis = max(self._now - active.measured_at, pong_millis) if may_wait else NEVER
-        return min(self._stalled_millis, quiet_millis) > self._timeout_millis
+        return not self._tolerates_delay(active) and min(self._stalled_millis, quiet_millis) > self._timeout_millis
 
     def _faults_of(self, connection: Connection) -> int:
         timeout = self._timeout_millis
@@ -393,7 +408,8 @@ class ConnectionManager:
         if self._active is None:
             return
         resend_millis = max(self._renewal_millis, self._http_delay_millis, self._scaled(NEVER, 4))
-        if min(self._stalled_millis, self._now - self._resent_at) > resend_millis:
+        is_due = min(self._stalled_millis, self._now - self._resent_at) > resend_millis
+        if is_due and not self._tolerates_delay(self._active):
             self._resent_at = self._now
             self._actions.append(Action("resend", age_millis=resend_millis // 2))
         # A slow node looks like a held lock. Only a request with a prompt response distinguishes them.
@@ -517,6 +533,8 @@ class ConnectionManager:
     def _dial_leader(self) -> bool:
         if not self._may_follow_leader or (self._spare is not None and self._spare.reaches(self._leader)):
             return False
+        if self._now - self._loaded_at < c.LATER_DIAL_MILLIS:
+            return False  # The handshakes of a fleet would sustain an overload.
         taken = {connection.address for connection in self._all}
         known = [address for address in self._dialer.addresses if self._leader in (address.name, address.node)]
         candidates = known or [address for address in self._dialer.addresses if address.node == ""]
@@ -527,7 +545,8 @@ class ConnectionManager:
         now, is_upgrade = self._now, active.kind == "http"
         backoff = self._upgrading if is_upgrade else self._searching
         spread = c.FALLBACK_MILLIS if is_upgrade else min(c.SEARCH_SPREAD_MILLIS_MAX, 2 * self._load.ttl_millis // 3)
-        if now - backoff.since < backoff.delay(0, c.SEARCH_MILLIS) + spread * backoff.jitter // 1_000:
+        since = max(backoff.since, self._loaded_at)
+        if now - since < backoff.delay(0, c.SEARCH_MILLIS) + spread * backoff.jitter // 1_000:
             return
         if any(now - dial.dialed_at < c.LATER_DIAL_MILLIS for dial in self._dialer.pending):
             return

@@ -66,6 +66,8 @@ public final class ConnectionManager {
     private long resentAt = -NEVER;
     private long faultySince = NEVER;
     private long newWaitAt = -NEVER;
+    private long lateSince = -NEVER;
+    private long lateAt = -NEVER;
     private long unconfirmedSince = NEVER;
 
     public ConnectionManager(Options options) {
@@ -158,9 +160,12 @@ public final class ConnectionManager {
             active.recordResponse(now, stalledMillis);
         }
         // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-        boolean isAtRisk = load.leaseMillis() < load.ttlMillis() / 3;
-        long counted = isAtRisk ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
+        long counted = isLeaseAtRisk() ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
         stalledMillis = Math.min(load.oldestMillis(), stalledMillis + counted);
+        if (stalledMillis > Constants.TIMEOUT) {
+            lateSince = now - lateAt < Constants.BACKOFF_RESET ? lateSince : now;
+            lateAt = now;
+        }
         long gain = load.hasProgress() ? Constants.ACTIVITY : 0;
         activity = Math.min(Math.max(activity - elapsed, 0) + gain, Constants.ACTIVITY_MAX);
         if (hasWork() || load.hasProgress()) {
@@ -232,6 +237,15 @@ public final class ConnectionManager {
         return activity >= Constants.BUSY;
     }
 
+    private boolean isLeaseAtRisk() {
+        return load.leaseMillis() < load.ttlMillis() / 3;
+    }
+
+    /** Returns when a late response last indicated an overload. A delay that persists is the client's usual one. */
+    private long loadedAt() {
+        return !isBusy() && now - lateSince < Constants.BACKOFF_MAX ? lateAt : -NEVER;
+    }
+
     /** Returns whether the application awaits a response. Otherwise only the leases limit the response time. */
     private boolean hasCaller() {
         return load.requests() > load.renewals() || load.waits() > 0 || isBusy();
@@ -268,11 +282,9 @@ public final class ConnectionManager {
 
     /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
     private long renewalMillis() {
-        // A node that still responds is probably loaded, and must not lose all of its long waiters at once.
-        boolean hasResponded = active != null && now - active.respondedAt < stalledMillis + Constants.PING;
-        long waiterMillis = hasResponded ? waitDelayMillis() : 0;
-        long max = load.waits() == 0 || isRenewingInBulk ? Constants.RENEWAL_MAX : waiterMillis;
-        return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, max) : 0;
+        boolean isRenewing = load.renewals() > 0 && load.requests() == load.renewals();
+        boolean mayWait = isRenewing && (load.waits() == 0 || isRenewingInBulk);
+        return mayWait ? Math.min(load.leaseMillis() / 2, Constants.RENEWAL_MAX) : 0;
     }
 
     /** The acceptable delay for waiters, which grows with the age of the newest wait. */
@@ -312,12 +324,18 @@ public final class ConnectionManager {
         return active != null && spare != null && active.reaches(spare.state.leader());
     }
 
+    /** A switch or a resend would add to an overload, whereas a faulty node fails its pings or is not ready. */
+    private boolean toleratesDelay(Connection connection) {
+        boolean isHolder = connection.kind == Kind.STREAM && load.sessions() > 0 && !isBusy();
+        return isHolder && !isLeaseAtRisk() && stalledMillis <= scaled(NEVER, 3);
+    }
+
     /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
     private boolean isOverdue(Connection connection) {
         long pongMillis = connection.awaitsPong ? now - connection.pingedAt : connection.pongMillis;
         boolean mayWait = isOnLeader() && load.leaseMillis() >= load.ttlMillis() / 6;
         long quietMillis = mayWait ? Math.max(now - connection.measuredAt, pongMillis) : NEVER;
-        return Math.min(stalledMillis, quietMillis) > timeoutMillis();
+        return !toleratesDelay(connection) && Math.min(stalledMillis, quietMillis) > timeoutMillis();
     }
 
     private int faultsOf(Connection connection) {
@@ -483,7 +501,7 @@ public final class ConnectionManager {
             return;
         }
         long resendMillis = Math.max(Math.max(renewalMillis(), httpDelayMillis()), scaled(NEVER, 4));
-        if (Math.min(stalledMillis, now - resentAt) > resendMillis) {
+        if (!toleratesDelay(active) && Math.min(stalledMillis, now - resentAt) > resendMillis) {
             resentAt = now;
             actions.add(new Action.Resend(resendMillis / 2));
         }
@@ -615,6 +633,9 @@ public final class ConnectionManager {
         if (!mayFollowLeader() || (spare != null && spare.reaches(leader))) {
             return false;
         }
+        if (now - loadedAt() < Constants.LATER_DIAL) {
+            return false; // The handshakes of a fleet would sustain an overload.
+        }
         var known = dialer.addressesWhere(address -> address.name.equals(leader) || address.node.equals(leader));
         var candidates = new ArrayList<>(known.isEmpty() ? dialer.addressesWhere(each -> each.node.isEmpty()) : known);
         connections().forEach(connection -> candidates.remove(connection.address));
@@ -627,7 +648,7 @@ public final class ConnectionManager {
         Backoff backoff = isUpgrade ? upgrading : searching;
         long spread = isUpgrade ? Constants.FALLBACK : Math.min(Constants.SEARCH_SPREAD_MAX, 2 * load.ttlMillis() / 3);
         long delay = backoff.delay(0, Constants.SEARCH, Constants.BACKOFF_MAX) + spread * backoff.jitter / 1_000;
-        if (now - backoff.since >= delay
+        if (now - Math.max(backoff.since, loadedAt()) >= delay
                 && dialer.pending.stream().allMatch(dial -> now - dial.dialedAt >= Constants.LATER_DIAL)) {
             dialStream(backoff, dialer.addressesWhere(address -> isUpgrade || mayReachOtherNode(address)));
         }
