@@ -134,8 +134,8 @@ func TestHolderWithoutASpareHasOneConnectionAndStillFailsOver(t *testing.T) {
 func TestSuccessOfAnOlderAttemptStartsTheLeaseWhenThatAttemptWasSent(t *testing.T) {
 	onBothTransports(t, func(s *simulation) {
 		lock := s.acquire()
-		s.intercept("renew", delaying(3200*time.Millisecond))
-		s.runTo(7500 * time.Millisecond)
+		s.intercept("renew", delaying(2500*time.Millisecond))
+		s.runTo(7 * time.Second)
 		wantEqual(s.T, "attempts", len(s.sent("renew")), 2)
 		wantEqual(s.T, "start of the lease", s.now()+lock.Remaining()-simulatedLease, 4*time.Second)
 	})

@@ -169,6 +169,7 @@ export class ConnectionManager {
   }
 
   #closed(connection: Connection, failure: Failure): void {
+    if (connection === this.#active && this.#hasWork) this.#timeouts.failedOverAt = this.#now
     this.#forget(connection)
     const confirmMillis = Math.min(constants.fallbackMillis, divide(this.#load.leaseMillis, 2))
     this.#dialer.closed(this.#now, connection, failure, confirmMillis)
@@ -299,7 +300,7 @@ export class ConnectionManager {
     const isReplacement = isNew && spareFaults === 0 && this.#faultySince !== never
     if ((spareFaults < faults && maySwitch) || isReplacement) {
       this.#timeouts.double()
-      this.#switchedAt = this.#now
+      this.#switchedAt = this.#timeouts.failedOverAt = this.#now
       this.#wasBroken = active.awaitsPong && active.pingedAt <= spare.dialedAt
       if (active.reaches(this.#leader)) this.#following.record(this.#now, this.#dialer.random())
       this.#activate(spare, "switch")

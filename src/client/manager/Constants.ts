@@ -36,7 +36,8 @@ export const constants = {
   pingMillis: 1_000,
   /**
    * A waiter's ping interval is a quarter of its newest wait's age, up to this value. A tick restarts that age if it
-   * reports more waits, or both a response and a sent wait.
+   * reports more waits, or both a response and a sent wait. A waiter's renewal has the same timeout, also over HTTP,
+   * unless the node has been silent since `pingMillis` before the renewal.
    */
   waitPingMillisMax: 4_500,
   /** A stream's shortest ping interval is this multiple of its latest pong's delay, up to `silentMillisMax`. */
@@ -88,7 +89,7 @@ export const constants = {
   searchMillis: 1_000,
   /** Random extra delay of a search for a spare; at most two thirds of the TTL. */
   searchSpreadMillisMax: 10_000,
-  /** The longest backoff, and the longest time for which late responses delay searches and dials to the leader. */
+  /** The longest backoff. Also how long a client adapts to late responses, and tolerates them after a failover. */
   backoffMillisMax: 60_000,
   /** A backoff resets when its reason has been absent for this long. */
   backoffResetMillis: 15_000,

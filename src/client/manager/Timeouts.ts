@@ -19,6 +19,8 @@ const isLeaseAtRisk = ({ leaseMillis, ttlMillis }: Load): boolean => leaseMillis
 export class Timeouts {
   /** How long the active connection has left a request unanswered. */
   stalledMillis = 0
+  /** When the client last lost or left a faulty connection. */
+  failedOverAt = -never
   readonly #manager: Manager
   #activity = 0
   #isRenewingInBulk = false
@@ -96,8 +98,11 @@ export class Timeouts {
   /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
   get renewalMillis(): number {
     const { leaseMillis, renewals, requests, waits } = this.#manager.load()
-    const isRenewing = renewals > 0 && requests === renewals && (waits === 0 || this.#isRenewingInBulk)
-    return isRenewing ? Math.min(divide(leaseMillis, 2), constants.renewalMillisMax) : 0
+    // A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+    const quietMillis = this.#manager.now() - (this.#manager.active()?.respondedAt ?? -never)
+    const waiterMillis = quietMillis < this.stalledMillis + constants.pingMillis ? this.waitDelayMillis : 0
+    const millisMax = waits === 0 || this.#isRenewingInBulk ? constants.renewalMillisMax : waiterMillis
+    return renewals > 0 && requests === renewals ? Math.min(divide(leaseMillis, 2), millisMax) : 0
   }
 
   get pongMillis(): number {
@@ -116,13 +121,14 @@ export class Timeouts {
   }
 
   /**
-   * Whether a holder or waiter keeps its stream despite a late response. A switch or a resend would add to an overload,
-   * whereas a faulty node fails its pings or reports that it is not ready.
+   * Whether a holder or waiter keeps its stream despite a late response. After a failover, the cause is probably load,
+   * to which a switch or a resend would add.
    */
   toleratesDelay({ kind }: Connection): boolean {
     const load = this.#manager.load()
     const isHolder = kind === "stream" && load.sessions > 0 && !this.isBusy
-    return isHolder && !isLeaseAtRisk(load) && this.stalledMillis <= this.fractionOfTtl(3)
+    const hasFailedOver = this.#manager.now() - this.failedOverAt < constants.backoffMillisMax
+    return isHolder && hasFailedOver && !isLeaseAtRisk(load) && this.stalledMillis <= this.fractionOfTtl(3)
   }
 
   /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */

@@ -90,7 +90,7 @@ const writeEarly = ({ response: output, source }: ServerRequest, content: string
   output.write(content, () => {
     if (output.socket !== null) return void written.openUnsafe()
     // A pipelined response without a body calls back before it is sent. Node.js sends it after this event.
-    output.once("socket", () => process.nextTick(() => written.openUnsafe()))
+    output.once("socket", () => queueMicrotask(() => written.openUnsafe()))
   })
   output.uncork()
   return Effect.interruptible(Effect.gen(function*() {

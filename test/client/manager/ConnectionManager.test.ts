@@ -8,11 +8,10 @@ import { frozen, healthy, World } from "./World.ts"
 
 describe("a faulty node", () => {
   it.each([[400, 900], [5_000, 5_500]])(
-    "with an allowance of %d ms, a client without a session leaves a slow node after %d ms",
+    "with an allowance of %d ms, a slow node is left after %d ms",
     (millis, delay) =>
       scenario(`allowance-${millis}`, {}, (world) => {
         establish(world, 600_000)
-        world.release()
         world.allowanceMillis = millis
         world.change([world.active!.node], { responseMillis: never })
         world.request()
@@ -163,21 +162,22 @@ describe("a client without a spare", () => {
         expect([world.isLost, world.active?.node === node]).toEqual([false, false])
       }))
 
-    it(`a holder's request completes within 3 s if a load balancer selects the ${fault} node four times in a row`, () =>
+    it(`a request completes within 2 s if a load balancer selects the ${fault} node four times in a row`, () =>
       scenario(`misrouted-request-${fault}`, { isBalanced: true }, (world) => {
         const node = connect(world, 5_000)
         world.change([node], change)
         world.routes.push(...Array.from({ length: 4 }, () => node))
         world.request()
-        world.run(3_000)
+        world.run(2_000)
         expect([world.completed > 1, world.active?.node === node]).toEqual([true, false])
       }))
   }
 
   const overloads = [
-    ["balanced", "all nodes behind a load balancer freeze", { isBalanced: true }, {}, frozen, [5, 6]],
-    ["two-addresses", "both of its addresses freeze", { nodes: 2 }, {}, frozen, [5, 6]],
+    ["balanced", "all nodes behind a load balancer freeze", { isBalanced: true }, {}, frozen, [6, 7]],
+    ["two-addresses", "both of its addresses freeze", { nodes: 2 }, {}, frozen, [6, 7]],
     ["three-addresses", "all three of its addresses freeze", {}, {}, frozen, [2]],
+    ["pongs", "its node still responds to pings", { isBalanced: true }, {}, { ...frozen, pongMillis: 1 }, [2]],
     ["unready", "its only node is not ready", { nodes: 1 }, {}, { isReady: false }, [4]],
     ["slow-start", "its first handshake was slow", { isBalanced: true }, { handshakeMillis: 3_000 }, frozen, [2]]
   ] as const
@@ -192,15 +192,6 @@ describe("a client without a spare", () => {
         expect(world.count("dial")).toBeOneOf([...dials])
       }))
   }
-
-  it("a client makes no extra dial if its node still responds to pings", () =>
-    scenario("no-spare-pongs", { isBalanced: true }, (world) => {
-      connect(world, 24_000)
-      world.change(world.nodes, { ...frozen, pongMillis: 1 })
-      world.request()
-      world.run(7_500)
-      expect(world.count("dial")).toBe(2)
-    }))
 
   it("extra dials that hang do not block the dials at the end of a lease", () =>
     scenario("extra-dials-hang", { isBalanced: true }, (world) => {
@@ -224,18 +215,18 @@ describe("a client without a spare", () => {
 
   it("repeated stalls of a single node cause extra dials only once", () =>
     scenario("single-node-stalls", { nodes: 1 }, (world) => {
-      connect(world, 24_000)
+      connect(world, 12_000)
       const [first, second] = [1, 2].map(() => {
-        world.change(world.nodes, { responseMillis: 12_000 })
+        world.change(world.nodes, { responseMillis: 5_000 })
         world.request()
-        world.run(12_000)
+        world.run(5_000)
         const dials = world.count("dial")
         world.change(world.nodes, healthy)
         world.run(20_000)
         return dials
       })
-      expect(first).toBeGreaterThanOrEqual(9)
-      expect(second).toBeLessThanOrEqual(6)
+      expect(first).toBeGreaterThanOrEqual(8)
+      expect(second).toBeLessThanOrEqual(5)
     }))
 })
 
@@ -330,7 +321,7 @@ describe("a faulty cluster", () => {
       expect(world.count("switch")).toBeGreaterThan(0)
     }))
 
-  it("a slow renewal moves neither a long waiter nor a new one", () =>
+  it("a slow renewal moves a new waiter, but not a long one", () =>
     scenario("slow-renewal-of-waiter", {}, (world) => {
       establish(world)
       world.wait()
@@ -339,8 +330,8 @@ describe("a faulty cluster", () => {
       world.run(6_000)
       expect(world.count("switch")).toBe(0)
       world.wait()
-      world.run(6_000)
-      expect(world.count("switch")).toBe(0)
+      world.run(1_400)
+      expect(world.count("switch")).toBe(1)
     }))
 
   it("a long waiter keeps its ping interval after a switch", () =>

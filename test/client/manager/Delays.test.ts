@@ -74,7 +74,7 @@ beforeAll(() => {
 }, 600_000)
 
 it("while a quorum works, no client is delayed beyond the manual's table or loses its lock", () => {
-  const page = readFileSync(new URL("../../../docs/reference/connections.md", import.meta.url), "utf8")
+  const page = readFileSync(new URL("../../../docs/internals/connection-manager.md", import.meta.url), "utf8")
   const violations = rows.flatMap((row) =>
     row.cells.filter((cell) => {
       const boundMillis = boundMillisOf(page, row, cell)

@@ -5,27 +5,36 @@ import { establish, scenario } from "./Scenario.ts"
 import { frozen, healthy, type World } from "./World.ts"
 
 describe("a late response", () => {
-  it.each([["holder", 0], ["caller", 1]])(
-    "if a node responds to pings, and to a request after 3.9 s, a %s switches %d times",
-    (client, switches) =>
-      scenario(`late-response-${client}`, {}, (world) => {
-        world.change([establish(world, 600_000)], { responseMillis: 3_900, pongMillis: 300 })
-        if (client === "caller") world.release()
+  /** A holder loses its node, and has a spare again after this time. Returns the new active node. */
+  const failOver = (world: World, millis = 13_000) => {
+    world.change([establish(world, 600_000)], { isUp: false })
+    world.run(millis)
+    return world.active!.node
+  }
+
+  it.each([
+    ["holder", 13, 0],
+    ["holder", 60, 1],
+    ["caller", 13, 1]
+  ])(
+    "a %s that failed over %d s ago switches %d times if a response takes 3.9 s",
+    (name, seconds, switches) =>
+      scenario(`late-response-${name}-${seconds}`, {}, (world) => {
+        world.change([failOver(world, 1_000 * seconds)], { responseMillis: 3_900, pongMillis: 300 })
+        if (name === "caller") world.release()
         world.request()
         world.run(5_000)
         expect([world.count("switch"), world.count("resend"), world.count("dial")]).toEqual([switches, 0, 0])
       })
   )
 
-  it("a holder without a spare sends no second copy of a request before a third of the TTL", () =>
-    scenario("late-response-no-copy", { keepsSpare: false }, (world) => {
+  it("if all nodes are late, a holder switches only once in a minute, and resends nothing", () =>
+    scenario("late-response-everywhere", {}, (world) => {
       establish(world, 9_000)
-      const { completed } = world
-      world.run(3_000, () => world.completed > completed)
-      world.change(world.nodes, { responseMillis: 2_900 })
-      world.request()
-      world.run(2_950)
-      expect([world.completed - completed, world.count("resend"), world.count("dial")]).toEqual([2, 0, 0])
+      world.change(world.nodes, { responseMillis: 2_000 })
+      world.beBusy(55_000, 3_000)
+      world.run(55_000)
+      expect([world.isLost, world.count("switch"), world.count("resend")]).toEqual([false, 1, 0])
     }))
 
   it.each([
@@ -33,12 +42,10 @@ describe("a late response", () => {
     ["frozen", "does not respond to pings", frozen, 1_500],
     ["slow", "responds only to pings", { responseMillis: never }, 4_200]
   ])(
-    "%s: a holder with a long lease leaves a node that %s",
+    "%s: a holder with a long lease that has just failed over leaves a node that %s",
     (name, _, change, millis) =>
       scenario(`late-response-${name}`, {}, (world) => {
-        const node = establish(world, 600_000)
-        world.request()
-        world.run(10)
+        const node = failOver(world)
         world.change([node], change)
         world.request()
         world.run(millis)
@@ -48,7 +55,7 @@ describe("a late response", () => {
 })
 
 describe("optional dials", () => {
-  /** A holder acquires every 5 s, on a follower and without a spare. Returns the number of further dials. */
+  /** Acquires every 5 s, and returns the number of dials. */
   const dialsWithin = (world: World, millis: number): number => {
     const { dials } = world
     world.beBusy(millis, 5_000)
@@ -56,10 +63,13 @@ describe("optional dials", () => {
     return world.dials - dials
   }
 
+  /** Connects a holder to a follower, after a failover. */
   const start = (world: World, responseMillis: number): void => {
-    world.change(world.nodes, { responseMillis })
     world.hold(15_000)
-    world.run(50)
+    world.run(200)
+    world.change(world.nodes, { responseMillis })
+    world.cut()
+    world.run(500)
     world.leader = world.active!.node.id === "a" ? "b" : "a"
     world.change([], {})
   }
@@ -82,14 +92,13 @@ describe("optional dials", () => {
 
   it("late responses restart the delay of the search for a spare", () =>
     scenario("optional-dials-spare", {}, (world) => {
-      world.leader = ""
-      world.change(world.nodes, { responseMillis: 2_000 })
-      world.hold(15_000)
+      start(world, 2_000)
+      const { dials } = world
       for (let count = 0; count < 40; count++) {
         world.request()
         world.run(1_000)
       }
-      expect(world.dials).toBe(1)
+      expect(world.dials).toBe(dials)
       world.change(world.nodes, healthy)
       world.run(14_000)
       expect(world.connected).toHaveLength(2)

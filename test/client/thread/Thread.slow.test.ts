@@ -115,8 +115,9 @@ it.live("The thread reports a slow response with the time of its request", () =>
     const { target } = yield* startNode({ respond: (send) => setTimeout(send, 500) })
     const { nextReport, watch } = yield* startClient([target])
     const before = performance.now()
-    watch("blocked")
-    const { sentAt } = yield* nextReport
+    watch("blocked", ...dueOnce)
+    const { reply, sentAt } = yield* nextReport
+    assert.propertyVal(reply, "status", 200)
     assert.isAtMost(sentAt - startedAt, performance.now() - before - 499)
   }))
 

@@ -30,8 +30,8 @@ type Manager struct {
 	handshakeMillis     int64 // The duration of the handshake with which the client last connected.
 	raisedTimeoutMillis int64
 
-	steppedAt, tickedAt, usedAt, acquiredAt, raisedAt, switchedAt, resentAt int64
-	newWaitAt, lateAt, lateSince, faultySince, unconfirmedSince             int64
+	steppedAt, tickedAt, usedAt, acquiredAt, raisedAt, switchedAt, resentAt   int64
+	newWaitAt, lateAt, lateSince, failedOverAt, faultySince, unconfirmedSince int64
 }
 
 // New returns a manager without addresses.
@@ -41,7 +41,8 @@ func New(options Options) *Manager {
 		TickMillis: Never, options: options, load: Load{TTLMillis: Never, LeaseMillis: Never, DeadlineMillis: Never},
 		connecting: unused, replacing: unused, rerouting: unused, following: unused, searching: unused,
 		usedAt: -Never, acquiredAt: -Never, switchedAt: -Never, resentAt: -Never, newWaitAt: -Never,
-		lateAt: -Never, lateSince: -Never, steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
+		lateAt: -Never, lateSince: -Never, failedOverAt: -Never,
+		steppedAt: Never, faultySince: Never, unconfirmedSince: Never,
 	}
 	m.dialer = dialer{Options: options, emit: m.emit}
 	m.searching.jitter = m.dialer.random()
@@ -178,6 +179,9 @@ func (m *Manager) opened(c *connection, state NodeState) {
 }
 
 func (m *Manager) closed(c *connection, failure Failure) {
+	if c == m.active && m.hasWork() {
+		m.failedOverAt = m.now
+	}
 	m.forget(c)
 	m.dialer.closed(m.now, c, failure, min(fallbackMillis, m.load.LeaseMillis/2))
 	if failure == Failed && !m.hasWork() {
@@ -244,8 +248,11 @@ func (m *Manager) baseTimeoutMillis() int64 {
 
 // renewalMillis lets renewals alone use much of a lease, because duplicates would slow an overloaded cluster further.
 func (m *Manager) renewalMillis() int64 {
-	isRenewing := m.load.Renewals > 0 && m.load.Requests == m.load.Renewals && (m.load.Waits == 0 || m.isRenewingInBulk)
-	return choose(isRenewing, min(m.load.LeaseMillis/2, renewalMillisMax), 0)
+	// A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+	hasResponded := m.active != nil && m.now-m.active.respondedAt < m.stalledMillis+pingMillis
+	waiterMillis := choose(hasResponded, m.waitDelayMillis(), 0)
+	millisMax := choose(m.load.Waits == 0 || m.isRenewingInBulk, renewalMillisMax, waiterMillis)
+	return choose(m.load.Renewals > 0 && m.load.Requests == m.load.Renewals, min(m.load.LeaseMillis/2, millisMax), 0)
 }
 
 // waitDelayMillis returns the acceptable delay for waiters, which grows with the age of the newest wait.
@@ -277,11 +284,12 @@ func (m *Manager) resetFailover() {
 	m.raisedTimeoutMillis, m.replacing.attempts, m.wasBroken = 0, 0, false
 }
 
-// toleratesDelay reports whether a holder or waiter keeps its stream despite a late response. A switch or a resend would
-// add to an overload, whereas a faulty node fails its pings or reports that it is not ready.
+// toleratesDelay reports whether a holder or waiter keeps its stream despite a late response. After a failover, the
+// cause is probably load, to which a switch or a resend would add.
 func (m *Manager) toleratesDelay(active *connection) bool {
 	isHolder := active.kind == Stream && m.load.Sessions > 0 && !m.isBusy()
-	return isHolder && !m.isLeaseAtRisk() && m.stalledMillis <= m.scaled(Never, 3)
+	hasFailedOver := m.now-m.failedOverAt < backoffMillisMax
+	return isHolder && hasFailedOver && !m.isLeaseAtRisk() && m.stalledMillis <= m.scaled(Never, 3)
 }
 
 // isOverdue excuses a leader that completes other requests over a working link. It is loaded, and a switch would add to
@@ -418,7 +426,8 @@ func (m *Manager) selectActive() {
 	switch {
 	case (spareFaults < faults && maySwitch) || isReplacement:
 		m.raiseTimeout(2 * m.baseTimeoutMillis())
-		m.switchedAt, m.wasBroken = m.now, active.awaitsPong && active.pingedAt <= spare.dialedAt
+		m.switchedAt, m.failedOverAt = m.now, m.now
+		m.wasBroken = active.awaitsPong && active.pingedAt <= spare.dialedAt
 		if active.reaches(m.leader) {
 			m.following.record(m.now, m.dialer.random())
 		}

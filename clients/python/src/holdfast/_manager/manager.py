@@ -46,6 +46,7 @@ class ConnectionManager:
         self._ticked_at = self._activity = self._raised_timeout_millis = self._raised_at = 0
         self._used_at = self._acquired_at = self._switched_at = self._resent_at = self._new_wait_at = -NEVER
         self._late_since = self._late_at = -NEVER  # The first and the latest tick of a period with late responses.
+        self._failed_over_at = -NEVER
         self._stepped_at = self._faulty_since = self._unconfirmed_since = NEVER
 
     @property
@@ -153,6 +154,8 @@ class ConnectionManager:
         self._spare = opened
 
     def _closed(self, connection: Connection, failure: Failure) -> None:
+        if connection is self._active and self._has_work:
+            self._failed_over_at = self._now
         self._forget(connection)
         self._dialer.closed(self._now, connection, failure, min(c.FALLBACK_MILLIS, self._load.lease_millis // 2))
         if failure == "failed" and not self._has_work:  # A node closes a stream that stays idle.
@@ -226,8 +229,11 @@ class ConnectionManager:
     def _renewal_millis(self) -> int:
         """Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease."""
         load = self._load
-        is_renewing = load.requests == load.renewals > 0 and (load.waits == 0 or self._is_renewing_in_bulk)
-        return min(load.lease_millis // 2, c.RENEWAL_MILLIS_MAX) if is_renewing else 0
+        # A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+        quiet_millis = self._now - self._active.responded_at if self._active else NEVER
+        waiter_millis = self._wait_delay_millis if quiet_millis < self._stalled_millis + c.PING_MILLIS else 0
+        millis_max = c.RENEWAL_MILLIS_MAX if load.waits == 0 or self._is_renewing_in_bulk else waiter_millis
+        return min(load.lease_millis // 2, millis_max) if load.requests == load.renewals > 0 else 0
 
     @property
     def _wait_delay_millis(self) -> int:
@@ -259,9 +265,10 @@ class ConnectionManager:
         self._was_broken = False
 
     def _tolerates_delay(self, active: Connection) -> bool:
-        """A switch or a resend would add to an overload, whereas a faulty node fails its pings or is not ready."""
+        """After a failover, a late response probably indicates load, to which a switch or a resend would add."""
         is_holder = active.kind == "stream" and self._load.sessions > 0 and not self._is_busy
-        return is_holder and not self._is_lease_at_risk and self._stalled_millis <= self._scaled(NEVER, 3)
+        may_wait = self._now - self._failed_over_at < c.BACKOFF_MILLIS_MAX and not self._is_lease_at_risk
+        return is_holder and may_wait and self._stalled_millis <= self._scaled(NEVER, 3)
 
     def _is_overdue(self, active: Connection) -> bool:
         """A leader that completes other requests over a working link is loaded, and a switch would add to its load."""
@@ -373,7 +380,8 @@ class ConnectionManager:
         is_replacement = is_new and spare_faults == 0 and self._faulty_since != NEVER
         if (spare_faults < faults and may_switch) or is_replacement:
             self._raise_timeout(2 * self._base_timeout_millis)
-            self._switched_at, self._was_broken = now, active.awaits_pong and active.pinged_at <= spare.dialed_at
+            self._switched_at = self._failed_over_at = now
+            self._was_broken = active.awaits_pong and active.pinged_at <= spare.dialed_at
             if active.reaches(self._leader):
                 self._following.record(now, self._dialer.random())
             self._activate(spare, "switch")

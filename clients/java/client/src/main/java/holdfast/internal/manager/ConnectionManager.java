@@ -68,6 +68,7 @@ public final class ConnectionManager {
     private long newWaitAt = -NEVER;
     private long lateSince = -NEVER;
     private long lateAt = -NEVER;
+    private long failedOverAt = -NEVER;
     private long unconfirmedSince = NEVER;
 
     public ConnectionManager(Options options) {
@@ -215,6 +216,9 @@ public final class ConnectionManager {
     }
 
     private void closed(Connection connection, Failure failure) {
+        if (connection == active && hasWork()) {
+            failedOverAt = now;
+        }
         forget(connection);
         dialer.closed(now, connection, failure, Math.min(Constants.FALLBACK, load.leaseMillis() / 2));
         if (failure == Failure.FAILED && !hasWork()) {
@@ -282,9 +286,11 @@ public final class ConnectionManager {
 
     /** Duplicates would slow an overloaded cluster further, so renewals alone may use much of a lease. */
     private long renewalMillis() {
-        boolean isRenewing = load.renewals() > 0 && load.requests() == load.renewals();
-        boolean mayWait = isRenewing && (load.waits() == 0 || isRenewingInBulk);
-        return mayWait ? Math.min(load.leaseMillis() / 2, Constants.RENEWAL_MAX) : 0;
+        // A node that still responds is probably loaded, and must not lose all of its long waiters at once.
+        boolean hasResponded = active != null && now - active.respondedAt < stalledMillis + Constants.PING;
+        long waiterMillis = hasResponded ? waitDelayMillis() : 0;
+        long max = load.waits() == 0 || isRenewingInBulk ? Constants.RENEWAL_MAX : waiterMillis;
+        return load.renewals() > 0 && load.requests() == load.renewals() ? Math.min(load.leaseMillis() / 2, max) : 0;
     }
 
     /** The acceptable delay for waiters, which grows with the age of the newest wait. */
@@ -324,10 +330,11 @@ public final class ConnectionManager {
         return active != null && spare != null && active.reaches(spare.state.leader());
     }
 
-    /** A switch or a resend would add to an overload, whereas a faulty node fails its pings or is not ready. */
+    /** After a failover, a late response probably indicates load, to which a switch or a resend would add. */
     private boolean toleratesDelay(Connection connection) {
         boolean isHolder = connection.kind == Kind.STREAM && load.sessions() > 0 && !isBusy();
-        return isHolder && !isLeaseAtRisk() && stalledMillis <= scaled(NEVER, 3);
+        boolean hasFailedOver = now - failedOverAt < Constants.BACKOFF_MAX;
+        return isHolder && hasFailedOver && !isLeaseAtRisk() && stalledMillis <= scaled(NEVER, 3);
     }
 
     /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
@@ -456,6 +463,7 @@ public final class ConnectionManager {
         if ((spareFaults < faults && maySwitch) || isReplacement) {
             raiseTimeout(2 * baseTimeoutMillis());
             switchedAt = now;
+            failedOverAt = now;
             wasBroken = active.awaitsPong && active.pingedAt <= spare.dialedAt;
             if (active.reaches(leader)) {
                 following.record(now, dialer.random());
