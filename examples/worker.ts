@@ -14,7 +14,7 @@ const stop = new AbortController()
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stop.abort())
 
 /**
- * The signal aborts when this worker is no longer the leader or is told to stop. All work started here must then end.
+ * The signal aborts when this worker is no longer the leader or is shutting down. All work started here must then end.
  */
 const work = async ({ signal, token }: Held): Promise<void> => {
   console.log(`${name} is the leader, with token ${token}`)

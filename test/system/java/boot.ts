@@ -18,13 +18,17 @@ export const readme = readFileSync(join(root, "clients/java/spring-boot-starter/
 export const versionOf = (library: "spring-boot" | "shedlock"): string =>
   new RegExp(`<${library}.version>(.+?)<`).exec(readFileSync(join(root, "clients/java/pom.xml"), "utf8"))![1]!
 
+/** Replaces the README's version of ShedLock with the one that the starter is compiled against. */
+export const withTestedShedLock = (pom: string): string =>
+  pom.replace(/(?<=shedlock-spring<\/artifactId>\s*<version>)[^<]+/, versionOf("shedlock"))
+
 const dependencyOf = (coordinates: string): string => {
   const tags = ["groupId", "artifactId", "version"]
   const elements = coordinates.split(":").map((value, index) => `<${tags[index]}>${value}</${tags[index]}>`)
   return `<dependency>${elements.join("")}</dependency>`
 }
 
-/** Returns the directory of the project, which uses the ShedLock that the starter is compiled against. */
+/** Returns the directory of the project. */
 export const build = Effect.fnUntraced(function*(
   packages: ReadonlyArray<string>,
   dependencies: ReadonlyArray<string> = []
@@ -38,8 +42,7 @@ export const build = Effect.fnUntraced(function*(
   assert.ok(pom.includes(versionOf("spring-boot")), "the README has another version of Spring Boot")
   writeFileSync(
     join(directory, "pom.xml"),
-    pom.replace(/(?<=shedlock-spring<\/artifactId>\s*<version>)[^<]+/, versionOf("shedlock"))
-      .replace("</dependencies>", `${dependencies.map(dependencyOf).join("")}$&`)
+    withTestedShedLock(pom).replace("</dependencies>", `${dependencies.map(dependencyOf).join("")}$&`)
   )
   for (const sources of packages.map((name) => `src/main/java/${name}`)) {
     cpSync(join(import.meta.dirname, sources), join(directory, sources), { recursive: true })

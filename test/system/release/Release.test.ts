@@ -15,6 +15,7 @@ import { has } from "../../support/Prerequisite.ts"
 import { runIn, start, untilPrints } from "../../support/Process.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import * as Image from "../deploy/Image.ts"
+import { withTestedShedLock } from "../java/boot.ts"
 import { installWithoutNode } from "./Installers.ts"
 import * as Registries from "./Registries.ts"
 import { evict, makeProject, Rehearsal } from "./Rehearsal.ts"
@@ -187,7 +188,7 @@ describe.runIf(canRun)("A rehearsed release", () => {
         yield* evict(() => [join(homedir(), ".m2/repository", ...mavenGroup.split("."))])
         const readme = readFileSync(join(clone, "clients/java/spring-boot-starter/README.md"), "utf8")
         const { directory, write } = yield* makeProject()
-        const pom = blockOf(readme, "xml").replace("<groupId>holdfast<", `<groupId>${mavenGroup}<`)
+        const pom = withTestedShedLock(blockOf(readme, "xml")).replace("<groupId>holdfast<", `<groupId>${mavenGroup}<`)
         write("pom.xml", pom.replace("</project>", `${repository}$&`))
         write("src/main/resources/application.properties", blockOf(readme, "properties"))
         write("src/main/java/reports/Reports.java", blockOf(readme, "java"))

@@ -1,6 +1,6 @@
 """The part of a worker that threads and asyncio share: it reports to the planner, and keeps one task for each lock.
 
-A task that has been told to stop is replaced only after it has ended, so the work of one partition never runs twice in
+A canceled task is replaced only after it has ended, so the work of one partition never runs twice in
 a worker, even after a loss.
 """
 

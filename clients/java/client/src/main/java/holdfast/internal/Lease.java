@@ -95,7 +95,7 @@ final class Lease {
 
     /**
      * Restarts the progress timeout, and returns whether it had run out. This also applies after the lease has stopped,
-     * because the session of a block that was told to stop is renewed for as long as it makes progress.
+     * because the session of an interrupted block is renewed for as long as it makes progress.
      */
     boolean beat(long interval) {
         stopReason(); // A late beat must not change the reason for a loss.

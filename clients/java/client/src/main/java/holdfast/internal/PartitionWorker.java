@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One call of {@code partitions}. It reports to the {@link Planner}, and keeps one thread running for each lock in the
- * plan. A thread that was told to stop is replaced only after it has ended, so the work of one partition never runs
+ * plan. An interrupted thread is replaced only after it has ended, so the work of one partition never runs
  * twice in a worker, even after a loss. The worker's monitor guards the planner and all other mutable state.
  */
 final class PartitionWorker {
