@@ -9,16 +9,12 @@ interface AcceptedMiss {
   readonly reason: string
 }
 
-const warmNodes = "The nodes met this target on Node 24, and miss it on Node 26. The cause is not known."
-
 const acceptedMisses: ReadonlyArray<AcceptedMiss> = [
-  { part: "ordinary", miss: /^warm p50, relative to etcd: ([\d.]+),/, atMost: 1.25, reason: warmNodes },
-  { part: "ordinary", miss: /^warm CPU, relative to etcd: ([\d.]+),/, atMost: 1.4, reason: warmNodes },
   {
     part: "start",
     miss: /^`holdfast run NAME -- true` needs ([\d.]+) MB,/,
     atMost: 86,
-    reason: "The command met this target on Node 24, and needs 84 MB on Node 26."
+    reason: "The command met this target on Node 24, and needs 85 MB on Node 26."
   }
 ]
 

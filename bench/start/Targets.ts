@@ -34,7 +34,7 @@ const targets: Readonly<Record<string, Target>> = {
   [names.rpc]: { relative: 9, megabytes: 92 },
   [names.stream]: { relative: 8, megabytes: 90 },
   [names.run]: { relative: 8, megabytes: 80 },
-  [names.status]: { relative: 5 },
+  [names.status]: { relative: 4.5 },
   [names.python]: { relative: 2.5 }
 }
 
