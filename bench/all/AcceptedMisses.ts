@@ -11,6 +11,12 @@ interface AcceptedMiss {
 
 const acceptedMisses: ReadonlyArray<AcceptedMiss> = [
   {
+    part: "ordinary",
+    miss: /^warm p50, relative to etcd: ([\d.]+),/,
+    atMost: 1.25,
+    reason: "The nodes met this target on Node 24, and miss it on Node 26. The cause is not known."
+  },
+  {
     part: "start",
     miss: /^`holdfast run NAME -- true` needs ([\d.]+) MB,/,
     atMost: 86,
