@@ -150,6 +150,10 @@ func (a *attempt) expectsPromptResponse() bool {
 	return a.blocks == 0 && !a.is(opPing) && !a.is(opWatch) && !a.is(opReport)
 }
 
+func (a *attempt) isOnActiveStream() bool {
+	return a.conn == a.conn.driver.active && a.conn.stream != nil && a.cancel == nil
+}
+
 // begin puts the attempt in flight. It reports false if the attempt is no longer needed.
 func (a *attempt) begin() bool {
 	d := a.conn.driver

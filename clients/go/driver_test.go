@@ -59,6 +59,25 @@ func TestHolderStaysWithinItsBudgetOfDialsAndResendsDuringAMinuteOfOutage(t *tes
 	})
 }
 
+func TestOnlyAnOverdueRenewalIsSentAgainOnItsStream(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.openStreams()
+		s.acquire(WithTTL(time.Minute))
+		s.locked(func() { s.dials = s.partitioned })
+		s.setNetwork(func(o *operation, apply func() fields) fields {
+			if o.Op == "ping" {
+				return apply()
+			}
+			return s.partitioned(o, apply)
+		})
+		s.runTo(19 * time.Second)
+		s.start(s.ctx, "other", WithTTL(time.Minute), WithWait(time.Minute))
+		s.runTo(30 * time.Second)
+		wantEqual(s.T, "opens of both locks", len(s.sent("open")), 2)
+		wantEqual(s.T, "the renewal is resent", len(s.sent("renew")) > 1, true)
+	})
+}
+
 func TestOnlyACallWithAShortDeadlineGetsAnEarlyDial(t *testing.T) {
 	type test struct {
 		wait, timeout time.Duration

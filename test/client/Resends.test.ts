@@ -1,6 +1,7 @@
 /** The safety rules and limits for calls that have several attempts in flight. */
 import { assert, describe, it } from "@effect/vitest"
 import { SessionExpired } from "../../src/api/Problems.ts"
+import { Channel } from "../../src/client/engine/Channel.ts"
 import { makeManualEngine, type Sent } from "./ManualEngine.ts"
 
 const tagsOf = (sent: ReadonlyArray<Sent>) => sent.map(({ operation }) => operation._tag)
@@ -69,6 +70,31 @@ describe("The limits on attempts", () => {
       client.calls.resendOverdue(0)
       assert.lengthOf(client.take(), count)
     }
+  })
+
+  it("an overdue call is resent on a new stream, but not on the stream that carries it", () => {
+    const client = makeManualEngine()
+    const makeStream = () => new Channel(false, true, true)
+    const resend = () => {
+      client.calls.resendOverdue(0)
+      return tagsOf(client.take())
+    }
+    client.calls.connected(makeStream())
+    client.acquire("a")
+    assert.deepStrictEqual(tagsOf(client.take()), ["OpenSession"])
+    assert.isEmpty(resend())
+    client.calls.connected(makeStream(), "move")
+    assert.isEmpty(client.take())
+    assert.deepStrictEqual(resend(), ["OpenSession"])
+    assert.isEmpty(resend())
+  })
+
+  it("an overdue renewal is resent on the stream that carries it", () => {
+    const { client } = withTwoRenewals()
+    client.calls.connected(new Channel(false, true, true))
+    client.take()
+    client.calls.resendOverdue(0)
+    assert.deepStrictEqual(tagsOf(client.take()), ["RenewSession"])
   })
 
   it.each([["a stream", false, 128], ["plain HTTP", true, 64]] as const)(

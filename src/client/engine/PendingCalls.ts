@@ -235,11 +235,12 @@ export class PendingCalls {
     call.validFromId = call.id
   }
 
+  /** On the active stream, a second copy adds load, and helps only if it is a renewal whose first copy has failed. */
   resendOverdue(ageMillis: number): void {
     const { now } = this
     for (const call of this.#all()) {
-      const isOverdue = !call.isBlocking && call.channel !== null && now - call.sentAt >= ageMillis &&
-        !isRecentFree(call, now)
+      if (!call.channel || (call.channel === this.#active && call.channel.isStream && call.kind !== "renewal")) continue
+      const isOverdue = !call.isBlocking && now - call.sentAt >= ageMillis && !isRecentFree(call, now)
       if (isOverdue && call.olderAttempts + 1 < attemptsMax) this.#repeat(call)
     }
   }

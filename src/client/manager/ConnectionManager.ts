@@ -342,8 +342,7 @@ export class ConnectionManager {
   #retry(): void {
     if (this.#active === null) return
     const resendMillis = Math.max(this.#timeouts.renewalMillis, this.#httpDelayMillis, this.#timeouts.fractionOfTtl(4))
-    const isDue = Math.min(this.#timeouts.stalledMillis, this.#now - this.#resentAt) > resendMillis
-    if (isDue && !this.#timeouts.toleratesDelay(this.#active)) {
+    if (Math.min(this.#timeouts.stalledMillis, this.#now - this.#resentAt) > resendMillis) {
       this.#resentAt = this.#now
       this.#actions.push({ type: "resend", ageMillis: divide(resendMillis, 2) })
     }

@@ -120,20 +120,9 @@ export class Timeouts {
     return clamp(this.#manager.load().oldestMillis, constants.pingMillis, this.fractionOfTtl(4))
   }
 
-  /**
-   * Whether a holder or waiter keeps its stream despite a late response. After a failover, the cause is probably load,
-   * to which a switch or a resend would add.
-   */
-  toleratesDelay({ kind }: Connection): boolean {
-    const load = this.#manager.load()
-    const isHolder = kind === "stream" && load.sessions > 0 && !this.isBusy
-    const hasFailedOver = this.#manager.now() - this.failedOverAt < constants.backoffMillisMax
-    return isHolder && hasFailedOver && !isLeaseAtRisk(load) && this.stalledMillis <= this.fractionOfTtl(3)
-  }
-
   /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
   isOverdue(active: Connection): boolean {
-    if (this.toleratesDelay(active)) return false
+    if (this.#toleratesDelay(active)) return false
     const { awaitsPong, measuredAt, pingedAt, pongMillis } = active
     const now = this.#manager.now()
     const { leaseMillis, ttlMillis } = this.#manager.load()
@@ -156,6 +145,17 @@ export class Timeouts {
     // A lease must leave time to try further nodes.
     const extraMillis = Math.min(backlog, backlogMax) + Math.min(allowanceMillis, divide(leaseMillis, 2))
     return Math.min(Math.min(millis, millisMax) + extraMillis, millisMax + backlogMax)
+  }
+
+  /**
+   * Whether a holder or waiter keeps its stream despite a late response. After a failover, the cause is probably load,
+   * to which a switch would add.
+   */
+  #toleratesDelay({ kind }: Connection): boolean {
+    const load = this.#manager.load()
+    const isHolder = kind === "stream" && load.sessions > 0 && !this.isBusy
+    const hasFailedOver = this.#manager.now() - this.failedOverAt < constants.backoffMillisMax
+    return isHolder && hasFailedOver && !isLeaseAtRisk(load) && this.stalledMillis <= this.fractionOfTtl(3)
   }
 
   /** Whether the spare would only forward requests to the active node. */

@@ -62,6 +62,7 @@ interface Request extends Call {
   readonly startedAt: number
   firstSentAt: number
   sentAt: number
+  sentOn?: Socket
   failures: number
 }
 
@@ -281,7 +282,11 @@ export class World {
     if (action.type === "dial") this.#dial(action.id, action.address, action.kind)
     else if (action.type === "renew") this.#renew()
     else if (action.type === "resend") {
-      for (const request of this.#requests) if (this.now - request.sentAt >= action.ageMillis) this.#send(request)
+      for (const request of this.#requests) {
+        const isOnActiveStream = request.sentOn === this.active && this.active.kind === "stream"
+        const isOverdue = this.now - request.sentAt >= action.ageMillis
+        if (isOverdue && (request.isRenewal === true || !isOnActiveStream)) this.#send(request)
+      }
     } else if (action.type !== "fallback") this.#performOn(this.sockets.get(action.id)!, action.type)
   }
 
@@ -352,6 +357,7 @@ export class World {
     const { kind, node } = socket
     request.firstSentAt = Math.min(request.firstSentAt, sentAt)
     request.sentAt = sentAt
+    request.sentOn = socket
     socket.unanswered += 1
     if (!node.isUp || (kind === "stream" && node.upgrades === "drop")) {
       return this.#after(1, () => this.#close(socket, "failed"))

@@ -285,7 +285,7 @@ func (m *Manager) resetFailover() {
 }
 
 // toleratesDelay reports whether a holder or waiter keeps its stream despite a late response. After a failover, the
-// cause is probably load, to which a switch or a resend would add.
+// cause is probably load, to which a switch would add.
 func (m *Manager) toleratesDelay(active *connection) bool {
 	isHolder := active.kind == Stream && m.load.Sessions > 0 && !m.isBusy()
 	hasFailedOver := m.now-m.failedOverAt < backoffMillisMax
@@ -470,7 +470,7 @@ func (m *Manager) retry() {
 		return
 	}
 	resendMillis := max(max(m.renewalMillis(), m.httpDelayMillis()), m.scaled(Never, 4))
-	if !m.toleratesDelay(m.active) && min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
+	if min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
 		m.resentAt = m.now
 		m.emit(Action{Type: Resend, AgeMillis: resendMillis / 2})
 	}

@@ -265,7 +265,7 @@ class ConnectionManager:
         self._was_broken = False
 
     def _tolerates_delay(self, active: Connection) -> bool:
-        """After a failover, a late response probably indicates load, to which a switch or a resend would add."""
+        """After a failover, a late response probably indicates load, to which a switch would add."""
         is_holder = active.kind == "stream" and self._load.sessions > 0 and not self._is_busy
         may_wait = self._now - self._failed_over_at < c.BACKOFF_MILLIS_MAX and not self._is_lease_at_risk
         return is_holder and may_wait and self._stalled_millis <= self._scaled(NEVER, 3)
@@ -416,8 +416,7 @@ class ConnectionManager:
         if self._active is None:
             return
         resend_millis = max(self._renewal_millis, self._http_delay_millis, self._scaled(NEVER, 4))
-        is_due = min(self._stalled_millis, self._now - self._resent_at) > resend_millis
-        if is_due and not self._tolerates_delay(self._active):
+        if min(self._stalled_millis, self._now - self._resent_at) > resend_millis:
             self._resent_at = self._now
             self._actions.append(Action("resend", age_millis=resend_millis // 2))
         # A slow node looks like a held lock. Only a request with a prompt response distinguishes them.

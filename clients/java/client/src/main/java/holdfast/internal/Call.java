@@ -117,6 +117,11 @@ final class Call {
         return latest != null && !latest.isOver && scheduler.now() - latest.sentAt >= millis;
     }
 
+    boolean isOnActiveStream() {
+        StreamConnection stream = cluster.driver.stream();
+        return latest != null && stream != null && stream.carries(latest);
+    }
+
     void resendIfUnansweredFor(long millis) {
         if (isUnansweredFor(millis)) {
             send();

@@ -99,8 +99,13 @@ final class Dispatcher {
         Stream.of(Lane.values()).forEach(this::admit);
     }
 
+    /** On the active stream, a second copy adds load, and helps only if it is a renewal whose first copy has failed. */
     void resendRequests(long age) {
-        forEachRunning(call -> call.resendIfUnansweredFor(call.lane == Lane.WAIT ? Millis.FOREVER : age));
+        forEachRunning(call -> {
+            if (call.lane == Lane.RENEWAL || (call.lane != Lane.WAIT && !call.isOnActiveStream())) {
+                call.resendIfUnansweredFor(age);
+            }
+        });
     }
 
     /** After a final rejection of the credentials, fails the acquires that have no session, and the unsent waits. */

@@ -191,6 +191,11 @@ final class StreamConnection extends Connection {
         return true;
     }
 
+    /** Returns whether the attempt uses this WebSocket, and not a separate HTTP request. */
+    boolean carries(Attempt attempt) {
+        return attempt.connection == this && !overHttp.contains(attempt);
+    }
+
     /** Sends what no stream can carry: a watch, a readiness check, or an oversized or rejected request. */
     private void sendOverHttp(Attempt attempt, Request request) {
         limitToPoll(request, MIN_POLL);

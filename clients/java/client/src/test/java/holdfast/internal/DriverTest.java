@@ -118,6 +118,16 @@ class DriverTest {
     }
 
     @Test
+    void overdueRequestIsNotSentAgainOnItsStream() {
+        var lock = sim.hold(nodes.client("a"), "x", LockOptions.builder().ttl(ofMinutes(10)));
+        nodes.withheld.add("release");
+        nodes.withheld.add("end");
+        lock.releaseAsync();
+        sim.advance(20_000);
+        assertThat(nodes.received("end")).hasSize(1);
+    }
+
+    @Test
     void sessionOfADuplicateOpenIsEnded() {
         var lock = client.acquireAsync("x");
         twoAttempts("open").forEach(each -> each.reply(nodes.success("open")));

@@ -330,7 +330,7 @@ public final class ConnectionManager {
         return active != null && spare != null && active.reaches(spare.state.leader());
     }
 
-    /** After a failover, a late response probably indicates load, to which a switch or a resend would add. */
+    /** After a failover, a late response probably indicates load, to which a switch would add. */
     private boolean toleratesDelay(Connection connection) {
         boolean isHolder = connection.kind == Kind.STREAM && load.sessions() > 0 && !isBusy();
         boolean hasFailedOver = now - failedOverAt < Constants.BACKOFF_MAX;
@@ -509,7 +509,7 @@ public final class ConnectionManager {
             return;
         }
         long resendMillis = Math.max(Math.max(renewalMillis(), httpDelayMillis()), scaled(NEVER, 4));
-        if (!toleratesDelay(active) && Math.min(stalledMillis, now - resentAt) > resendMillis) {
+        if (Math.min(stalledMillis, now - resentAt) > resendMillis) {
             resentAt = now;
             actions.add(new Action.Resend(resendMillis / 2));
         }
