@@ -34,6 +34,12 @@ func (s *session) end(keep time.Duration) {
 		s.mu.Unlock()
 		close(s.ending)
 		s.renewer.retain(s)
+		// Not in the background, so that the caller's next acquire finds the session.
+		if s.isRejected && s.reuseAfterRejection() {
+			s.renewer.remove(s)
+			close(s.ended)
+			return
+		}
 		go func() {
 			defer close(s.ended)
 			defer s.renewer.remove(s)
@@ -63,7 +69,7 @@ func (s *session) releaseForReuse(deadline time.Duration) bool {
 	on := s.idle.reusableStream(s.claim.ttl)
 	if on == nil || s.isSingleUse.Load() {
 		return false
-	} else if on != s.grantedOn {
+	} else if on != s.boundTo {
 		s.driver.locked(func() { s.idle.replace(s.claim.ttl) })
 		return false
 	}
@@ -75,13 +81,24 @@ func (s *session) releaseForReuse(deadline time.Duration) bool {
 			return false
 		}
 	}
+	return s.passToPool(body.Seq, s.token)
+}
+
+// reuseAfterRejection is like releaseForReuse, for a session that has no lock to release.
+func (s *session) reuseAfterRejection() bool {
+	on := s.idle.reusableStream(s.claim.ttl)
+	return on != nil && on == s.boundTo && s.passToPool(s.seq, s.lastToken)
+}
+
+// passToPool makes a stopped session without a grant or a waiter idle. If it reports false, the caller must end it.
+func (s *session) passToPool(seq, lastToken int64) bool {
 	// Under the mutex, a notice either precedes this check or finds the session in the pool.
 	s.driver.mu.Lock()
 	defer s.driver.mu.Unlock()
 	if s.isSingleUse.Load() {
 		return false
 	}
-	idle := idleSession{id: s.id, seq: body.Seq, lastToken: s.token, renewedAt: s.renewedAt, stream: on}
+	idle := idleSession{id: s.id, seq: seq, lastToken: lastToken, renewedAt: s.renewedAt, stream: s.boundTo}
 	s.idle.put(s.claim.ttl, idle)
 	return true
 }

@@ -126,3 +126,83 @@ func TestNoticeForAnIdleSessionEndsIt(t *testing.T) {
 	s.await("end", func(r *received) bool { return r.Session == first.Session })
 	wantEqual(t, "reused", s.cycle("y").Session == first.Session, false)
 }
+
+// rejectAcquires makes the node reject each acquire of the lock "busy", after it has called before.
+func (s *script) rejectAcquires(problem string, before func(*received) (isHandled bool)) {
+	s.on(func(r *received) bool {
+		return r.Op == "acquire" && r.Name == "busy" && ((before != nil && before(r)) || r.reject(409, problem))
+	})
+}
+
+func (s *script) failToAcquire(options ...Option) {
+	s.t.Helper()
+	_, err := s.TryAcquire(background, "busy", options...)
+	wantError(s.t, err, ErrLockHeld)
+}
+
+func TestSessionIsReusedAfterASkipOrAFailedTryAcquireAndEndedByClose(t *testing.T) {
+	for problem, try := range map[string]func(*script){
+		"lock-held":    func(s *script) { s.failToAcquire() },
+		"already-done": func(s *script) { wantEqual(s.t, "ran", must(s.Once(background, "busy", "key", nil)).Ran, false) },
+	} {
+		t.Run(problem, func(t *testing.T) {
+			s := newScript(t).start("a")
+			s.rejectAcquires(problem, nil)
+			try(s)
+			try(s)
+			first, second := s.all("acquire")[0], s.all("acquire")[1]
+			wantEqual(t, "session", second.Session, first.Session)
+			wantEqual(t, "numbers", fmt.Sprint(first.Seq, second.Seq, second.SeqDone), "1 2 1")
+			wantEqual(t, "ends before Close", len(s.all("end")), 0)
+			wantError(t, s.Close(background), nil)
+			wantEqual(t, "ends after Close", len(s.all("end")), 1)
+		})
+	}
+}
+
+func TestSessionOfARejectedAcquireIsEndedUnlessTheRejectionWasOrdinary(t *testing.T) {
+	for name, try := range map[string]func(*script){
+		"session limit": func(s *script) { s.limits["sessions"] = 9; s.start("a").failToAcquire() },
+		"minimum hold":  func(s *script) { s.start("a").failToAcquire(WithAtLeast(time.Hour)) },
+		"resent acquire": func(s *script) {
+			s.rejectAcquires("lock-held", func(r *received) bool {
+				return len(s.all("acquire")) == 1 && r.reject(503, "no-leader")
+			})
+			s.start("a").failToAcquire()
+		},
+		"notice": func(s *script) {
+			s.rejectAcquires("lock-held", func(r *received) bool {
+				r.peer.push(fields{"event": "notice", "session": r.Session})
+				return false
+			})
+			s.start("a").failToAcquire()
+		},
+		"another rejection": func(s *script) {
+			s.rejectAcquires("mode-conflict", nil)
+			wantError(s.t, receive(s.t, s.start("a").wait(background, "busy")), ErrModeConflict)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScript(t)
+			s.rejectAcquires("lock-held", nil)
+			try(s)
+			rejected := s.await("acquire", named("busy")).Session
+			wantEqual(t, "reused", s.cycle("y").Session == rejected, false)
+			s.await("end", func(r *received) bool { return r.Session == rejected })
+		})
+	}
+}
+
+func TestRejectedAcquirePassesOnItsRenewalAndThePreviousToken(t *testing.T) {
+	s := newScript(t).start("a")
+	first := s.acquire("x")
+	wantError(t, first.Release(background), nil)
+	s.rejectAcquires("lock-held", nil)
+	s.setClock(10 * time.Second)
+	s.failToAcquire()
+	next := s.acquire("y").session
+	wantEqual(t, "session", next.id, first.session.id)
+	wantEqual(t, "previous token", next.lastToken, first.Token())
+	wantEqual(t, "time since the renewal", next.sinceRenewal(), 0)
+	wantEqual(t, "renewals", len(s.all("renew")), 1)
+}
