@@ -10,8 +10,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions whose lock was released, and which can save a later acquire one commit. An idle session is ended when its
- * renewal is due, except that a client that takes locks repeatedly renews the newest one.
+ * The sessions whose lock was released or whose acquire was rejected, and which can save a later acquire one commit. An
+ * idle session is ended when its renewal is due, except that a client that takes locks repeatedly renews the newest one.
  *
  * <p>An idle session belongs to its stream. Once that has closed, the session is left to expire: a revocation notice may
  * have been lost, or this process may be a clone whose original still uses the session. Its requests bypass the

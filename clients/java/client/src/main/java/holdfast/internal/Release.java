@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Ends a session, now or after a minimum hold. The cluster keeps the lock for that hold, so no caller waits for it. After
- * an ordinary release on a stream, the session is kept for reuse instead.
+ * an ordinary release or rejection on a stream, the session is kept for reuse instead.
  *
  * <p>Sessions do not expire while the cluster is down, so the request is retried long after the end of the lease.
  */
@@ -83,6 +83,12 @@ final class Release {
     }
 
     private void releaseForReuse() {
+        if (session.token == 0) { // The acquire was rejected, so there is nothing to release.
+            session.ended.complete(true);
+            finished.complete(true);
+            cluster.idleSessions.add(session.toIdle());
+            return;
+        }
         Response completion = session.completion();
         if (completion != null) {
             reuse(completion);

@@ -6,6 +6,8 @@ import static java.time.Duration.ofMillis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.LockOptions;
+import holdfast.RejectedException;
+import holdfast.UnavailableException;
 import holdfast.internal.ScriptedStreams.Received;
 import java.io.IOException;
 import java.util.List;
@@ -15,6 +17,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class IdleSessionsTest {
+    private static final LockOptions NO_WAIT =
+            LockOptions.builder().maxWait(ofMillis(0)).build();
+
     private final Simulation sim = new Simulation();
     private final ScriptedStreams nodes = new ScriptedStreams(sim);
     private final DefaultClient client = nodes.client("a", "b");
@@ -377,5 +382,55 @@ class IdleSessionsTest {
         cycle();
         nodes.dials.get(0).pushNotice("s1");
         assertNotReused();
+    }
+
+    private void failToAcquire(String type) {
+        nodes.nextReply.put("acquire", problem(409, type));
+        assertThat(sim.failure(client.acquireAsync("x", NO_WAIT))).isNotInstanceOf(UnavailableException.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"lock-held", "already-done"})
+    void sessionIsReusedAfterASkipOrAFailedTryAcquireAndEndedByClose(String type) {
+        failToAcquire(type);
+        failToAcquire(type);
+        sim.result(client.stop());
+        assertThat(nodes.received)
+                .extracting(Received::fields)
+                .extracting(each -> each.string("op") + " " + each.number("seq") + "/" + each.number("seqDone"))
+                .containsExactly("open 0/0", "acquire 1/0", "acquire 2/1", "end 0/0");
+        assertThat(sim.hasTimers()).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"resent acquire", "notice", "session limit", "another rejection"})
+    void sessionOfARejectedAcquireIsEndedUnlessTheRejectionWasOrdinary(String cause) {
+        nodes.sessionLimit = cause.equals("session limit") ? "100" : "null";
+        nodes.withheld.add("acquire");
+        var acquire = client.acquireAsync("x", NO_WAIT);
+        sim.advance(0);
+        if (cause.equals("resent acquire")) {
+            nodes.last("acquire").reply(problem(503, "no-leader"));
+            sim.advance(100);
+        } else if (cause.equals("notice")) {
+            nodes.dials.get(0).pushNotice("s1");
+        }
+        nodes.last("acquire").reply(problem(409, cause.equals("another rejection") ? "mode-conflict" : "lock-held"));
+        assertThat(sim.failure(acquire)).isInstanceOf(RejectedException.class);
+        assertThat(nodes.received("end")).extracting(Received::session).containsExactly("s1");
+    }
+
+    @Test
+    void rejectedAcquirePassesOnItsRenewalAndThePreviousToken() {
+        cycle();
+        sim.advance(1_000);
+        failToAcquire("lock-held");
+        var lock = sim.hold(client, "y");
+        assertThat(nodes.received("open")).hasSize(1);
+        assertThat(nodes.received("renew")).hasSize(1);
+        var notice = new Json().with("token", lock.token() - 1).with("endsInMs", 0);
+        nodes.nextReply.put("renew", nodes.success("renew").with("notices", List.of(notice)));
+        sim.advance(TTL);
+        assertThat(lock.isHeld()).isTrue();
     }
 }
