@@ -4,7 +4,9 @@ import asyncio
 
 import pytest
 
-from holdfast import LossReason, Unavailable
+from holdfast import LockHeld, LossReason, Rejected, Unavailable
+from holdfast._acquisition import Caller
+from holdfast._claim import Claim
 from holdfast._runtime import now
 from holdfast._types import Json
 
@@ -226,3 +228,61 @@ async def test_session_whose_stream_has_closed_is_not_reused_and_is_ended_only_b
     assert (await net.acquire()).id != first.id
     await asyncio.sleep(30)
     assert net.values("end", "session") == ([] if is_idle else [first.id])
+
+
+@pytest.mark.parametrize(("kind", "wait"), [("lock-held", 0), ("already-done", None)])
+@simulated
+async def test_session_is_reused_after_a_skip_or_a_failed_try_and_ended_by_close(
+    net: Network, kind: str, wait: float | None
+) -> None:
+    for _ in range(2):
+        net.reject_once("acquire", problem(409, kind))
+        with pytest.raises(Rejected):
+            await net.acquire(wait=wait)
+    await net.engine.close()
+    requests = [(each["op"], each.get("seq"), each.get("seqDone")) for each in net.received]
+    assert requests == [("open", None, None), ("acquire", 1, None), ("acquire", 2, 1), ("end", None, None)]
+
+
+@pytest.mark.parametrize("cause", ["resent acquire", "limit", "HTTP", "notice", "another rejection"])
+@simulated
+async def test_session_of_a_rejected_acquire_is_ended_instead_of_reused(net: Network, cause: str) -> None:
+    def reject(request: Json) -> Json | None:
+        if request["op"] != "acquire":
+            return None
+        if cause == "notice":
+            net.peers[0].push({"event": "notice", "session": request["session"]})
+        if cause == "resent acquire" and len(net.values("acquire", "seq")) == 1:
+            return problem(503, "no-leader")
+        return problem(409, "mode-conflict" if cause == "another rejection" else "lock-held")
+
+    net.limits["sessions"] = 100 if cause == "limit" else None
+    net.upgrade = 404 if cause == "HTTP" else 101
+    net.script = reject
+    with pytest.raises(Rejected):
+        await net.acquire(wait=0)
+    await asyncio.sleep(0.01)
+    assert net.values("end", "session") == net.values("acquire", "session")[:1]
+
+
+@simulated
+async def test_rejected_acquire_passes_on_its_renewal_and_the_previous_grant(net: Network) -> None:
+    first = await net.release(await net.acquire())
+    await asyncio.sleep(2)
+    responses = {"renew": {"status": 200, "expiresInMs": 30_000}, "acquire": problem(409, "lock-held")}
+    net.script = lambda request: responses.get(request["op"])
+    with pytest.raises(LockHeld):
+        await net.acquire(wait=0)
+    assert (lease := net.engine._pool.take(30)) is not None
+    assert (lease.session, lease.last_grant) == (first.id, ("lock", first.token))
+    assert lease.renewed_at == pytest.approx(2)
+
+
+@simulated
+async def test_rejected_second_lock_releases_the_first_and_leaves_both_sessions_idle(net: Network) -> None:
+    await net.acquire("y")
+    for _ in range(2):
+        with pytest.raises(LockHeld):
+            await net.engine.acquire(Claim.parse(["x", "y"], 30, {"wait": 0}), Caller())
+    assert net.server.holders("x") == []
+    assert (len(net.values("open", "via")), net.values("end", "session")) == (3, [])

@@ -307,6 +307,8 @@ class Dispatcher:
         if operation.wait is not None:
             self._requests.pop(call, None)
             self._has_new_wait |= not (operation.wait.is_resumed and attempt.is_first)
+        if operation.attempts is not None:
+            operation.attempts.value += 1
         channel.send(attempt)
 
     def _record_progress(self, attempt: Attempt) -> None:

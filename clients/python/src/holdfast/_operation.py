@@ -25,12 +25,20 @@ class Wait(NamedTuple):
     is_resumed: bool
 
 
+@dataclass(slots=True)
+class AttemptCount:
+    """How often an operation was sent. A callback would keep its session alive for as long as the operation."""
+
+    value: int = 0
+
+
 class Operation(NamedTuple):
     name: Name
     fields: Json
     wait: Wait | None = None
     undo: Callable[[Json], None] | None = None
     """For an operation that is not idempotent: receives each successful response that the caller does not get."""
+    attempts: AttemptCount | None = None
 
     def is_decided_by(self, response: Response) -> bool:
         """Whether a node has accepted or rejected the operation. A page from a proxy counts as neither."""
