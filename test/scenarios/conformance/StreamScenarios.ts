@@ -10,6 +10,7 @@ import {
   endlessTtlMs,
   enqueue,
   eventually,
+  failure,
   finish,
   forVariants,
   handOver,
@@ -167,6 +168,33 @@ export const reusedSession: Scenario = {
     assert.ok(yield* later.isHeld, "the notice ended the later grant")
     assert.equal(later.events.poll("notice"), undefined)
     yield* finish(later)
+  })
+}
+
+export const rejectedAcquire: Scenario = {
+  title: "stream: the session of a rejected acquire is reused, and a late duplicate does not take the free lock",
+  transport: "stream",
+  run: Effect.fnUntraced(function*(context) {
+    const { client, cluster, gateway, name } = yield* behindGateway(context)
+    const options = { name, ttlMs: reusedTtlMs, waitMs: 0 }
+    const duplicates: Array<Effect.Effect<unknown>> = []
+    yield* gateway.use(({ op }, forward) => {
+      if (op === "acquire") duplicates.push(Effect.timeoutOption(forward, 3_000))
+      return forward
+    })
+    const rival = yield* cluster.acquire(name)
+    assert.equal(yield* failure(client, options), "lock-held")
+    const attempts = gateway.requests(/acquire/).filter(({ fields }) => fields["name"] === name)
+    yield* gateway.use(forwardAll)
+    yield* rival.release
+    yield* Effect.all(duplicates)
+    assert.deepEqual((yield* cluster.inspect(name)).holders, [], "a duplicate acquired the lock")
+
+    yield* cycle(client, options)
+    // A slow node causes a resend, which prevents reuse.
+    if (attempts.length > 1) return
+    const { session } = gateway.requests(/acquire/).at(-1)!.fields
+    assert.equal(session, attempts[0]!.fields["session"], "the session was not reused")
   })
 }
 

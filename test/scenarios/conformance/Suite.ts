@@ -53,7 +53,7 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
   [Reentrancy.sameGrant, Reentrancy.ordinaryAcquire, Reentrancy.rejectedOptions, Reentrancy.release, Reentrancy.loss],
   [Stream.pushedNotice, Stream.abandonedWaits, Stream.sessionLimit],
   [Transports.noUpgrade],
-  [Stream.resumedWait, Stream.lateResume, Stream.reusedSession, Transports.movedWait],
+  [Stream.resumedWait, Stream.lateResume, Stream.reusedSession, Stream.rejectedAcquire, Transports.movedWait],
   [Load.manyWaiters(waiters)],
   [Load.manyLocks],
   [Load.flatMemory],
