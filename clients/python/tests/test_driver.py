@@ -192,6 +192,17 @@ async def test_client_stops_dialing_when_its_only_lock_is_lost(net: Network) -> 
 
 
 @simulated
+async def test_only_an_overdue_renewal_is_sent_again_on_its_stream(net: Network) -> None:
+    net.connect("a")
+    await net.acquire(ttl=60)
+    await asyncio.sleep(19)
+    net.delays = {"a": 12}
+    await net.engine.holders("lock", timeout=60)
+    assert len(net.values("get", "name")) == 1
+    assert len(net.values("renew", "session")) > 1
+
+
+@simulated
 async def test_switch_resends_the_unanswered_requests_ahead_of_the_backlog(net: Network) -> None:
     net.delays = {"a": 60}
     names = [str(index) for index in range(300)]

@@ -179,7 +179,7 @@ class Dispatcher:
 
     def resend_unanswered(self, age: float) -> None:
         attempts = [each for call in self._requests for each in call.in_flight if each is call.latest]
-        self.resend(attempt.call for attempt in attempts if now() - attempt.sent_at >= age)
+        self.resend(each.call for each in attempts if now() - each.sent_at >= age and self._may_duplicate(each))
 
     def end_backoffs(self) -> None:
         for attempts in self._backoffs.values():
@@ -292,6 +292,11 @@ class Dispatcher:
     def _report_backlog(self, fields: Json) -> None:
         if self.stream is not None:
             self.stream.report_backlog(fields)
+
+    def _may_duplicate(self, attempt: Attempt) -> bool:
+        """On the active stream, a second copy adds load, and helps only a renewal whose first copy has failed."""
+        is_on_active_stream = self.stream is not None and attempt.channel is self._driver.active and not attempt.exchange
+        return attempt.call.lane is Lane.RENEWAL or not is_on_active_stream
 
     def _send(self, channel: Channel, call: Call) -> None:
         if call.result.done():  # The caller has been cancelled, and is about to finish the call.
