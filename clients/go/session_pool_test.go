@@ -160,10 +160,16 @@ func TestSessionIsReusedAfterASkipOrAFailedTryAcquireAndEndedByClose(t *testing.
 	}
 }
 
+func TestSessionIsReusedAfterAFailedTryWithAMinimumHold(t *testing.T) {
+	s := newScript(t).start("a")
+	s.rejectAcquires("lock-held", nil)
+	s.failToAcquire(WithAtLeast(time.Hour))
+	wantEqual(t, "session", s.cycle("y").Session, s.all("acquire")[0].Session)
+}
+
 func TestSessionOfARejectedAcquireIsEndedUnlessTheRejectionWasOrdinary(t *testing.T) {
 	for name, try := range map[string]func(*script){
 		"session limit": func(s *script) { s.limits["sessions"] = 9; s.start("a").failToAcquire() },
-		"minimum hold":  func(s *script) { s.start("a").failToAcquire(WithAtLeast(time.Hour)) },
 		"resent acquire": func(s *script) {
 			s.rejectAcquires("lock-held", func(r *received) bool {
 				return len(s.all("acquire")) == 1 && r.reject(503, "no-leader")

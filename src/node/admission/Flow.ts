@@ -16,7 +16,7 @@ export const lateReadMillis = 100
 export const rejectionMemoryMillis = 2_000
 
 export class Flow {
-  /** Whether the client resends a request that stays unanswered, and retries after `overloaded`. */
+  /** Whether the client resends an overdue request to another node, and retries after `overloaded`. */
   readonly resends: boolean
   /**
    * After its connection has closed, a flow is `gone` if the node withdraws its acquires, and `detached` if they

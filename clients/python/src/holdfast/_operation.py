@@ -27,7 +27,7 @@ class Wait(NamedTuple):
 
 @dataclass(slots=True)
 class AttemptCount:
-    """How often an operation was sent. A callback would keep its session alive for as long as the operation."""
+    """How many times an operation was sent. A callback would keep the session alive as long as the operation."""
 
     value: int = 0
 
