@@ -163,11 +163,13 @@ export const rejectedGroup: Scenario = {
 
 export const surplusSessions: Scenario = {
   title: "ownership: if a slow request to open a session is resent, the surplus sessions are ended",
-  run: Effect.fnUntraced(function*(context) {
-    const { client, gateway, name } = yield* behindGateway(context)
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    // A client with a stream resends the request only to another node.
+    const gateways = yield* Effect.forEach(cluster.nodes(), ({ httpPort }) => Gateway.make(cluster, { port: httpPort }))
+    const client = yield* adapter.open(gateways.map(({ url }) => url))
     const open = new Set<unknown>()
     let opened = 0
-    yield* gateway.use(Effect.fnUntraced(function*({ fields, op }, forward) {
+    const rule: Rule = Effect.fnUntraced(function*({ fields, op }, forward) {
       const response = yield* forward
       if (response.status >= 300) return response
       if (op === "end") open.delete(fields["session"])
@@ -175,7 +177,8 @@ export const surplusSessions: Scenario = {
       open.add(fieldsOf(response.body)["session"])
       opened += 1
       return yield* Effect.as(eventually("the client resends the request", () => opened > 1), response)
-    }))
+    })
+    yield* Effect.forEach(gateways, (gateway) => gateway.use(rule))
     const holder = yield* hold(client, { name, ttlMs })
     yield* eventually("only the holder's session is open", () => open.size === 1)
     yield* finish(holder)
