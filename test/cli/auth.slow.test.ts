@@ -42,7 +42,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
         assert.strictEqual((yield* anonymously("acquire", lock, "--ttl=1m")).code, 0)
         assert.match(
           (yield* asOperator("auth", "status")).stdout,
-          /^Authentication is disabled\.\nsolo has recorded .*127\.0\.0\.1 +solo .* --allow 'acquire:jobs\/\*'/s
+          /^Authentication is disabled\.\nsolo started to record .*127\.0\.0\.1 +solo .* --allow 'acquire:jobs\/\*'/s
         )
         const early = yield* asOperator("auth", "enable")
         assert.strictEqual(early.code, 1, early.stderr)

@@ -37,7 +37,7 @@ const textOf = (closed: boolean, reports: MemberReports): string => {
   const since = reports.map(({ access, nodeId }) =>
     access === null ? `${nodeId} did not respond.` : access.since === null
       ? `${nodeId} has no cluster key: start it with --cluster-key-file.`
-      : `${nodeId} has recorded unauthenticated clients since ${localTimeOf(access.since)}.`
+      : `${nodeId} started to record unauthenticated clients at ${localTimeOf(access.since)}.`
   )
   const state = `Authentication is ${closed ? "enabled: every client needs a key" : "disabled"}.`
   return [state, ...since, "", callersTable(reports) ?? "No unauthenticated clients were recorded."].join("\n")
