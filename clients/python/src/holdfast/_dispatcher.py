@@ -295,8 +295,8 @@ class Dispatcher:
 
     def _may_duplicate(self, attempt: Attempt) -> bool:
         """On the active stream, a second copy adds load, and helps only a renewal whose first copy has failed."""
-        is_on_active_stream = self.stream is not None and attempt.channel is self._driver.active and not attempt.exchange
-        return attempt.call.lane is Lane.RENEWAL or not is_on_active_stream
+        is_active_stream = self.stream is not None and attempt.channel is self._driver.active
+        return attempt.call.lane is Lane.RENEWAL or attempt.exchange is not None or not is_active_stream
 
     def _send(self, channel: Channel, call: Call) -> None:
         if call.result.done():  # The caller has been cancelled, and is about to finish the call.
