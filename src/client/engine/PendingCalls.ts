@@ -584,7 +584,7 @@ const addLoad = (load: Summary["load"], call: Call, now: number): void => {
 
 type TransientProblem = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeUnknown" | "Overloaded" }>
 
-/** Only `holdfast forget` makes room for run keys. */
+/** Only `holdfast forget` frees capacity for run keys. */
 const isTransient = (problem: Problem): problem is TransientProblem =>
   problem._tag === "Overloaded" ? problem.limit !== "run-keys" : ["NoLeader", "OutcomeUnknown"].includes(problem._tag)
 
