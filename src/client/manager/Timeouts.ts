@@ -14,8 +14,6 @@ interface Manager {
   readonly spare: () => Connection | null
 }
 
-const isLeaseAtRisk = ({ leaseMillis, ttlMillis }: Load): boolean => leaseMillis < divide(ttlMillis, 3)
-
 export class Timeouts {
   /** How long the active connection has left a request unanswered. */
   stalledMillis = 0
@@ -43,7 +41,8 @@ export class Timeouts {
     this.#isRenewingInBulk = load.renewals >= (this.#isRenewingInBulk ? 1 : constants.bulkRenewals)
     if (load.hasProgress) this.#manager.active()?.recordResponse(now, this.stalledMillis)
     // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-    const countedMillisMax = isLeaseAtRisk(load) ? never : this.requestTickMillis + constants.busyTickMillis
+    const isLeaseAtRisk = load.leaseMillis < divide(load.ttlMillis, 3)
+    const countedMillisMax = isLeaseAtRisk ? never : this.requestTickMillis + constants.busyTickMillis
     this.stalledMillis = Math.min(load.oldestMillis, this.stalledMillis + Math.min(elapsedMillis, countedMillisMax))
     if (this.stalledMillis > constants.timeoutMillis) {
       if (now - this.#lateAt >= constants.backoffResetMillis) this.#lateSince = now
@@ -152,10 +151,13 @@ export class Timeouts {
    * to which a switch would add.
    */
   #toleratesDelay({ kind }: Connection): boolean {
-    const load = this.#manager.load()
-    const isHolder = kind === "stream" && load.sessions > 0 && !this.isBusy
+    const { leaseMillis, sessions, ttlMillis } = this.#manager.load()
+    const isHolder = kind === "stream" && sessions > 0 && !this.isBusy
     const hasFailedOver = this.#manager.now() - this.failedOverAt < constants.backoffMillisMax
-    return isHolder && hasFailedOver && !isLeaseAtRisk(load) && this.stalledMillis <= this.fractionOfTtl(3)
+    // A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+    const dialsMillis = divide(3 * constants.dialsMax * constants.secondDialMillis, 2)
+    const reserveMillis = clamp(dialsMillis, divide(ttlMillis, 5), divide(ttlMillis, 3))
+    return isHolder && hasFailedOver && leaseMillis >= reserveMillis && this.stalledMillis <= constants.silentMillisMax
   }
 
   /** Whether the spare would only forward requests to the active node. */

@@ -37,10 +37,35 @@ describe("a late response", () => {
       expect([world.isLost, world.count("switch"), world.count("resend")]).toEqual([false, 1, 0])
     }))
 
+  it("a holder that has just failed over neither switches nor dials while renewals take a third of its TTL", () =>
+    scenario("late-response-renewals", {}, (world) => {
+      establish(world, 15_000)
+      world.cut()
+      world.run(100)
+      world.change(world.nodes, { responseMillis: 5_000, pongMillis: 300 })
+      world.run(10_000)
+      expect(world.count("switch")).toBe(0)
+      world.run(30_000)
+      expect([world.isLost, world.count("switch"), world.count("dial")]).toEqual([false, 0, 0])
+    }))
+
+  it.each([5, 10, 15])(
+    "a holder with a TTL of %d s keeps its lock if a restarted load balancer selects a slow node five times in a row",
+    (seconds) =>
+      scenario(`late-response-misrouted-${seconds}`, { isBalanced: true }, (world) => {
+        const node = establish(world, 1_000 * seconds)
+        world.change([node], { responseMillis: never })
+        world.routes.push(...Array.from({ length: 5 }, () => node))
+        world.cut()
+        world.run(1_000 * seconds)
+        expect([world.isLost, world.active?.node === node]).toEqual([false, false])
+      })
+  )
+
   it.each([
     ["unready", "is not ready", { isReady: false, responseMillis: never }, 100],
     ["frozen", "does not respond to pings", frozen, 1_500],
-    ["slow", "responds only to pings", { responseMillis: never }, 4_200]
+    ["slow", "responds only to pings", { responseMillis: never }, 10_200]
   ])(
     "%s: a holder with a long lease that has just failed over leaves a node that %s",
     (name, _, change, millis) =>

@@ -126,7 +126,8 @@ func (m *Manager) tick(load Load) {
 		m.active.recordResponse(m.now, m.stalledMillis)
 	}
 	// A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-	counted := choose(m.isLeaseAtRisk(), elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
+	isLeaseAtRisk := m.load.LeaseMillis < m.load.TTLMillis/3
+	counted := choose(isLeaseAtRisk, elapsed, min(elapsed, m.RequestTickMillis()+busyTickMillis))
 	m.stalledMillis = min(load.OldestMillis, m.stalledMillis+counted)
 	if m.stalledMillis > timeoutMillis {
 		m.lateSince, m.lateAt = choose(m.now-m.lateAt < backoffResetMillis, m.lateSince, m.now), m.now
@@ -199,8 +200,6 @@ func (m *Manager) connections() []*connection {
 
 func (m *Manager) hasWork() bool { return m.load.Sessions+m.load.Waits+m.load.Requests > 0 }
 func (m *Manager) isBusy() bool  { return m.activity >= busyMillis }
-
-func (m *Manager) isLeaseAtRisk() bool { return m.load.LeaseMillis < m.load.TTLMillis/3 }
 
 // loadedAt returns when a late response last indicated an overload. A delay that persists is the client's usual one.
 func (m *Manager) loadedAt() int64 {
@@ -289,7 +288,9 @@ func (m *Manager) resetFailover() {
 func (m *Manager) toleratesDelay(active *connection) bool {
 	isHolder := active.kind == Stream && m.load.Sessions > 0 && !m.isBusy()
 	hasFailedOver := m.now-m.failedOverAt < backoffMillisMax
-	return isHolder && hasFailedOver && !m.isLeaseAtRisk() && m.stalledMillis <= m.scaled(Never, 3)
+	// A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+	reserveMillis := clamp(3*dialsMax*secondDialMillis/2, m.load.TTLMillis/5, m.load.TTLMillis/3)
+	return isHolder && hasFailedOver && m.load.LeaseMillis >= reserveMillis && m.stalledMillis <= silentMillisMax
 }
 
 // isOverdue excuses a leader that completes other requests over a working link. It is loaded, and a switch would add to

@@ -112,7 +112,8 @@ class ConnectionManager:
         if load.has_progress and self._active is not None:
             self._active.record_response(now, self._stalled_millis)
         # A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-        counted = elapsed if self._is_lease_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
+        is_lease_at_risk = load.lease_millis < load.ttl_millis // 3
+        counted = elapsed if is_lease_at_risk else min(elapsed, self.request_tick_millis + c.BUSY_TICK_MILLIS)
         self._stalled_millis = min(load.oldest_millis, self._stalled_millis + counted)
         if self._stalled_millis > c.TIMEOUT_MILLIS:
             if now - self._late_at >= c.BACKOFF_RESET_MILLIS:
@@ -178,10 +179,6 @@ class ConnectionManager:
     @property
     def _is_busy(self) -> bool:
         return self._activity >= c.BUSY_MILLIS
-
-    @property
-    def _is_lease_at_risk(self) -> bool:
-        return self._load.lease_millis < self._load.ttl_millis // 3
 
     @property
     def _loaded_at(self) -> int:
@@ -267,8 +264,11 @@ class ConnectionManager:
     def _tolerates_delay(self, active: Connection) -> bool:
         """After a failover, a late response probably indicates load, to which a switch would add."""
         is_holder = active.kind == "stream" and self._load.sessions > 0 and not self._is_busy
-        may_wait = self._now - self._failed_over_at < c.BACKOFF_MILLIS_MAX and not self._is_lease_at_risk
-        return is_holder and may_wait and self._stalled_millis <= self._scaled(NEVER, 3)
+        has_failed_over = self._now - self._failed_over_at < c.BACKOFF_MILLIS_MAX
+        # A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+        dials_millis, ttl_millis = 3 * c.DIALS_MAX * c.SECOND_DIAL_MILLIS // 2, self._load.ttl_millis
+        has_reserve = self._load.lease_millis >= clamp(dials_millis, ttl_millis // 5, ttl_millis // 3)
+        return is_holder and has_failed_over and has_reserve and self._stalled_millis <= c.SILENT_MILLIS_MAX
 
     def _is_overdue(self, active: Connection) -> bool:
         """A leader that completes other requests over a working link is loaded, and a switch would add to its load."""

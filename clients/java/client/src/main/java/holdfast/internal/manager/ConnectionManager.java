@@ -161,7 +161,8 @@ public final class ConnectionManager {
             active.recordResponse(now, stalledMillis);
         }
         // A lease also runs out while the process is paused, so a lease at risk gets no allowance for a late tick.
-        long counted = isLeaseAtRisk() ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
+        boolean isLeaseAtRisk = load.leaseMillis() < load.ttlMillis() / 3;
+        long counted = isLeaseAtRisk ? elapsed : Math.min(elapsed, requestTickMillis() + Constants.BUSY_TICK);
         stalledMillis = Math.min(load.oldestMillis(), stalledMillis + counted);
         if (stalledMillis > Constants.TIMEOUT) {
             lateSince = now - lateAt < Constants.BACKOFF_RESET ? lateSince : now;
@@ -239,10 +240,6 @@ public final class ConnectionManager {
 
     private boolean isBusy() {
         return activity >= Constants.BUSY;
-    }
-
-    private boolean isLeaseAtRisk() {
-        return load.leaseMillis() < load.ttlMillis() / 3;
     }
 
     /** Returns when a late response last indicated an overload. A delay that persists is the client's usual one. */
@@ -334,7 +331,10 @@ public final class ConnectionManager {
     private boolean toleratesDelay(Connection connection) {
         boolean isHolder = connection.kind == Kind.STREAM && load.sessions() > 0 && !isBusy();
         boolean hasFailedOver = now - failedOverAt < Constants.BACKOFF_MAX;
-        return isHolder && hasFailedOver && !isLeaseAtRisk() && stalledMillis <= scaled(NEVER, 3);
+        // A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+        long dialsMillis = 3 * Constants.DIALS_MAX * Constants.SECOND_DIAL / 2;
+        boolean hasReserve = load.leaseMillis() >= Math.clamp(dialsMillis, load.ttlMillis() / 5, load.ttlMillis() / 3);
+        return isHolder && hasFailedOver && hasReserve && stalledMillis <= Constants.SILENT_MAX;
     }
 
     /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
