@@ -443,7 +443,7 @@ export class ConnectionManager {
     if (this.#now - this.#faultySince < firstMillis) return null
     // An expired lease is no longer at risk.
     const leaseMillis = this.#load.leaseMillis === 0 ? never : this.#load.leaseMillis
-    return this.#replacing.delay(0, millis, clamp(leaseMillis, millis, constants.backoffMillisMax))
+    return this.#replacing.delay(0, millis, clamp(leaseMillis, divide(millis, 2), constants.backoffMillisMax))
   }
 
   #dialUrgently(backoff: Backoff, delayMillis: number | null): void {

@@ -42,7 +42,7 @@ export const constants = {
   waitPingMillisMax: 4_500,
   /** A stream's shortest ping interval is this multiple of its latest pong's delay, up to `silentMillisMax`. */
   pingSpacing: 16,
-  /** A silent stream is closed after this time. Also the longest delay that a client tolerates after a failover. */
+  /** A silent stream is closed after this time. */
   silentMillisMax: 10_000,
   /** An idle client closes its spare after this time. */
   spareIdleMillis: 20_000,

@@ -154,10 +154,12 @@ export class Timeouts {
     const { leaseMillis, sessions, ttlMillis } = this.#manager.load()
     const isHolder = kind === "stream" && sessions > 0 && !this.isBusy
     const hasFailedOver = this.#manager.now() - this.failedOverAt < constants.backoffMillisMax
-    // A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+    // A load balancer can select the same node again, so the lease must leave time for several dials.
     const dialsMillis = divide(3 * constants.dialsMax * constants.secondDialMillis, 2)
     const reserveMillis = clamp(dialsMillis, divide(ttlMillis, 5), divide(ttlMillis, 3))
-    return isHolder && hasFailedOver && leaseMillis >= reserveMillis && this.stalledMillis <= constants.silentMillisMax
+    // A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+    const hasTime = leaseMillis >= reserveMillis && 2 * this.stalledMillis <= 3 * this.fractionOfTtl(3)
+    return isHolder && hasFailedOver && hasTime
   }
 
   /** Whether the spare would only forward requests to the active node. */

@@ -62,10 +62,21 @@ describe("a late response", () => {
       })
   )
 
+  it("without node IDs, a holder keeps its lock if a restarted load balancer selects a slow node twice in a row", () =>
+    scenario("late-response-misrouted-rpc", { isBalanced: true, hasNodeIds: false }, (world) => {
+      const node = establish(world)
+      world.run(1_900) // The next renewal is almost due.
+      world.change([node], { responseMillis: never })
+      world.routes.push(node, node)
+      world.cut()
+      world.run(15_000)
+      expect([world.isLost, world.active?.node === node]).toEqual([false, false])
+    }))
+
   it.each([
     ["unready", "is not ready", { isReady: false, responseMillis: never }, 100],
     ["frozen", "does not respond to pings", frozen, 1_500],
-    ["slow", "responds only to pings", { responseMillis: never }, 10_200]
+    ["slow", "responds only to pings", { responseMillis: never }, 6_200]
   ])(
     "%s: a holder with a long lease that has just failed over leaves a node that %s",
     (name, _, change, millis) =>

@@ -288,9 +288,11 @@ func (m *Manager) resetFailover() {
 func (m *Manager) toleratesDelay(active *connection) bool {
 	isHolder := active.kind == Stream && m.load.Sessions > 0 && !m.isBusy()
 	hasFailedOver := m.now-m.failedOverAt < backoffMillisMax
-	// A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+	// A load balancer can select the same node again, so the lease must leave time for several dials.
 	reserveMillis := clamp(3*dialsMax*secondDialMillis/2, m.load.TTLMillis/5, m.load.TTLMillis/3)
-	return isHolder && hasFailedOver && m.load.LeaseMillis >= reserveMillis && m.stalledMillis <= silentMillisMax
+	// A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+	hasTime := m.load.LeaseMillis >= reserveMillis && 2*m.stalledMillis <= 3*m.scaled(Never, 3)
+	return isHolder && hasFailedOver && hasTime
 }
 
 // isOverdue excuses a leader that completes other requests over a working link. It is loaded, and a switch would add to
@@ -587,7 +589,7 @@ func (m *Manager) replaceDelay() (delayMillis int64, wouldHelp bool) {
 	millis := m.scaled(Never, 4)
 	firstMillis := min(millis+millis*m.searching.jitter/2_000, m.load.LeaseMillis)
 	leaseMillis := choose(m.load.LeaseMillis == 0, Never, m.load.LeaseMillis) // An expired lease is no longer at risk.
-	return m.replacing.delay(0, millis, clamp(leaseMillis, millis, backoffMillisMax)), m.now-m.faultySince >= firstMillis
+	return m.replacing.delay(0, millis, clamp(leaseMillis, millis/2, backoffMillisMax)), m.now-m.faultySince >= firstMillis
 }
 
 func (m *Manager) dialUrgently(b *backoff, delayMillis int64) {

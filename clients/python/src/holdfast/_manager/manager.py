@@ -265,10 +265,11 @@ class ConnectionManager:
         """After a failover, a late response probably indicates load, to which a switch would add."""
         is_holder = active.kind == "stream" and self._load.sessions > 0 and not self._is_busy
         has_failed_over = self._now - self._failed_over_at < c.BACKOFF_MILLIS_MAX
-        # A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+        # A load balancer can select the same node again, so the lease must leave time for several dials.
         dials_millis, ttl_millis = 3 * c.DIALS_MAX * c.SECOND_DIAL_MILLIS // 2, self._load.ttl_millis
         has_reserve = self._load.lease_millis >= clamp(dials_millis, ttl_millis // 5, ttl_millis // 3)
-        return is_holder and has_failed_over and has_reserve and self._stalled_millis <= c.SILENT_MILLIS_MAX
+        # A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+        return is_holder and has_failed_over and has_reserve and 2 * self._stalled_millis <= 3 * self._scaled(NEVER, 3)
 
     def _is_overdue(self, active: Connection) -> bool:
         """A leader that completes other requests over a working link is loaded, and a switch would add to its load."""
@@ -515,7 +516,7 @@ class ConnectionManager:
         if self._now - self._faulty_since < first_millis:
             return None
         lease_millis = self._load.lease_millis or NEVER  # An expired lease is no longer at risk.
-        return self._replacing.delay(0, millis, clamp(lease_millis, millis, c.BACKOFF_MILLIS_MAX))
+        return self._replacing.delay(0, millis, clamp(lease_millis, millis // 2, c.BACKOFF_MILLIS_MAX))
 
     def _dial_urgently(self, backoff: Backoff, delay_millis: int) -> None:
         now, dialer = self._now, self._dialer

@@ -331,10 +331,11 @@ public final class ConnectionManager {
     private boolean toleratesDelay(Connection connection) {
         boolean isHolder = connection.kind == Kind.STREAM && load.sessions() > 0 && !isBusy();
         boolean hasFailedOver = now - failedOverAt < Constants.BACKOFF_MAX;
-        // A load balancer can select the same node again, so the lease must leave time for all dials and their jitter.
+        // A load balancer can select the same node again, so the lease must leave time for several dials.
         long dialsMillis = 3 * Constants.DIALS_MAX * Constants.SECOND_DIAL / 2;
-        boolean hasReserve = load.leaseMillis() >= Math.clamp(dialsMillis, load.ttlMillis() / 5, load.ttlMillis() / 3);
-        return isHolder && hasFailedOver && hasReserve && stalledMillis <= Constants.SILENT_MAX;
+        boolean hasReserve = load.leaseMillis() >= clamp(dialsMillis, load.ttlMillis() / 5, load.ttlMillis() / 3);
+        // A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+        return isHolder && hasFailedOver && hasReserve && 2 * stalledMillis <= 3 * scaled(NEVER, 3);
     }
 
     /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
@@ -611,7 +612,7 @@ public final class ConnectionManager {
         long millis = scaled(NEVER, 4);
         long firstMillis = Math.min(millis + millis * searching.jitter / 2_000, load.leaseMillis());
         // An expired lease is no longer at risk.
-        long millisMax = clamp(load.leaseMillis() == 0 ? NEVER : load.leaseMillis(), millis, Constants.BACKOFF_MAX);
+        long millisMax = clamp(load.leaseMillis() == 0 ? NEVER : load.leaseMillis(), millis / 2, Constants.BACKOFF_MAX);
         return now - faultySince < firstMillis ? NEVER : replacing.delay(0, millis, millisMax);
     }
 
