@@ -272,9 +272,8 @@ export class ConnectionManager {
     if (connection === this.#active && this.#load.waits > 0 && this.#unconfirmedSince === never) {
       intervalMillis = Math.min(intervalMillis, Math.max(this.#timeouts.waitDelayMillis, constants.pingMillis))
     }
-    // Before a switch is due, pings show which connections work at all.
     const isConfirmed = connection !== this.#active && this.#now <= Math.max(openedAt, respondedAt)
-    const isInDoubt = 2 * this.#timeouts.stalledMillis > this.#timeouts.requestMillis && this.#active !== null &&
+    const isInDoubt = this.#active !== null && this.#timeouts.isInDoubt(this.#active) &&
       this.#now - pingedAt >= this.#timeouts.repeatedPingMillis && !isConfirmed
     if (!isInDoubt && silentMillis < intervalMillis) return
     connection.awaitsPong = true
@@ -342,7 +341,8 @@ export class ConnectionManager {
   #retry(): void {
     if (this.#active === null) return
     const resendMillis = Math.max(this.#timeouts.renewalMillis, this.#httpDelayMillis, this.#timeouts.fractionOfTtl(4))
-    if (Math.min(this.#timeouts.stalledMillis, this.#now - this.#resentAt) > resendMillis) {
+    const isDue = Math.min(this.#timeouts.stalledMillis, this.#now - this.#resentAt) > resendMillis
+    if (isDue && !this.#timeouts.toleratesDelay(this.#active)) {
       this.#resentAt = this.#now
       this.#actions.push({ type: "resend", ageMillis: divide(resendMillis, 2) })
     }

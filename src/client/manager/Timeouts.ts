@@ -121,13 +121,35 @@ export class Timeouts {
 
   /** A leader that completes other requests over a working link is loaded, and a switch would add to its load. */
   isOverdue(active: Connection): boolean {
-    if (this.#toleratesDelay(active)) return false
+    if (this.toleratesDelay(active)) return false
     const { awaitsPong, measuredAt, pingedAt, pongMillis } = active
     const now = this.#manager.now()
     const { leaseMillis, ttlMillis } = this.#manager.load()
     const quietMillis = Math.max(now - measuredAt, awaitsPong ? now - pingedAt : pongMillis)
     const mayWait = this.#isOnLeader && leaseMillis >= divide(ttlMillis, 6)
     return Math.min(this.stalledMillis, mayWait ? quietMillis : never) > this.requestMillis
+  }
+
+  /** Whether a response is so late that pings must show which connections work at all, before a switch is due. */
+  isInDoubt(active: Connection): boolean {
+    const isPostponed = this.toleratesDelay(active) && this.stalledMillis <= this.fractionOfTtl(6)
+    return 2 * this.stalledMillis > this.requestMillis && !isPostponed
+  }
+
+  /**
+   * Whether a holder or waiter keeps its stream despite a late response. After a failover, the cause is probably load,
+   * to which a switch would add.
+   */
+  toleratesDelay({ kind }: Connection): boolean {
+    const { leaseMillis, sessions, ttlMillis } = this.#manager.load()
+    const isHolder = kind === "stream" && sessions > 0 && !this.isBusy
+    const hasFailedOver = this.#manager.now() - this.failedOverAt < constants.backoffMillisMax
+    // A load balancer can select the same node again, so the lease must leave time for several dials.
+    const dialsMillis = divide(3 * constants.dialsMax * constants.secondDialMillis, 2)
+    const reserveMillis = clamp(dialsMillis, divide(ttlMillis, 5), divide(ttlMillis, 3))
+    // A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+    const hasTime = leaseMillis >= reserveMillis && 2 * this.stalledMillis <= 3 * this.fractionOfTtl(3)
+    return isHolder && hasFailedOver && hasTime
   }
 
   /** The longest timeout that `#scaled` allows for this divisor of the shortest TTL. */
@@ -144,22 +166,6 @@ export class Timeouts {
     // A lease must leave time to try further nodes.
     const extraMillis = Math.min(backlog, backlogMax) + Math.min(allowanceMillis, divide(leaseMillis, 2))
     return Math.min(Math.min(millis, millisMax) + extraMillis, millisMax + backlogMax)
-  }
-
-  /**
-   * Whether a holder or waiter keeps its stream despite a late response. After a failover, the cause is probably load,
-   * to which a switch would add.
-   */
-  #toleratesDelay({ kind }: Connection): boolean {
-    const { leaseMillis, sessions, ttlMillis } = this.#manager.load()
-    const isHolder = kind === "stream" && sessions > 0 && !this.isBusy
-    const hasFailedOver = this.#manager.now() - this.failedOverAt < constants.backoffMillisMax
-    // A load balancer can select the same node again, so the lease must leave time for several dials.
-    const dialsMillis = divide(3 * constants.dialsMax * constants.secondDialMillis, 2)
-    const reserveMillis = clamp(dialsMillis, divide(ttlMillis, 5), divide(ttlMillis, 3))
-    // A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
-    const hasTime = leaseMillis >= reserveMillis && 2 * this.stalledMillis <= 3 * this.fractionOfTtl(3)
-    return isHolder && hasFailedOver && hasTime
   }
 
   /** Whether the spare would only forward requests to the active node. */

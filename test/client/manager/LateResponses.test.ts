@@ -37,7 +37,7 @@ describe("a late response", () => {
       expect([world.isLost, world.count("switch"), world.count("resend")]).toEqual([false, 1, 0])
     }))
 
-  it("a holder that has just failed over neither switches nor dials while renewals take a third of its TTL", () =>
+  it("a holder that has just failed over does not switch, dial or resend while renewals take a third of its TTL", () =>
     scenario("late-response-renewals", {}, (world) => {
       establish(world, 15_000)
       world.cut()
@@ -47,6 +47,18 @@ describe("a late response", () => {
       expect(world.count("switch")).toBe(0)
       world.run(30_000)
       expect([world.isLost, world.count("switch"), world.count("dial")]).toEqual([false, 0, 0])
+      expect(world.count("resend")).toBe(0)
+    }))
+
+  it("a holder that has just failed over sends no ping if a response takes 2 s", () =>
+    scenario("late-response-pings", {}, (world) => {
+      establish(world)
+      world.cut()
+      world.run(100)
+      world.change(world.nodes, { responseMillis: 2_000 })
+      world.request()
+      world.run(3_000)
+      expect(world.count("ping")).toBe(0)
     }))
 
   it.each([5, 10, 15])(
@@ -75,7 +87,7 @@ describe("a late response", () => {
 
   it.each([
     ["unready", "is not ready", { isReady: false, responseMillis: never }, 100],
-    ["frozen", "does not respond to pings", frozen, 1_500],
+    ["frozen", "does not respond to pings", frozen, 5_200],
     ["slow", "responds only to pings", { responseMillis: never }, 6_200]
   ])(
     "%s: a holder with a long lease that has just failed over leaves a node that %s",

@@ -303,6 +303,13 @@ func (m *Manager) isOverdue(active *connection) bool {
 	return !m.toleratesDelay(active) && min(m.stalledMillis, choose(mayWait, quietMillis, Never)) > m.timeoutMillis()
 }
 
+// isInDoubt reports whether a response is so late that pings must show which connections work at all, before a switch
+// is due.
+func (m *Manager) isInDoubt(active *connection) bool {
+	isPostponed := m.toleratesDelay(active) && m.stalledMillis <= m.scaled(Never, 6)
+	return 2*m.stalledMillis > m.timeoutMillis() && !isPostponed
+}
+
 func (m *Manager) faultsOf(c *connection) int64 {
 	isOverdue := !c.isDrained
 	if c == m.active {
@@ -385,8 +392,7 @@ func (m *Manager) monitor(c *connection) {
 	if c == m.active && m.load.Waits > 0 && m.unconfirmedSince == Never {
 		intervalMillis = min(intervalMillis, max(m.waitDelayMillis(), pingMillis))
 	}
-	// Before a switch is due, pings show which connections work at all.
-	isInDoubt := 2*m.stalledMillis > m.timeoutMillis() && m.active != nil &&
+	isInDoubt := m.active != nil && m.isInDoubt(m.active) &&
 		m.now-c.pingedAt >= m.repeatedPingMillis() && (c == m.active || m.now > max(c.openedAt, c.respondedAt))
 	if isInDoubt || silentMillis >= intervalMillis {
 		c.awaitsPong, c.pingedAt = true, m.now
@@ -473,7 +479,7 @@ func (m *Manager) retry() {
 		return
 	}
 	resendMillis := max(max(m.renewalMillis(), m.httpDelayMillis()), m.scaled(Never, 4))
-	if min(m.stalledMillis, m.now-m.resentAt) > resendMillis {
+	if min(m.stalledMillis, m.now-m.resentAt) > resendMillis && !m.toleratesDelay(m.active) {
 		m.resentAt = m.now
 		m.emit(Action{Type: Resend, AgeMillis: resendMillis / 2})
 	}

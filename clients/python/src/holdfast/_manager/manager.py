@@ -278,6 +278,11 @@ class ConnectionManager:
         quiet_millis = max(self._now - active.measured_at, pong_millis) if may_wait else NEVER
         return not self._tolerates_delay(active) and min(self._stalled_millis, quiet_millis) > self._timeout_millis
 
+    def _is_in_doubt(self, active: Connection) -> bool:
+        """Whether a response is so late that pings must show which connections work at all, before a switch is due."""
+        is_postponed = self._tolerates_delay(active) and self._stalled_millis <= self._scaled(NEVER, 6)
+        return 2 * self._stalled_millis > self._timeout_millis and not is_postponed
+
     def _faults_of(self, connection: Connection) -> int:
         timeout = self._timeout_millis
         is_overdue = self._is_overdue(connection) if connection is self._active else not connection.is_drained
@@ -349,8 +354,7 @@ class ConnectionManager:
         # Most new waits are granted at once, and a renewal confirms the others.
         if connection is self._active and self._load.waits > 0 and self._unconfirmed_since == NEVER:
             interval = min(interval, max(self._wait_delay_millis, c.PING_MILLIS))
-        # Before a switch is due, pings show which connections work at all.
-        is_in_doubt = self._active is not None and 2 * self._stalled_millis > self._timeout_millis
+        is_in_doubt = self._active is not None and self._is_in_doubt(self._active)
         is_confirmed = connection is not self._active and now <= max(opened_at, connection.responded_at)
         may_ping = now - connection.pinged_at >= self._repeated_ping_millis and not is_confirmed
         if (is_in_doubt and may_ping) or silent_millis >= interval:
@@ -417,7 +421,8 @@ class ConnectionManager:
         if self._active is None:
             return
         resend_millis = max(self._renewal_millis, self._http_delay_millis, self._scaled(NEVER, 4))
-        if min(self._stalled_millis, self._now - self._resent_at) > resend_millis:
+        is_due = min(self._stalled_millis, self._now - self._resent_at) > resend_millis
+        if is_due and not self._tolerates_delay(self._active):
             self._resent_at = self._now
             self._actions.append(Action("resend", age_millis=resend_millis // 2))
         # A slow node looks like a held lock. Only a request with a prompt response distinguishes them.

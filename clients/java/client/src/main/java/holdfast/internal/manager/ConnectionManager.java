@@ -346,6 +346,12 @@ public final class ConnectionManager {
         return !toleratesDelay(connection) && Math.min(stalledMillis, quietMillis) > timeoutMillis();
     }
 
+    /** Whether a response is so late that pings must show which connections work at all, before a switch is due. */
+    private boolean isInDoubt(Connection connection) {
+        boolean isPostponed = toleratesDelay(connection) && stalledMillis <= scaled(NEVER, 6);
+        return 2 * stalledMillis > timeoutMillis() && !isPostponed;
+    }
+
     private int faultsOf(Connection connection) {
         boolean isOverdue = connection == active ? isOverdue(connection) : !connection.isDrained;
         boolean isSlow = isOverdue || now - connection.failedAt < Constants.FAILING;
@@ -416,9 +422,8 @@ public final class ConnectionManager {
         if (stream == active && load.waits() > 0 && unconfirmedSince == NEVER) {
             interval = Math.min(interval, Math.max(waitDelayMillis(), Constants.PING));
         }
-        // Before a switch is due, pings show which connections work at all.
-        boolean isInDoubt = 2 * stalledMillis > timeoutMillis()
-                && active != null
+        boolean isInDoubt = active != null
+                && isInDoubt(active)
                 && now - stream.pingedAt >= repeatedPingMillis()
                 && (stream == active || now > Math.max(stream.openedAt, stream.respondedAt));
         if (isInDoubt || silentMillisOf(stream) >= interval) {
@@ -510,7 +515,7 @@ public final class ConnectionManager {
             return;
         }
         long resendMillis = Math.max(Math.max(renewalMillis(), httpDelayMillis()), scaled(NEVER, 4));
-        if (Math.min(stalledMillis, now - resentAt) > resendMillis) {
+        if (Math.min(stalledMillis, now - resentAt) > resendMillis && !toleratesDelay(active)) {
             resentAt = now;
             actions.add(new Action.Resend(resendMillis / 2));
         }
