@@ -147,7 +147,10 @@ class StreamConnectionTest {
         sim.advance(60_000);
         // The backoff allows 25 dials, and a client with one address makes up to five extra dials.
         assertThat(nodes.dials).hasSizeBetween(2, 25 + 5);
-        assertThat(nodes.connectedNodes()).hasSizeLessThanOrEqualTo(2);
+        // A dial that completes during a ping replaces the connection, which then drains for 30 s.
+        nodes.slow.clear();
+        sim.advance(35_000);
+        assertThat(nodes.connectedNodes()).hasSizeBetween(1, 2);
     }
 
     @Test
