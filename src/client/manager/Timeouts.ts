@@ -147,7 +147,7 @@ export class Timeouts {
     // A load balancer can select the same node again, so the lease must leave time for several dials.
     const dialsMillis = divide(3 * constants.dialsMax * constants.secondDialMillis, 2)
     const reserveMillis = clamp(dialsMillis, divide(ttlMillis, 5), divide(ttlMillis, 3))
-    // A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+    // The limit leaves time for a switch before a call's deadline, and before the cluster expires a session.
     const hasTime = leaseMillis >= reserveMillis && 2 * this.stalledMillis <= 3 * this.fractionOfTtl(3)
     return isHolder && hasFailedOver && hasTime
   }

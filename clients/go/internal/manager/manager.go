@@ -290,7 +290,7 @@ func (m *Manager) toleratesDelay(active *connection) bool {
 	hasFailedOver := m.now-m.failedOverAt < backoffMillisMax
 	// A load balancer can select the same node again, so the lease must leave time for several dials.
 	reserveMillis := clamp(3*dialsMax*secondDialMillis/2, m.load.TTLMillis/5, m.load.TTLMillis/3)
-	// A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+	// The limit leaves time for a switch before a call's deadline, and before the cluster expires a session.
 	hasTime := m.load.LeaseMillis >= reserveMillis && 2*m.stalledMillis <= 3*m.scaled(Never, 3)
 	return isHolder && hasFailedOver && hasTime
 }

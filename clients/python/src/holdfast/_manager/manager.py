@@ -268,7 +268,7 @@ class ConnectionManager:
         # A load balancer can select the same node again, so the lease must leave time for several dials.
         dials_millis, ttl_millis = 3 * c.DIALS_MAX * c.SECOND_DIAL_MILLIS // 2, self._load.ttl_millis
         has_reserve = self._load.lease_millis >= clamp(dials_millis, ttl_millis // 5, ttl_millis // 3)
-        # A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+        # The limit leaves time for a switch before a call's deadline, and before the cluster expires a session.
         return is_holder and has_failed_over and has_reserve and 2 * self._stalled_millis <= 3 * self._scaled(NEVER, 3)
 
     def _is_overdue(self, active: Connection) -> bool:

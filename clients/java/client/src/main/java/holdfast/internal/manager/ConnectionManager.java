@@ -334,7 +334,7 @@ public final class ConnectionManager {
         // A load balancer can select the same node again, so the lease must leave time for several dials.
         long dialsMillis = 3 * Constants.DIALS_MAX * Constants.SECOND_DIAL / 2;
         boolean hasReserve = load.leaseMillis() >= clamp(dialsMillis, load.ttlMillis() / 5, load.ttlMillis() / 3);
-        // A call must leave time for a switch before its deadline, and so must a session whose lease has run out.
+        // The limit leaves time for a switch before a call's deadline, and before the cluster expires a session.
         return isHolder && hasFailedOver && hasReserve && 2 * stalledMillis <= 3 * scaled(NEVER, 3);
     }
 
