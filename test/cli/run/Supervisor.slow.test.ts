@@ -249,11 +249,26 @@ describe.runIf(hasProcFs)("The supervisor", { concurrent: true }, () => {
   it.live("if the supervisor is killed, the outcome is SupervisorLost and the process group is killed", () =>
     Effect.gen(function*() {
       const mark = newMark()
+      yield* killMarked(mark)
       const { outcome, pid } = yield* started(shell(`sleep ${mark} & wait`))
       yield* untilMarked(mark, 2)
       process.kill(pid, "SIGKILL")
       assert.deepStrictEqual(yield* outcome, SupervisorLost())
-      yield* untilMarked(mark, 0)
+      assert.deepStrictEqual(marked(mark), [])
+    }))
+
+  it.live("if the supervisor is killed before it reports the command's PID, only that command is killed", () =>
+    Effect.gen(function*() {
+      const [mark, other] = [newMark(), newMark()]
+      yield* killMarked(mark)
+      yield* killMarked(other)
+      yield* outcomeOf(shell(`setsid --fork sleep ${other}`))
+      // The signal does not precede the report in every attempt.
+      for (let attempt = 0; attempt < 10; attempt++) {
+        assert.deepStrictEqual(yield* outcomeOf(shell(`kill -9 $PPID; sleep ${mark} & wait`)), SupervisorLost())
+        assert.deepStrictEqual(marked(mark), [])
+      }
+      assert.lengthOf(marked(other), 1)
     }))
 })
 
@@ -350,9 +365,14 @@ describe.runIf(hasProcFs)("The command's process group", { concurrent: true }, (
     Effect.gen(function*() {
       const [mark, file] = [newMark(), join(yield* tempDir, "supervisor")]
       yield* killMarked(mark)
-      const child = yield* commandLine(aMinute, `echo $PPID > '${file}'; trap '' TERM HUP; sleep ${mark} & wait`)
+      writeFileSync(file, "")
+      const script = `trap "echo $PPID > '${file}'" USR1; trap '' TERM HUP; sleep ${mark} & wait; wait`
+      const child = yield* commandLine(aMinute, script)
       yield* untilMarked(mark, 3)
-      const both = [child.pid, Number(readFileSync(file, "utf8"))]
+      // The supervisor forwards a signal only after it has passed the command's PID to the watchdog.
+      yield* child.kill("SIGUSR1")
+      const supervisor = Effect.sync(() => Number(readFileSync(file, "utf8")) || null)
+      const both = [child.pid, yield* until("the command has received the signal", supervisor)]
       for (const signal of ["SIGSTOP", "SIGKILL"]) for (const pid of both) process.kill(pid, signal)
       assert.isEmpty(yield* untilMarked(mark, 0))
     }))
