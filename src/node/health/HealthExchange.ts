@@ -58,7 +58,7 @@ export class HealthExchange {
     const now = env.now()
     const processId = peers.get(from).hello?.processId
     const roundTrips = this.#known(from)?.roundTrips ?? new RoundTrips()
-    if (echo !== null) roundTrips.add(now - echo, now)
+    if (echo !== null) roundTrips.add(now - echo, now, [this.vitals.estimate, report])
     this.#peers.set(from, { processId, roundTrips, report, receivedAtMillis: now, clockOffsetMillis: sentAt - now })
     if (report.sessionLimit !== undefined) sessionRejection().adopt(report.sessionLimit, now)
     if (transfer === null || transfer.term < (this.#transfer?.term ?? 0)) return
@@ -78,7 +78,7 @@ export class HealthExchange {
   disconnected(peer: NodeId): void {
     const known = this.#peers.get(peer)
     if (known === undefined) return
-    known.roundTrips.disconnected(this.#deps.env.now())
+    known.roundTrips.disconnected(this.#deps.env.now(), [this.vitals.estimate, known.report])
     known.clockOffsetMillis = null
   }
 

@@ -66,30 +66,36 @@ const longPauseMillis = 1_000
 
 /** The round trips of one link. A lost connection counts as a slow round trip, so that a flapping link is slow. */
 export class RoundTrips {
-  readonly #samples: Array<{ readonly millis: number; readonly atMillis: number }> = []
+  readonly #samples: Array<{ readonly millis: number; readonly atMillis: number; readonly mayBeQueued: boolean }> = []
 
-  add(millis: number, atMillis: number): void {
-    keep(this.#samples, { millis, atMillis }, 8)
+  add(millis: number, atMillis: number, ends: ReadonlyArray<Vitals>): void {
+    keep(this.#samples, { millis, atMillis, mayBeQueued: ends.some(isQueueing) }, 8)
   }
 
-  disconnected(atMillis: number): void {
-    this.add(disconnectMillis, atMillis)
+  disconnected(atMillis: number, ends: ReadonlyArray<Vitals>): void {
+    this.add(disconnectMillis, atMillis, ends)
   }
 
   /**
    * Returns the shortest recent round trip, which measures the distance. If several took as long as a TCP
-   * retransmission, and neither end is busy enough to have queued them, returns that longer time instead.
+   * retransmission, and neither end can have queued them, returns that longer time instead.
    */
   estimate(nowMillis: number, ends: ReadonlyArray<Vitals>): number | null {
-    const recent = this.#samples.flatMap(({ atMillis, millis }) => nowMillis - atMillis < sampleMillisMax ? millis : [])
-    const upper = nthLargest(recent, 3)
-    if (upper === undefined) return null
+    const recent = this.#samples.filter(({ atMillis }) => nowMillis - atMillis < sampleMillisMax)
+    if (recent.length < samplesMin) return null
+    const upper = nthLargest(recent.flatMap(({ mayBeQueued, millis }) => mayBeQueued ? [] : millis), samplesMin) ?? 0
     const lagMillis = ends.reduce((sum, end) => sum + end.lagMillis, 0)
-    const isLossy = withoutLag(upper, lagMillis) >= retransmissionMillisMin && !ends.some(({ isBusy }) => isBusy)
-    return withoutLag(isLossy ? upper : Math.min(...recent), lagMillis)
+    // The vitals show an overload only after its first slow round trips.
+    const isLossy = withoutLag(upper, lagMillis) >= retransmissionMillisMin && !ends.some(isQueueing)
+    return withoutLag(isLossy ? upper : Math.min(...recent.map(({ millis }) => millis)), lagMillis)
   }
 }
 
+/** Whether a process may delay its peers' messages with its own work. A busy process that keeps up does not. */
+const isQueueing = ({ isBusy, isSaturated, lagMillis }: Vitals): boolean =>
+  isSaturated === true || (isBusy && lagMillis >= saturatedLagMillis)
+
+const samplesMin = 3
 const sampleMillisMax = 20_000
 const disconnectMillis = 1_000
 /** Linux waits at least 200 ms before it retransmits. */

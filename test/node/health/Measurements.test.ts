@@ -60,14 +60,23 @@ describe("RoundTrips", () => {
     ["packet loss", [1, 210, 1, 620, 1, 205], {}, 205],
     ["a flapping link", [1, "lost", 1, "lost", "lost"], {}, 1_000],
     ["a peer whose event loop lags", [300, 400, 500, 450], { lagMillis: 200 }, 0],
-    ["queues at a busy peer", [2, 300, 400, 500], { isBusy: true }, 2]
+    ["queues at a busy peer that lags", [22, 300, 400, 500], { isBusy: true, lagMillis: 10 }, 2],
+    ["queues at a saturated peer", [2, 300, 400, 500], { isBusy: true, isSaturated: true }, 2],
+    ["packet loss at a busy peer that keeps up", [2, 304, 400, 500], { isBusy: true, lagMillis: 2 }, 300]
   ])("the estimate with %s", (_, samples, peer, expected) => {
     const roundTrips = new RoundTrips()
     for (const sample of samples) {
-      if (sample === "lost") roundTrips.disconnected(0)
-      else roundTrips.add(sample, 0)
+      if (sample === "lost") roundTrips.disconnected(0, [idle, idle])
+      else roundTrips.add(sample, 0, [idle, idle])
     }
     assert.strictEqual(roundTrips.estimate(19_999, [idle, { ...idle, ...peer }]), expected)
     assert.isNull(roundTrips.estimate(20_000, [idle, idle]))
+  })
+
+  it("round trips during an overload do not count as packet loss after it has ended", () => {
+    const roundTrips = new RoundTrips()
+    roundTrips.add(2, 0, [idle, idle])
+    for (const millis of [300, 400, 500]) roundTrips.add(millis, 0, [idle, { ...idle, isBusy: true, lagMillis: 100 }])
+    assert.strictEqual(roundTrips.estimate(5_000, [idle, idle]), 2)
   })
 })
