@@ -270,6 +270,17 @@ describe.runIf(hasProcFs)("The supervisor", { concurrent: true }, () => {
       }
       assert.lengthOf(marked(other), 1)
     }))
+
+  it.live("if the supervisor is killed while the command runs a chain of wrappers, the command is killed", () =>
+    Effect.gen(function*() {
+      const mark = newMark()
+      yield* killMarked(mark)
+      // Only a scan during an `exec` misses the command.
+      for (let attempt = 0; attempt < 20; attempt++) {
+        yield* outcomeOf(shell(`kill -9 $PPID; exec ${"env ".repeat(300)}sleep ${mark}`))
+        assert.deepStrictEqual(marked(mark), [])
+      }
+    }))
 })
 
 describe.runIf(hasProcFs)("A command", () => {
