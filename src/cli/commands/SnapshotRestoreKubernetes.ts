@@ -28,11 +28,14 @@ const orNull = <A>(flag: Flag.Flag<A>) => Flag.map(Flag.optional(flag), Option.g
 const flags = {
   json: jsonFlag,
   namespace: stringFlag("namespace", "name", "The namespace of the StatefulSet"),
-  name: stringFlag("statefulset", "name", "The name of the StatefulSet").pipe(Flag.withDefault("holdfast")),
+  name: stringFlag("statefulset", "name", "The name of the StatefulSet (default holdfast)").pipe(
+    Flag.withDefault("holdfast")
+  ),
   context: orNull(stringFlag("context", "name", "The kubectl context, if it is not the current one")),
   dryRun: switchFlag("dry-run", "Print and check the plan, but change nothing"),
   fromVolumes: switchFlag("from-volumes", "Restore the volume with the newest data instead of a file"),
-  exportDir: stringFlag("export-dir", "directory", "Where to save the volumes' data").pipe(Flag.withDefault(".")),
+  exportDir: stringFlag("export-dir", "directory", "Where to save the volumes' data (default: the current directory)")
+    .pipe(Flag.withDefault(".")),
   discard: stringFlag("discard", "claim", "Delete this volume's data even if it cannot be exported").pipe(
     Flag.atLeast(0)
   ),

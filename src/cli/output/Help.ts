@@ -3,7 +3,7 @@
  * full help text would push the error off the screen.
  */
 import { Console, Effect } from "effect"
-import { CliOutput } from "effect/cli"
+import { CliOutput, type HelpDoc } from "effect/cli"
 import { stripVTControlCharacters } from "node:util"
 import { escapeForTerminal } from "./TerminalEscape.ts"
 import { widthOf } from "./TextWidth.ts"
@@ -16,11 +16,17 @@ const simplify = (message: string): string =>
 
 const { formatHelpDoc } = CliOutput.defaultFormatter()
 
+/** The descriptions state the defaults in the user's terms. The formatter would append the parsed values. */
+const withoutDefault = <Doc extends object>(doc: Doc): Doc => ({ ...doc, defaultValue: undefined })
+
+const textOf = (doc: HelpDoc.HelpDoc): string =>
+  formatHelpDoc({ ...doc, flags: doc.flags.map(withoutDefault), args: doc.args?.map(withoutDefault) ?? [] })
+
 export const presenter: CliOutput.Presenter = {
   present: (event) => {
     switch (event._tag) {
       case "Help":
-        return Console.log(wrapHelp(formatHelpDoc(event.helpDoc), process.stdout.columns ?? Infinity))
+        return Console.log(wrapHelp(textOf(event.helpDoc), process.stdout.columns ?? Infinity))
       case "InvalidInvocation":
         return Effect.forEach(
           [

@@ -37,4 +37,14 @@ describe("Help", () => {
       assert.isAbove(stdout.split("\n").filter((line) => line.length > 80).length, 10)
       assert.deepStrictEqual(shown.split("\n").filter((line) => line.length > 80), [])
     }))
+
+  it.effect.each(["run", "dev", "clients"])(
+    "the help for `%s` states each default once",
+    (command) =>
+      Effect.gen(function*() {
+        const { stdout } = yield* holdfast(command, "--help")
+        assert.include(stdout, "(default")
+        assert.notMatch(stdout, /\(default.*\(default|\(default: ""\)/)
+      })
+  )
 })
