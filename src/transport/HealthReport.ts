@@ -27,6 +27,8 @@ export const HealthReport = Schema.Struct({
   lagMillis: Schema.Natural,
   /** Whether the process uses enough CPU time for its own work to explain the lag. */
   isBusy: Schema.Boolean,
+  /** Present while a busy process runs all its timers on time. */
+  keepsUp: Schema.optionalKey(Schema.Literal(true)),
   /** Present while the event loop has no capacity left. */
   isSaturated: Schema.optionalKey(Schema.Literal(true)),
   /** The number of clients that have renewed a session through this node in the last second, unless it is 0. */

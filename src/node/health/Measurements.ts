@@ -1,5 +1,5 @@
 /**
- * Estimates a node's sync time, event loop lag and round trips from recent samples. Every estimate is a quantile, so a
+ * Estimates a node's sync time, event loop lag and round trips from recent samples. Every duration is a quantile, so a
  * single pause of the process, the disk or the network changes none of them.
  */
 import { Context } from "effect"
@@ -11,7 +11,7 @@ export class CpuMillis extends Context.Service<CpuMillis, () => number>()("node/
 /** The total time for which the event loop has been busy. Only a node that owns its process can measure it. */
 export const BusyMillis = Context.Reference<() => number>("node/health/BusyMillis", { defaultValue: () => () => 0 })
 
-export type Vitals = Pick<HealthReport, "isBusy" | "isSaturated" | "lagMillis" | "syncMillis">
+export type Vitals = Pick<HealthReport, "isBusy" | "isSaturated" | "keepsUp" | "lagMillis" | "syncMillis">
 
 export class OwnVitals {
   readonly #lags: Array<number> = []
@@ -50,10 +50,13 @@ export class OwnVitals {
 
   get estimate(): Vitals {
     const lagMillis = nthLargest(this.#lags, 5) ?? 0
+    const isBusy = this.#cpuShares.some((share) => share >= busyShare)
+    const keepsUp = isBusy && lagMillis < saturatedLagMillis && Math.max(...this.#lags) < pauseMillis
     return {
       lagMillis: Math.round(lagMillis),
       syncMillis: withoutLag(nthLargest(this.#syncs, 4) ?? 0, lagMillis),
-      isBusy: this.#cpuShares.some((share) => share >= busyShare),
+      isBusy,
+      ...keepsUp && { keepsUp },
       ...this.#isSaturated && { isSaturated: true }
     }
   }
@@ -62,6 +65,8 @@ export class OwnVitals {
 const busyShare = 0.25
 const saturatedUtilization = 0.9
 const saturatedLagMillis = 8
+/** A timer observes only the end of a pause, so this is well below `retransmissionMillisMin`. */
+const pauseMillis = 50
 const longPauseMillis = 1_000
 
 /** The round trips of one link. A lost connection counts as a slow round trip, so that a flapping link is slow. */
@@ -91,9 +96,9 @@ export class RoundTrips {
   }
 }
 
-/** Whether a process may delay its peers' messages with its own work. A busy process that keeps up does not. */
-const isQueueing = ({ isBusy, isSaturated, lagMillis }: Vitals): boolean =>
-  isSaturated === true || (isBusy && lagMillis >= saturatedLagMillis)
+/** Whether a process may delay its peers' messages with its own work. */
+const isQueueing = ({ isBusy, isSaturated, keepsUp }: Vitals): boolean =>
+  isSaturated === true || (isBusy && keepsUp !== true)
 
 const samplesMin = 3
 const sampleMillisMax = 20_000

@@ -61,6 +61,20 @@ it("A silent peer's report leaves the survey after five seconds, and its next re
   assert.deepStrictEqual([9_999, 10_000].map(isSurveyedAt), [true, false])
 })
 
+it.each([[false, 300], [true, 2]])(
+  "After slow echoes from a peer with isBusy %s, its round trip is %i ms",
+  (isBusy, millis) => {
+    const { exchange } = setUp(() => 1_000)
+    const receive = (roundTripMillis: number, isBusy: boolean) => {
+      const report = { ...reports.get(peer)!, isBusy }
+      exchange.receive(peer, { _tag: "Health", report, sentAt: 0, echo: 1_000 - roundTripMillis, transfer: null })
+    }
+    for (let count = 0; count < 3; count++) receive(300, isBusy)
+    receive(2, false)
+    assert.strictEqual(exchange.roundTripMillis(peer), millis)
+  }
+)
+
 it("A saturated peer counts only while it is the leader", () => {
   const { exchange, state } = setUp(() => 0)
   const report = { ...reports.get(peer)!, isSaturated: true } as const

@@ -48,6 +48,17 @@ describe("OwnVitals", () => {
     })
     assert.deepStrictEqual(states, [false, true, true, true, true, false])
   })
+
+  it.each<[string, (at: number) => number, boolean]>([
+    ["little lag", (at) => at === 0 ? 49 : 7, true],
+    ["constant lag", () => 8, false],
+    ["one pause in the last four seconds", (at) => at === 0 ? 50 : 0, false]
+  ])("whether a busy process keeps up, with %s", (_, lagAt, expected) => {
+    const vitals = new OwnVitals()
+    vitals.sampleCpu(0.5)
+    for (let at = 0; at < 16; at++) vitals.sample(lagAt(at), 0)
+    assert.strictEqual(vitals.estimate.keepsUp === true, expected)
+  })
 })
 
 describe("RoundTrips", () => {
@@ -60,16 +71,16 @@ describe("RoundTrips", () => {
     ["packet loss", [1, 210, 1, 620, 1, 205], {}, 205],
     ["a flapping link", [1, "lost", 1, "lost", "lost"], {}, 1_000],
     ["a peer whose event loop lags", [300, 400, 500, 450], { lagMillis: 200 }, 0],
-    ["queues at a busy peer that lags", [22, 300, 400, 500], { isBusy: true, lagMillis: 10 }, 2],
-    ["queues at a saturated peer", [2, 300, 400, 500], { isBusy: true, isSaturated: true }, 2],
-    ["packet loss at a busy peer that keeps up", [2, 304, 400, 500], { isBusy: true, lagMillis: 2 }, 300]
+    ["queues at a busy peer", [2, 300, 400, 500], { isBusy: true }, 2],
+    ["queues at a saturated peer", [2, 300, 400, 500], { isSaturated: true }, 2],
+    ["packet loss at a busy peer that keeps up", [2, 300, 400, 500], { isBusy: true, keepsUp: true }, 300]
   ])("the estimate with %s", (_, samples, peer, expected) => {
-    const roundTrips = new RoundTrips()
+    const [roundTrips, ends] = [new RoundTrips(), [idle, { ...idle, ...peer }]]
     for (const sample of samples) {
-      if (sample === "lost") roundTrips.disconnected(0, [idle, idle])
-      else roundTrips.add(sample, 0, [idle, idle])
+      if (sample === "lost") roundTrips.disconnected(0, ends)
+      else roundTrips.add(sample, 0, ends)
     }
-    assert.strictEqual(roundTrips.estimate(19_999, [idle, { ...idle, ...peer }]), expected)
+    assert.strictEqual(roundTrips.estimate(19_999, ends), expected)
     assert.isNull(roundTrips.estimate(20_000, [idle, idle]))
   })
 
@@ -78,5 +89,11 @@ describe("RoundTrips", () => {
     roundTrips.add(2, 0, [idle, idle])
     for (const millis of [300, 400, 500]) roundTrips.add(millis, 0, [idle, { ...idle, isBusy: true, lagMillis: 100 }])
     assert.strictEqual(roundTrips.estimate(5_000, [idle, idle]), 2)
+  })
+
+  it("round trips just before an overload is reported do not count as packet loss", () => {
+    const roundTrips = new RoundTrips()
+    for (const millis of [2, 300, 400, 500]) roundTrips.add(millis, 0, [idle, idle])
+    assert.strictEqual(roundTrips.estimate(0, [idle, { ...idle, isBusy: true }]), 2)
   })
 })
