@@ -46,7 +46,7 @@ const runAll = Effect.fnUntraced(function*(dataDir: string, plan: ClusterPlan, o
   if (options.hasKey) yield* Secrets.makeClusterKey(dataDir)
   yield* requireFree(plan[0].config.host, plan.flatMap(portsOf))
   const devJson = yield* DevJson.make(dataDir, plan)
-  yield* Effect.logInfo(`Starting ${plan.length === 1 ? "1 node" : `${plan.length} nodes`}`)
+  yield* Effect.logInfo(`Starting ${nodeCount(plan.length)}`)
   const { begin, control } = yield* ControlServer.open()
   const format = yield* LogOutput.resolveFormat(plan[0].logging)
   const startupLog = StartupLogFilter.make(format === "pretty" && plan[0].logging.level === "info")
@@ -87,11 +87,12 @@ const makeSpawn = (
 const untilStarted = Effect.fnUntraced(function*(
   dataDir: string,
   processes: ReadonlyArray<NodeProcess.NodeProcess>,
-  { enablesAuth, hasKey }: Options,
+  { enablesAuth, hasKey, json }: Options,
   showLog: Effect.Effect<void>
 ) {
   yield* Effect.forEach(processes, untilListening, { concurrency: "unbounded", discard: true })
   const nodes = yield* Effect.forEach(processes, untilLeaderKnown(showLog), { concurrency: "unbounded" })
+  yield* checkCluster(dataDir, nodes, json)
   const serving = nodes.find(({ pid }) => pid !== null)
   const security = hasKey && serving !== undefined
     ? {
@@ -115,20 +116,45 @@ const untilListening = ({ ended, listening, node }: NodeProcess.NodeProcess) =>
 const startMillisMax = 60_000
 
 /** Waits until a node knows the leader or exits. A node exits if its peers reject it after a disk replacement. */
-const untilLeaderKnown = (showLog: Effect.Effect<void>) => ({ ended, node, pid }: NodeProcess.NodeProcess) => {
-  const { host, rpcPort } = node.config
-  const hasLeader = statusOf({ host, port: rpcPort }).pipe(
-    Effect.filterOrFail(({ leaderId }) => leaderId !== null),
-    Effect.retry(Schedule.spaced("50 millis"))
-  )
-  return Effect.as(hasLeader, pid).pipe(
-    Effect.raceFirst(Effect.as(Effect.andThen(ended, showLog), null)),
-    Effect.timeoutOrElse({ duration: electionMillisMax, orElse: () => Effect.as(showLog, pid) }),
-    Effect.map((pid) => ({ node, pid }))
-  )
+const untilLeaderKnown = (showLog: Effect.Effect<void>) =>
+  Effect.fnUntraced(function*({ ended, node, pid }: NodeProcess.NodeProcess) {
+    const { host, rpcPort } = node.config
+    const seen = { node, pid: pid as number | null, hasLeader: false, members: 0 }
+    const poll = Effect.flatMap(statusOf({ host, port: rpcPort }), ({ leaderId, members }) => {
+      Object.assign(seen, { hasLeader: leaderId !== null, members: members.length })
+      return seen.hasLeader ? Effect.void : Effect.fail("no leader")
+    })
+    const exited = Effect.andThen(ended, Effect.sync(() => void (seen.pid = null)))
+    yield* Effect.retry(poll, Schedule.spaced("50 millis")).pipe(
+      Effect.raceFirst(exited),
+      Effect.timeoutOption(electionMillisMax)
+    )
+    if (!seen.hasLeader) yield* showLog
+    return seen
+  })
+
+/**
+ * Reports stored data of a cluster with another size. Without a leader, the banner is still useful for a recovery, but
+ * a script would take the JSON for readiness.
+ */
+const checkCluster = (
+  dataDir: string,
+  nodes: ReadonlyArray<{ readonly hasLeader: boolean; readonly members: number }>,
+  json: boolean
+): Effect.Effect<void, DevFailed> => {
+  // A new node lists its configured peers, whereas the first node is a member of a cluster of any size.
+  const { hasLeader, members: size } = nodes.find((node) => node.hasLeader) ?? nodes[0]!
+  const advice = size === 0 || size === nodes.length
+    ? []
+    : [`${dataDir} holds a cluster of ${nodeCount(size)}; --nodes applies only to a new --data-dir`]
+  return hasLeader || (advice.length === 0 && !json)
+    ? Effect.forEach(advice, (text) => Effect.logWarning(text), { discard: true })
+    : Effect.fail(new DevFailed({ message: ["no leader was elected", ...advice].join(": ") }))
 }
 
-/** How long to wait for a leader before printing the banner anyway. This is longer than any normal election. */
+const nodeCount = (count: number): string => count === 1 ? "1 node" : `${count} nodes`
+
+/** How long to wait for a leader. This is longer than any normal election. */
 const electionMillisMax = 10_000
 
 const stopAll = Effect.fnUntraced(

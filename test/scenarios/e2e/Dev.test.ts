@@ -71,12 +71,39 @@ const checkManualStart = Effect.fnUntraced(function*({ dataDir, firstPorts }: De
   yield* until("dev logs the failed start", Effect.sync(() => warningsOf(dev).length === 2 ? true : null))
 })
 
+const jsonArguments = (dataDir: string, nodes: number): ReadonlyArray<string> => [
+  "dev",
+  `--nodes=${nodes}`,
+  ...["http", "raft", "rpc"].map((name) => `--${name}-port=0`),
+  `--data-dir=${dataDir}`,
+  "--json"
+]
+
+/** Returns the setup of a cluster that has committed an entry and has stopped. */
+const withStoredCluster = Effect.fnUntraced(function*(nodes: number) {
+  const setup = yield* makePlace(nodes)
+  const dev = yield* startDev(setup)
+  const url = `http://127.0.0.1:${setup.firstPorts.http}/v1/locks/a/acquire`
+  assert.strictEqual((yield* request("POST", url, { ttlMs: 1_000 })).status, 200)
+  yield* dev.kill("SIGTERM")
+  yield* dev.ended
+  return setup
+})
+
 describe("holdfast dev", { concurrent: true }, () => {
+  it.live("with more nodes than the cluster in its directory has, dev runs that cluster and warns", () =>
+    Effect.gen(function*() {
+      const { dataDir } = yield* withStoredCluster(1)
+      const dev = yield* run(jsonArguments(dataDir, 3))
+      yield* untilPrints(dev, /\n/)
+      const isSizeWarning = (line: string) => line.startsWith(`${dataDir} holds a cluster of 1 node;`)
+      yield* until("dev logs the warning", Effect.sync(() => warningsOf(dev).some(isSizeWarning) || null))
+    }))
+
   it.live("with port 0 and --json, dev prints only the addresses of a node that serves", () =>
     Effect.gen(function*() {
       const setup = yield* makePlace(1)
-      const ports = ["http", "raft", "rpc"].map((name) => `--${name}-port=0`)
-      const dev = yield* run(["dev", "--nodes=1", ...ports, `--data-dir=${setup.dataDir}`, "--json"])
+      const dev = yield* run(jsonArguments(setup.dataDir, 1))
       yield* untilPrints(dev, /\n/)
       const written = yield* readDevJson(setup)
       assert.deepStrictEqual(JSON.parse(dev.stdout()), written)
@@ -251,6 +278,23 @@ describe("A dev cluster that cannot start", { concurrent: true }, () => {
       )
       assert.isFalse(existsSync(join(setup.dataDir, "dev.json")))
       assert.isFalse(existsSync(join(setup.dataDir, "node1")))
+    }))
+
+  it.live("with too few nodes for the cluster in its directory, dev fails and names the cluster's size", () =>
+    Effect.gen(function*() {
+      const { dataDir } = yield* withStoredCluster(3)
+      const { code, stderr, stdout } = yield* runToEnd(jsonArguments(dataDir, 1))
+      assert.deepStrictEqual({ code, stdout }, { code: 1, stdout: "" })
+      assert.include(stderr, `holdfast: no leader was elected: ${dataDir} holds a cluster of 3 nodes;`)
+    }))
+
+  it.live("with --json, dev fails instead of printing the addresses of a cluster without a leader", () =>
+    Effect.gen(function*() {
+      const { dataDir } = yield* withStoredCluster(3)
+      for (const lost of ["node2", "node3"]) rmSync(join(dataDir, lost), { recursive: true })
+      const { code, stderr, stdout } = yield* runToEnd(jsonArguments(dataDir, 3))
+      assert.deepStrictEqual({ code, stdout }, { code: 1, stdout: "" })
+      assert.include(stderr, "holdfast: no leader was elected\n")
     }))
 
   it.live("if one node fails to start, dev stops all nodes and exits with that node's error", () =>
