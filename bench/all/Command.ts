@@ -43,7 +43,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, { add,
     return yield* Effect.die(new Error("the stored runs are of another product or machine: omit --add"))
   }
   const commit = execFileSync("git", ["rev-parse", "--short=10", "HEAD"], { encoding: "utf8" }).trim()
-  const [before, since] = [Machine.load(), performance.now()]
+  const [before, since, stealPercent] = [Machine.load(), performance.now(), Machine.measureSteal()]
   yield* Console.error(`\n${part}`)
   const measured = yield* Effect.scoped(measure(runs))
   const allRuns = (stored?.runs ?? 0) + runs
@@ -53,6 +53,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, { add,
     command: `${Figures.commandOf(part)}${repeats ? ` --runs ${allRuns}` : ""}`,
     machine: Machine.machine(),
     load: { before, after: Machine.load() },
+    stealPercent: stealPercent(),
     at: new Date().toISOString(),
     release: version,
     commit,

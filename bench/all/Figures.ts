@@ -72,6 +72,8 @@ export interface Taken<Result> {
   readonly machine: Machine
   /** The one-minute load average. */
   readonly load: { readonly before?: number; readonly after: number }
+  /** The share of the CPU time that the hypervisor gave to other machines. */
+  readonly stealPercent?: number | undefined
   readonly at: string
   /** The version of the package at that commit. */
   readonly release: string

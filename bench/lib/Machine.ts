@@ -2,7 +2,8 @@
  * Describes the machine and its CPU utilization, so that each measurement can report its conditions. A benchmark can
  * wait a limited time for the machine to become idle.
  */
-import { Effect } from "effect"
+import { Effect, Number as Num } from "effect"
+import { existsSync, readFileSync } from "node:fs"
 import { cpus, loadavg, totalmem } from "node:os"
 
 export interface Machine {
@@ -21,6 +22,20 @@ export const machine = (): Machine => ({
 
 /** The one-minute load average. */
 export const load = (): number => loadavg()[0] ?? Number.NaN
+
+/** The ticks of all CPUs since the boot, from `user` to `steal`. Only Linux reports them. */
+const ticks = (): ReadonlyArray<number> =>
+  existsSync("/proc/stat") ? readFileSync("/proc/stat", "utf8").split(/\s+/, 9).slice(1).map(Number) : []
+
+/** Returns a function for the percentage of CPU time that the hypervisor has withheld since this call. */
+export const measureSteal = (): () => number | undefined => {
+  const before = ticks()
+  return () => {
+    const spent = ticks().map((count, at) => count - before[at]!)
+    const [steal, total] = [spent.at(-1), Num.sumAll(spent)]
+    return steal === undefined || total === 0 ? undefined : Num.round(100 * steal / total, 1)
+  }
+}
 
 interface Counters {
   readonly idle: number
