@@ -130,7 +130,7 @@ export const measurements: { readonly [P in Part]: Measurement<Results[P]> } = {
     repeats: true,
     measure: (runs) => checked(Ordinary.measure({ runs, percent: 100 }), OrdinaryTargets.misses)
   },
-  sites: { measure: () => checked(Sites.measure(Sites.defaults), SitesTargets.misses) },
+  sites: { repeats: true, measure: (runs) => checked(Sites.measure({ ...Sites.defaults, runs }), SitesTargets.misses) },
   start: { measure: () => checked(Start.measure(Start.runsDefault), StartTargets.misses) },
   peers: {
     repeats: true,

@@ -13,6 +13,7 @@ import { cellsOf, head, misses } from "./Targets.ts"
 const flags = {
   languages: Flags.selection("client", defaults.languages),
   percent: Flags.percent("of the long pauses"),
+  runs: Flags.runs(defaults.runs),
   json: Flags.json
 }
 

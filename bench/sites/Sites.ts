@@ -16,9 +16,11 @@ export interface Options {
   readonly languages: ReadonlyArray<Language>
   /** Scales the pauses beyond the shortest. */
   readonly percent: number
+  /** How often each client repeats the pauses. With one run, two outliers decide a p90. */
+  readonly runs: number
 }
 
-export const defaults: Options = { languages, percent: 100 }
+export const defaults: Options = { languages, percent: 100, runs: 3 }
 
 const names: Readonly<Record<Language, string>> = { typescript: "TypeScript", python: "Python", go: "Go", java: "Java" }
 
@@ -63,7 +65,7 @@ const timeSeries = (client: Adapter.Client, prefix: string, startAt: number, pau
     (at, number) => Effect.suspend(() => Effect.delay(timeAcquire(client, `${prefix}/${number}`), at - nowMillis()))
   )
 
-export const measure = Effect.fnUntraced(function*({ languages: selected, percent }: Options) {
+export const measure = Effect.fnUntraced(function*({ languages: selected, percent, runs }: Options) {
   const obstacle = Topology.obstacle()
   if (obstacle !== null) return yield* Effect.die(new Error(`cannot emulate sites: ${obstacle}`))
   const [programs, launcher] = [yield* buildAdapters("current", selected), yield* launcherOf("current")]
@@ -82,7 +84,8 @@ export const measure = Effect.fnUntraced(function*({ languages: selected, percen
     if (language === "typescript") rows.push({ name: "TypeScript over RPC", open: open(Cluster.addressesOf(nodes)) })
   }
   const clients = yield* Effect.forEach(rows, ({ open }) => Effect.replicateEffect(open, clientsPerRow))
-  const pauses = [...warmUpSeconds, ...pauseSeconds.map((seconds) => Math.max(2, seconds * percent / 100))]
+  const scaled = pauseSeconds.map((seconds) => Math.max(2, seconds * percent / 100))
+  const pauses = [...warmUpSeconds, ...Array.replicate(scaled, runs).flat()]
   const [startAt, turnMillis] = [nowMillis(), staggerMillis / (rows.length * clientsPerRow)]
   const seriesOf = (row: number) => (client: Adapter.Client, copy: number) =>
     timeSeries(client, `bench/${row}/${copy}`, startAt + turnMillis * (copy * rows.length + row), pauses)
@@ -93,8 +96,8 @@ export const measure = Effect.fnUntraced(function*({ languages: selected, percen
     concurrently
   )
   if ((yield* Cluster.settled(nodes)).term !== term) return yield* Effect.die(new Error("the leader has changed"))
-  return rows.map(({ name }, row): Row => ({
-    client: name,
-    millis: pauseSeconds.map((_, at) => series[row]!.map((millis) => millis[warmUpSeconds.length + at]!))
-  }))
+  return rows.map(({ name }, row): Row => {
+    const rounds = series[row]!.flatMap((millis) => Array.chunksOf(millis.slice(warmUpSeconds.length), scaled.length))
+    return { client: name, millis: pauseSeconds.map((_, at) => rounds.map((millis) => millis[at]!)) }
+  })
 }, Effect.scoped)
