@@ -4,7 +4,7 @@
  */
 import { Console, Effect } from "effect"
 import * as Cluster from "../../test/support/Cluster.ts"
-import * as Child from "../lib/Child.ts"
+import * as Generator from "../peers/holdfast/Generator.ts"
 import type { TimedFigures } from "../peers/holdfast/main.ts"
 import { loads } from "../peers/Peers.ts"
 import type { RunRequest } from "../peers/System.ts"
@@ -23,10 +23,7 @@ export interface Stability {
 export const measure = Effect.fnUntraced(function*(totalSeconds: number) {
   const nodes = yield* Cluster.make(Array.from({ length: 3 }, () => Cluster.loopback))
   const currentTerm = Effect.map(Effect.orDie(Cluster.caughtUp(nodes)), ({ term }) => term)
-  const generator = yield* Child.make(
-    new URL("../peers/holdfast/main.ts", import.meta.url),
-    Cluster.addressesOf(nodes)
-  )
+  const generator = yield* Generator.start(Cluster.addressesOf(nodes))
   const seconds = totalSeconds / 2
   const rows: Array<Stability> = []
   let term = yield* currentTerm

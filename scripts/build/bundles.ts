@@ -20,15 +20,16 @@ import { inlineThread } from "./inlineThread.ts"
 
 const root = join(import.meta.dirname, "../..")
 
+const promises = { promise: "src/promise.ts", "promise-testing": "src/promise/testing.ts" }
+
 /** Returns the chunks. They are three directories deep, like the sources that locate `bin/` by a relative path. */
 export const writeBundles = async (dist = join(root, "dist")): Promise<ReadonlyArray<OutputChunk>> => {
-  const promises = { promise: "src/promise.ts", "promise-testing": "src/promise/testing.ts" }
   const own = { cli: "src/cli/main.ts", ...promises, fencing: "src/fencing.ts" }
   const shared = { index: "src/index.ts", testing: "src/testing.ts", fencing: "src/fencing.ts" }
   return [
     ...await write("cjs", own, join(dist, "effect/own"), inlineAssets(root)),
     ...await writeThreads(dist),
-    ...await write("esm", promises, join(dist, "effect/own"), inlineAssets(root)),
+    ...await writeLibrary(dist),
     ...await write(
       "esm",
       shared,
@@ -43,6 +44,10 @@ export const writeCommand = async (packageDirectory: string): Promise<ReadonlyAr
   ...await write("cjs", { cli: "src/cli/main.ts" }, join(packageDirectory, "dist/effect/own"), inlineAssets(root)),
   ...await writeThreads(join(packageDirectory, "dist"))
 ]
+
+/** Writes only the ES modules of `holdfast/promise`. */
+export const writeLibrary = (dist: string): Promise<ReadonlyArray<OutputChunk>> =>
+  write("esm", promises, join(dist, "effect/own"), inlineAssets(root))
 
 /** The threads share no chunk with the CLI or each other. */
 const writeThreads = async (dist: string): Promise<ReadonlyArray<OutputChunk>> => {

@@ -4,7 +4,6 @@
 import { Effect } from "effect"
 import * as Cluster from "../../../test/support/Cluster.ts"
 import type { Release } from "../../../test/support/Release.ts"
-import * as Child from "../../lib/Child.ts"
 import { launcherOf } from "../../standing/Systems.ts"
 import { clientNeeds, mutexOn } from "../etcd/Etcd.ts"
 import { Go } from "../go/Go.ts"
@@ -14,6 +13,7 @@ import { systemsOf } from "../Package.ts"
 import { Python } from "../python/Python.ts"
 import { redlockOn } from "../redlock/Redlock.ts"
 import { type Figures, isInstalled, leaderFirst, missing, type System } from "../System.ts"
+import * as Generator from "./Generator.ts"
 
 /** The name of Holdfast with its TypeScript client. */
 export const own = "Holdfast"
@@ -39,7 +39,7 @@ export const start = Effect.fnUntraced(
     const systems: Array<System> = []
     if (selected.includes("typescript")) {
       const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
-      const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses)
+      const generator = yield* Generator.start(addresses)
       systems.push({ name: own, pids, run: (request) => generator.ask<Figures>(request) })
     }
     const urls = leaderFirst(nodes, leader).map(({ httpPort }) => `http://${host}:${httpPort}`)

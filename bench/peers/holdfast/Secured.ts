@@ -10,9 +10,9 @@ import { format } from "../../../src/net/ClusterKeyFile.ts"
 import * as Cluster from "../../../test/support/Cluster.ts"
 import * as Http from "../../../test/support/Http.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
-import * as Child from "../../lib/Child.ts"
 import type { Network } from "../Network.ts"
 import type { Figures, Peer, System } from "../System.ts"
+import * as Generator from "./Generator.ts"
 
 /** Starts a cluster that requires authentication, and creates a key for the locks under `bench/`. */
 export const start = Effect.fnUntraced(function*(
@@ -40,7 +40,7 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const site = { ...Cluster.loopback, advertisedHost: host }
   const { key, nodes } = yield* start([site, site, site], expose)
   const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
-  const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses, { HOLDFAST_KEY: key })
+  const generator = yield* Generator.start(addresses, { HOLDFAST_KEY: key })
   const system: System = {
     name: "Holdfast, TLS and access key",
     pids: Cluster.pidsOf(nodes),

@@ -1,9 +1,9 @@
 /**
  * The load generator for Holdfast in the comparison. It uses the public promise API, with one client per connection.
- * Its arguments are the RPC addresses of the nodes, and each IPC message starts a run.
+ * Its arguments are the path of the library and the RPC addresses of the nodes, and each IPC message starts a run.
  */
 /* oxlint-disable no-await-in-loop -- a worker runs one cycle at a time */
-import { type Client, createClient } from "../../../src/promise.ts"
+import type * as Holdfast from "../../../src/promise.ts"
 import { type Figures, figuresOf, type RunRequest, warmUpMillis } from "../System.ts"
 
 export interface TimedFigures extends Figures {
@@ -13,7 +13,8 @@ export interface TimedFigures extends Figures {
 
 const windowSeconds = 30
 
-const nodes = process.argv.slice(2)
+const [library, ...nodes] = process.argv.slice(2)
+const { createClient }: typeof Holdfast = await import(library!)
 
 const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<TimedFigures> => {
   const clients = await Promise.all(Array.from({ length: connections }, () => createClient({ nodes })))
@@ -23,7 +24,7 @@ const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<
   const until = from + seconds * 1000
   const latencies: Array<number> = []
   const cycles = Array.from({ length: Math.ceil(seconds / windowSeconds) }, () => 0)
-  const work = async (client: Client, name: string): Promise<void> => {
+  const work = async (client: Holdfast.Client, name: string): Promise<void> => {
     while (performance.now() < until) {
       const start = performance.now()
       const lock = await client.acquire(name)
