@@ -119,18 +119,19 @@ const startMillisMax = 60_000
 const untilLeaderKnown = (showLog: Effect.Effect<void>) =>
   Effect.fnUntraced(function*({ ended, node, pid }: NodeProcess.NodeProcess) {
     const { host, rpcPort } = node.config
-    const seen = { node, pid: pid as number | null, hasLeader: false, members: 0 }
-    const poll = Effect.flatMap(statusOf({ host, port: rpcPort }), ({ leaderId, members }) => {
-      Object.assign(seen, { hasLeader: leaderId !== null, members: members.length })
-      return seen.hasLeader ? Effect.void : Effect.fail("no leader")
-    })
-    const exited = Effect.andThen(ended, Effect.sync(() => void (seen.pid = null)))
-    yield* Effect.retry(poll, Schedule.spaced("50 millis")).pipe(
-      Effect.raceFirst(exited),
-      Effect.timeoutOption(electionMillisMax)
+    let members = 0
+    const leaderKnown = statusOf({ host, port: rpcPort }).pipe(
+      Effect.tap((status) => Effect.sync(() => members = status.members.length)),
+      Effect.filterOrFail(({ leaderId }) => leaderId !== null),
+      Effect.retry(Schedule.spaced("50 millis"))
     )
-    if (!seen.hasLeader) yield* showLog
-    return seen
+    const outcome = yield* Effect.as(leaderKnown, "leader").pipe(
+      Effect.raceFirst(Effect.as(ended, "exit")),
+      Effect.timeout(electionMillisMax),
+      Effect.orElseSucceed(() => "timeout")
+    )
+    if (outcome !== "leader") yield* showLog
+    return { node, pid: outcome === "exit" ? null : pid, hasLeader: outcome === "leader", members }
   })
 
 /**
@@ -144,12 +145,13 @@ const checkCluster = (
 ): Effect.Effect<void, DevFailed> => {
   // A new node lists its configured peers, whereas the first node is a member of a cluster of any size.
   const { hasLeader, members: size } = nodes.find((node) => node.hasLeader) ?? nodes[0]!
-  const advice = size === 0 || size === nodes.length
-    ? []
-    : [`${dataDir} holds a cluster of ${nodeCount(size)}; --nodes applies only to a new --data-dir`]
-  return hasLeader || (advice.length === 0 && !json)
-    ? Effect.forEach(advice, (text) => Effect.logWarning(text), { discard: true })
-    : Effect.fail(new DevFailed({ message: ["no leader was elected", ...advice].join(": ") }))
+  if (size === 0 || size === nodes.length) {
+    return hasLeader || !json ? Effect.void : Effect.fail(new DevFailed({ message: "no leader was elected" }))
+  }
+  const advice = `${dataDir} holds a cluster of ${nodeCount(size)}; --nodes applies only to a new --data-dir`
+  return hasLeader
+    ? Effect.logWarning(advice)
+    : Effect.fail(new DevFailed({ message: `no leader was elected: ${advice}` }))
 }
 
 const nodeCount = (count: number): string => count === 1 ? "1 node" : `${count} nodes`
