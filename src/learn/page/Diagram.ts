@@ -2,6 +2,7 @@
  * The diagram: nodes with their timers and votes, links, clients, the storage, and in-flight messages.
  */
 import { html } from "htm/preact"
+import { useMemo } from "preact/hooks"
 import { membersOf, quorumOf } from "../../raft/RaftState.ts"
 import { storageName } from "../Clients.ts"
 import { linkOf, lossPoint } from "../Network.ts"
@@ -18,13 +19,12 @@ interface Props {
 
 export const Diagram = ({ act, layout, world }: Props) => {
   const { height, nodeRadius, positions, width } = layout
+  const network = useMemo(() => links(world, layout), [world.cuts, world.slow, layout])
+  const clients = useMemo(() => [contacts(world, layout), clientBoxes(world, layout)], [world.clients, layout])
   // dprint-ignore
   return html`<svg class="stage" viewBox=${`0 0 ${width} ${height}`} role="img" aria-label=${textAlternative(world)}>
-    ${links(world, layout)}
-    ${contacts(world, layout)}
-    ${world.clients.filter(({ name }) => positions.has(name)).map((client) =>
-      html`<${ClientBox} key=${client.name} client=${client} position=${positions.get(client.name)}
-        hasToken=${positions.has(storageName)} />`)}
+    ${network}
+    ${clients}
     ${positions.has(storageName) ? html`<${StorageBox} world=${world} position=${positions.get(storageName)} />` : null}
     ${world.nodes.map((node) =>
       html`<${NodeMark} key=${node.id} node=${node} now=${world.now} position=${positions.get(node.id)}
@@ -57,6 +57,12 @@ const contacts = ({ clients }: World, { positions }: Layout) =>
       : null
   })
 
+const clientBoxes = ({ clients }: World, { positions }: Layout) =>
+  clients.filter(({ name }) => positions.has(name)).map((
+    client
+  ) => html`<${ClientBox} key=${client.name} client=${client} position=${positions.get(client.name)}
+      hasToken=${positions.has(storageName)} />`)
+
 interface NodeProps {
   readonly node: Node
   readonly now: number
@@ -65,30 +71,36 @@ interface NodeProps {
 }
 
 const NodeMark = ({ node, now, position: { x, y }, radius }: NodeProps) => {
-  const role = roleOf(node)
   const isWaiting = node.isUp && !node.isFrozen && node.state.role._tag !== "Leader"
   const { from, to } = node.electionTimer
   const left = isWaiting ? Math.max(0, Math.min(1, (to - now) / Math.max(1, to - from))) : 0
   const around = 2 * Math.PI * (radius + 6)
+  const body = useMemo(() => html`<${NodeBody} node=${node} radius=${radius} />`, [node, radius])
   // dprint-ignore
-  return html`<g class=${`node ${role} ${termClass(node.state.term)}`}
+  return html`<g class=${`node ${roleOf(node)} ${termClass(node.state.term)}`}
     transform=${`translate(${x} ${y})`}>
     <circle class="track" r=${radius + 6} />
     ${isWaiting
       ? html`<circle class="timer" r=${radius + 6} transform="rotate(-90)"
         stroke-dasharray=${`${left * around} ${around}`} />`
       : null}
-    <circle class=${`body ${node.isUp ? termClass(node.state.term) : ""}`} r=${radius} />
+    ${body}
+  </g>`
+}
+
+const NodeBody = ({ node, radius }: Pick<NodeProps, "node" | "radius">) => {
+  const role = roleOf(node)
+  // dprint-ignore
+  return html`<circle class=${`body ${node.isUp ? termClass(node.state.term) : ""}`} r=${radius} />
     ${role === "leader" ? html`<path class="crown" d="M-10 -20 l-2 -11 7 5 5 -7 5 7 7 -5 -2 11z" />` : null}
     <text class="name" y="-2">${node.id}</text>
     <text class="small" y="17">${node.isUp ? `term ${node.state.term}` : role}</text>
     ${node.isUp ? html`<text class="role" y=${radius + 26}>${role}</text>` : null}
-    <${Votes} node=${node} radius=${radius} />
-  </g>`
+    <${Votes} node=${node} radius=${radius} />`
 }
 
 /** Draws a candidate's votes: one dot per voter, and one filled dot for each vote received. */
-const Votes = ({ node: { isUp, state }, radius }: { readonly node: Node; readonly radius: number }) => {
+const Votes = ({ node: { isUp, state }, radius }: Pick<NodeProps, "node" | "radius">) => {
   const { role } = state
   if (!isUp || (role._tag !== "Candidate" && role._tag !== "PreCandidate")) return null
   const voters = membersOf(state).filter(({ voter }) => voter)

@@ -73,8 +73,12 @@ const App = () => {
     player.open(scenario ?? chapter.initial, player.isPlaying)
     setAttempt(attempt + 1)
   }
+  const current = scenario === null ? chapter.id : ""
+  // The app is rendered for each frame. Preact skips the memoized parts.
+  const contents = useMemo(() => html`<${Contents} current=${current} />`, [current])
+  const rules = useMemo(() => html`<${Rules} rules=${chapter.rules} />`, [chapter])
   return html`
-    <${Contents} current=${scenario === null ? chapter.id : ""} />
+    ${contents}
     <main>
       ${
         scenario === null
@@ -82,7 +86,7 @@ const App = () => {
           : html`<${SharedScenario} player=${player} />`
       }
       <${Cluster} player=${player} scene=${scenario === null ? chapter.scene : "storage"} />
-      ${scenario === null ? html`<${Rules} rules=${chapter.rules} />` : null}
+      ${scenario === null ? rules : null}
     </main>
     <${TimeBar} player=${player} restart=${restart} />`
 }
@@ -100,7 +104,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
   const isNarrow = width < 560
   const layout = useMemo(() => layoutOf(world, scene, isNarrow), [world.nodes.length, scene, isNarrow])
   const columns = Math.max(4, Math.min(16, Math.floor((width - 56) / 58)))
-  // Most frames only move messages and timers. Preact skips the memoized parts.
+  // Most frames only move messages and timers.
   const changed = [world.changes, timeline, columns, selected, layout]
   const hotspots = useMemo(
     () => html`<${Hotspots} world=${world} layout=${layout} selected=${selected} select=${select} act=${player.do} />`,
@@ -108,7 +112,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
   )
   const logs = useMemo(() => html`<${Logs} world=${world} columns=${columns} />`, changed)
   const below = useMemo(() => html`<${ClusterControls} world=${world} act=${player.do} />`, changed)
-  const events = useMemo(() => html`<${EventLog} world=${world} />`, changed)
+  const aside = useMemo(() => html`<${EventLog} world=${world} /><${Legend} />`, [world.events])
   return html`<div class="world">
     <div class="card" ref=${diagram}>
       <div class=${`picture ${isNarrow ? "narrow" : ""}`} onClick=${({ target }: MouseEvent) =>
@@ -119,7 +123,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
       ${scene === "nodes" ? null : logs}
       ${below}
     </div>
-    <div class="aside">${events}<${Legend} /></div>
+    <div class="aside">${aside}</div>
   </div>`
 }
 
