@@ -5,8 +5,11 @@ import { Effect } from "effect"
 import { type Browser, chromium, type Page } from "playwright-core"
 import { find } from "./Process.ts"
 
+/** The headless shell has the same engine, and needs half the CPU time because it renders no window for each page. */
+const programs = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"]
+
 /** The browser's program, for `has`. */
-export const program = find("chromium") ?? find("chromium-browser") ?? find("google-chrome") ?? "chromium"
+export const program = programs.map((name) => find(name)).find((path) => path !== null) ?? "chromium"
 
 export interface Opened {
   readonly page: Page
