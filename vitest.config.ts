@@ -108,6 +108,9 @@ const timeouts = { testTimeout: 120_000, hookTimeout: 120_000 }
 
 const setupFiles = ["test/support/PropertySeed.ts"]
 
+// Each thread and process that runs the source would otherwise compile it again.
+const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/node") }
+
 // One extra worker keeps the cores busy while a test waits.
 const firstGroup = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 0 } }
 
@@ -134,8 +137,7 @@ export const inProcess = (name: string, include: Array<string>, exclude: Array<s
     exclude: [...exclude, ...withProcesses, ...withOwnHeap, "test/system/**"],
     ...timeouts,
     setupFiles,
-    // Each log on disk starts a thread, which would otherwise compile the source again.
-    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/node") },
+    env,
     // Aliases apply only to inlined dependencies.
     server: { deps: { inline: ["@effect/vitest"] } },
     // Reloading Effect for each file would take longer than most files' tests. No test leaves state in a module.
@@ -152,6 +154,9 @@ const withCluster = (name: string, include: Array<string>, exclude: Array<string
     ...timeouts,
     globalSetup: "test/support/build.ts",
     setupFiles: ["test/support/keepLogs.ts"],
+    env,
+    // These tests need no aliases, and Node loads the source faster than Vitest does.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     maxConcurrency: 1,
     isolate: false,
     ...group

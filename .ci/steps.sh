@@ -5,7 +5,9 @@ set -uo pipefail
 ci=$(dirname "${BASH_SOURCE[0]}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-touch "$work"/{results,durations,failures,background}
+touch "$work"/{results,durations,failures}
+
+forward_signals() { trap 'kill $(jobs -p); exit 130' INT TERM; }
 
 # Usage: step MINUTES COMMAND...
 #
@@ -20,9 +22,9 @@ step() {
   printf '\n=== %s\n' "$*"
   : >"$results"
   # The output goes through a file, because a leaked process would keep a pipe open after the timeout.
-  TEST_RESULTS_FILE=$results timeout --verbose --kill-after 30 "${minutes}m" "$@" >>"$output" 2>&1 </dev/null &
+  TEST_RESULTS_FILE=$results ${wrapper-} timeout --verbose --kill-after 30 "${minutes}m" "$@" >>"$output" 2>&1 </dev/null &
   local pid=$!
-  trap 'kill $(jobs -p); exit 130' INT TERM
+  forward_signals
   tail -n +1 -s 0.1 -f --pid $pid "$output" &
   wait $pid || code=$?
   wait $!
@@ -41,14 +43,24 @@ step() {
   printf '%5d s  exit %-3d  %s\n' $((SECONDS - started)) $code "$*" | tee -a "$work/durations"
 }
 
-# Usage: in_background FUNCTION. Runs the function's steps concurrently with the following steps.
-in_background() { "$1" >>"$work/background" 2>&1 & }
+# Usage: concurrent_step MINUTES COMMAND...
+#
+# Starts a step as soon as fewer steps than CPUs are running, and prints its output when it ends. Linux divides the CPU
+# time equally among sessions, so a step with many busy processes does not starve one that holds short leases.
+concurrent_step() {
+  forward_signals
+  while [ "$(jobs -pr | wc -l)" -ge "$(nproc)" ]; do wait -n; done
+  {
+    wrapper=setsid step "$@" >"$work/log.$BASHPID"
+    cat "$work/log.$BASHPID"
+  } &
+}
 
 # Repeats the failures, because a viewer may keep only the end of the log. Fails if a test has failed, or was skipped
 # without an entry in allowed-skips.
 summary() {
   wait
-  cat "$work/background" "$work/failures"
+  cat "$work/failures"
   printf '\n%s\n%5d s  in total\n\n' "$(cat "$work/durations")" $SECONDS
   awk -v platform="$(uname -s)-$(uname -m)" '
     FILENAME == ARGV[1] {

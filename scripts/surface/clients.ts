@@ -15,7 +15,7 @@ export const apiListers = join(import.meta.dirname, "clients")
 const linesOf = (output: string): ReadonlyArray<string> => output.trimEnd().split("\n")
 
 const goApi = (module: string): Effect.Effect<ReadonlyArray<string>> =>
-  Effect.map(exec(module, ["nice", "go", "run", join(apiListers, "go_api.go")]), linesOf)
+  Effect.map(exec(module, ["go", "run", join(apiListers, "go_api.go")]), linesOf)
 
 export const clientsSurface = (python: string): Effect.Effect<Surface> =>
   Effect.all({

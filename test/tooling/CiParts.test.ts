@@ -14,7 +14,10 @@ const parts: ReadonlyArray<string> = job.strategy.matrix.part
 const dryRun = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
   const ci = join(yield* tempDir, ".ci")
   cpSync(join(root, ".ci"), ci, { recursive: true })
-  writeFileSync(join(ci, "steps.sh"), `work=.; step() { echo "$*"; }; in_background() { "$1"; }; summary() { :; }`)
+  writeFileSync(
+    join(ci, "steps.sh"),
+    `work=.; step() { echo "$*"; }; concurrent_step() { step "$@"; }; summary() { :; }`
+  )
   const { status, stdout } = runSync("bash", [join(ci, "run"), ...args])
   return { status, steps: stdout.split("\n").slice(0, -1) }
 })

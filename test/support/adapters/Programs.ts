@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import { cpSync, readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { buildClientJar, copyJavaSources, javaPrograms, jvmOptions } from "../../../scripts/packages/maven.ts"
+import { buildClientJar, javaPrograms, jvmOptions, temporaryProject } from "../../../scripts/packages/maven.ts"
 import { findPython, goPackage, pythonPackage, root } from "../../../scripts/packages/tools.ts"
 import { file as existingFile } from "../Prerequisite.ts"
 import { runIn } from "../Process.ts"
@@ -58,7 +58,10 @@ export const goAdapter = Effect.fnUntraced(function*(bug: Bug | null) {
   return program
 }, Effect.orDie)
 
-export const javaClientJar = Effect.orDie(Effect.flatMap(tempDir, (path) => buildClientJar(copyJavaSources(path))))
+/** `.ci/run` builds this JAR once for all suites, and names it in `JAVA_CLIENT_JAR`. */
+export const javaClientJar = Effect.gen(function*() {
+  return process.env["JAVA_CLIENT_JAR"] ?? (yield* buildClientJar(yield* temporaryProject))
+}).pipe(Effect.orDie)
 
 export const releasedJavaClientJar = Effect.fnUntraced(function*(release: Released) {
   const directory = yield* tempDir

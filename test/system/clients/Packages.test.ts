@@ -1,7 +1,4 @@
-/**
- * The linters, unit tests and recorded APIs of the Python and Go packages. They run concurrently with the conformance
- * suite, at a low priority so that they do not delay its renewals.
- */
+/** The linters, unit tests and recorded APIs of the Python and Go packages. */
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
@@ -34,8 +31,8 @@ const peers = join(root, "bench/peers")
 const onceHosts = join(root, "test/system/once/hosts")
 
 const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
-const inPython = (...args: Command) => runIn(pythonPackage)("nice", python, "-m", ...args)
-const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-buildvcs=false" })("nice", "go", ...args)
+const inPython = (...args: Command) => runIn(pythonPackage)(python, "-m", ...args)
+const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-buildvcs=false" })("go", ...args)
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
 
 describe.runIf(has(pythonWith(...modules)))("The Python package", () => {

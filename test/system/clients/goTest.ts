@@ -8,7 +8,7 @@ const progressLines = /^(=== | *--- PASS: ).*\n/gm
 
 export const goTest = Effect.fnUntraced(function*(module: string, ...flags: Command) {
   const run = runIn(module, { GOFLAGS: "-buildvcs=false" })
-  const output = yield* run("nice", "go", "test", "-v", "-vet=off", ...flags, "./...").pipe(
+  const output = yield* run("go", "test", "-v", "-vet=off", ...flags, "./...").pipe(
     Effect.mapError(({ message }) => new CommandFailed({ message: message.replaceAll(progressLines, "") }))
   )
   for (const [, name = ""] of output.matchAll(/^ *--- SKIP: (\S+)/gm)) canRunPart("go test", () => name)

@@ -16,9 +16,9 @@ const trackedFiles = (pattern: string) =>
 
 export const checkAllGoCode = Effect.gen(function*() {
   const directory = yield* tempDir
-  yield* runIn(directory, { GOBIN: directory })("nice", "go", "install", staticcheck)
+  yield* runIn(directory, { GOBIN: directory })("go", "install", staticcheck)
   const check = (cwd: string, target: string, env: NodeJS.ProcessEnv = {}) =>
-    runIn(cwd, { GOFLAGS: "-buildvcs=false", ...env })("nice", join(directory, "staticcheck"), "-tags=replay", target)
+    runIn(cwd, { GOFLAGS: "-buildvcs=false", ...env })(join(directory, "staticcheck"), "-tags=replay", target)
 
   const files = yield* trackedFiles("*.go")
   const modules = (yield* trackedFiles("*/go.mod")).map(dirname)

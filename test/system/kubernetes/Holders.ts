@@ -3,8 +3,9 @@ import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { cpSync, globSync, mkdirSync, realpathSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
-import { buildClientJar, jvmOptions, temporaryProject } from "../../../scripts/packages/maven.ts"
+import { jvmOptions } from "../../../scripts/packages/maven.ts"
 import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/tools.ts"
+import { javaClientJar } from "../../support/adapters/Programs.ts"
 import { find, outputSync, runIn } from "../../support/Process.ts"
 import { logOf, machinePrograms, startClient } from "./ClientPods.ts"
 import type { Cluster } from "./Cluster.ts"
@@ -25,7 +26,7 @@ export const buildHolders = (cluster: Cluster): Promise<void> =>
     symlinkSync("/opt/holdfast", join(directory, "node_modules/holdfast"))
     yield* run("go", "build", "-C", goPackage, "-o", join(directory, "holder"), join(directory, "holder.go"))
     yield* run(findPython("pip") ?? "python3", "-m", "pip", "install", "--no-compile", "--target=.", pythonPackage)
-    cpSync(yield* buildClientJar(yield* temporaryProject), join(directory, "client.jar"))
+    cpSync(yield* javaClientJar, join(directory, "client.jar"))
     yield* run("javac", "-cp", "client.jar", "Holder.java")
   }).pipe(Effect.scoped, Effect.runPromise)
 

@@ -2,8 +2,9 @@
 import { Effect, type Scope } from "effect"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { buildClientJar, copyJavaSources, jvmOptions, maven } from "../../../scripts/packages/maven.ts"
+import { jvmOptions, maven } from "../../../scripts/packages/maven.ts"
 import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/tools.ts"
+import { javaClientJar } from "../../support/adapters/Programs.ts"
 import * as Toolchains from "../../support/adapters/Toolchains.ts"
 import type { Prerequisite } from "../../support/Prerequisite.ts"
 import { type Command, type CommandFailed, runIn } from "../../support/Process.ts"
@@ -130,7 +131,7 @@ const java: Language = {
   build: Effect.fnUntraced(function*(project) {
     const { directory } = project
     const sources = yield* save(project, java, (name) => `${name}.java`)
-    const classPath = `${yield* buildClientJar(copyJavaSources(directory))}:lib/*:.`
+    const classPath = `${yield* javaClientJar}:lib/*:.`
     const copy = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy"
     yield* maven(directory, copy, "-Dartifact=org.postgresql:postgresql:42.7.15", `-DoutputDirectory=${directory}/lib`)
     const options = [...jvmOptions.map((option) => `-J${option}`), "-Xlint:all,-path", "-Werror"]

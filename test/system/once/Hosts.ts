@@ -6,17 +6,17 @@
 import { Effect } from "effect"
 import { cpSync } from "node:fs"
 import { join } from "node:path"
-import { buildClientJar, copyJavaSources, jvmOptions } from "../../../scripts/packages/maven.ts"
+import { jvmOptions } from "../../../scripts/packages/maven.ts"
 import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/tools.ts"
+import { javaClientJar } from "../../support/adapters/Programs.ts"
 import { pythonDependencies } from "../../support/adapters/Toolchains.ts"
 import { type Command, runIn } from "../../support/Process.ts"
-import { tempDir } from "../../support/TempDir.ts"
 import { install } from "../package/projects.ts"
 import { packageFile } from "../PackageFile.ts"
 
 export const buildHosts = Effect.gen(function*() {
   const project = yield* Effect.flatMap(packageFile, install)
-  const jar = yield* buildClientJar(copyJavaSources(yield* tempDir))
+  const jar = yield* javaClientJar
   const directory = join(project.directory, "hosts")
   cpSync(join(import.meta.dirname, "hosts"), directory, { recursive: true })
   const run = runIn(directory)
