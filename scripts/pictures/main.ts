@@ -1,6 +1,6 @@
 /**
- * `npm run pictures`: regenerates the images in `docs/images`. It takes about three minutes, needs `chromium`, and
- * starts its own cluster on ports from 28081 up.
+ * `npm run pictures`: regenerates the images in `docs/images`. It takes about three minutes, needs
+ * `chromium-headless-shell`, and starts its own cluster on ports from 28081 up.
  */
 import { spawn } from "node:child_process"
 import { once } from "node:events"

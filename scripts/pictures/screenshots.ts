@@ -1,4 +1,4 @@
-/** Takes screenshots of a node's pages with the system's `chromium`. */
+/** Takes screenshots of a node's pages with the system's Chromium. */
 import { join } from "node:path"
 import { chromium, type Page } from "playwright-core"
 
@@ -7,7 +7,7 @@ const phone = { width: 390, height: 780 }
 
 const withPage = async (url: string, use: (page: Page) => Promise<void>): Promise<void> => {
   const browser = await chromium.launch({
-    executablePath: "/usr/bin/chromium",
+    executablePath: "/usr/bin/chromium-headless-shell",
     args: ["--no-sandbox", "--disable-gpu", "--hide-scrollbars"]
   })
   try {
