@@ -119,6 +119,44 @@ def test_abort_cancels_nested_async_blocks_once_and_releases_them_after_their_cl
     assert cluster.holders("a") == cluster.holders("b") == []
 
 
+@pytest.mark.parametrize("inner", [["b"], ["b", "c"]])
+def test_abort_does_not_cancel_the_cleanup_that_an_async_check_has_started(
+    cluster: FakeCluster, inner: list[str]
+) -> None:
+    held_after_cleanup = []
+
+    async def main() -> None:
+        async with cluster.async_client() as client, client.lock("a") as outer, client.locks(inner):
+            try:
+                client.abort()
+                outer.check()
+            finally:
+                await asyncio.sleep(0.05)
+                held_after_cleanup.append(outer.held)
+
+    with pytest.raises(Aborted):
+        asyncio.run(main())
+    assert held_after_cleanup == [True]
+
+
+def test_abort_cancels_an_async_block_that_catches_the_error_of_each_check(cluster: FakeCluster) -> None:
+    errors = []
+
+    async def main() -> None:
+        async with cluster.async_client() as client, client.lock("a") as lock:
+            client.abort()
+            while len(errors) < 10:
+                try:
+                    lock.check()
+                except Aborted as error:
+                    errors.append(error)
+                    await asyncio.sleep(0.01)
+
+    with pytest.raises(Aborted):
+        asyncio.run(main())
+    assert len(errors) < 3
+
+
 @pytest.mark.parametrize("method", ["abort", "close"])
 def test_shutdown_cancels_a_task_once_if_its_cleanup_starts_between_the_signals_of_two_locks(
     cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, method: str
