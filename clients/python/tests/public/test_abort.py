@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
 
@@ -139,22 +140,27 @@ def test_abort_does_not_cancel_the_cleanup_that_an_async_check_has_started(
     assert held_after_cleanup == [True]
 
 
-def test_abort_cancels_an_async_block_that_catches_the_error_of_each_check(cluster: FakeCluster) -> None:
-    errors = []
+@pytest.mark.parametrize("end", ["ttl", "loss", "close"])
+def test_async_block_that_catches_the_abort_of_a_check_is_cancelled_after_one_ttl_a_loss_or_a_close(
+    cluster: FakeCluster, end: str
+) -> None:
+    client = cluster.async_client()
 
     async def main() -> None:
-        async with cluster.async_client() as client, client.lock("a") as lock:
+        async with client.lock("a", ttl=1 if end == "ttl" else 3600) as lock:
             client.abort()
-            while len(errors) < 10:
-                try:
-                    lock.check()
-                except Aborted as error:
-                    errors.append(error)
-                    await asyncio.sleep(0.01)
+            with suppress(Aborted):
+                lock.check()
+            await asyncio.sleep(0.01)
+            if end == "loss":
+                cluster.expire("a")
+            elif end == "close":
+                threading.Thread(target=lambda: asyncio.run(client.close(timeout=0))).start()
+            await asyncio.sleep(TIMEOUT)
+            pytest.fail("the block was not cancelled")
 
-    with pytest.raises(Aborted):
+    with pytest.raises((Aborted, LockLost)):
         asyncio.run(main())
-    assert len(errors) < 3
 
 
 @pytest.mark.parametrize("method", ["abort", "close"])
