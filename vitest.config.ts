@@ -117,7 +117,7 @@ const firstGroup = { maxWorkers: availableParallelism() + 1, sequence: { groupOr
 // Clusters mostly wait, so four files, with one test at a time each, keep two cores busy.
 const secondGroup = { maxWorkers: 4, sequence: { groupOrder: 1 } }
 
-// System tests hold short leases, so they run one at a time. Their programs and polls have shorter timeouts.
+// System tests hold short leases, so the files of a suite run in turn. Their programs and polls have shorter timeouts.
 const systemGroup = { maxWorkers: 1, sequence: { groupOrder: 3 }, testTimeout: 1_800_000, hookTimeout: 1_800_000 }
 
 const clientsGroup = { ...systemGroup, maxWorkers: 2, maxConcurrency: 16, sequence: { groupOrder: 2 } }

@@ -50,6 +50,7 @@ step() {
 concurrent_step() {
   forward_signals
   while [ "$(jobs -pr | wc -l)" -ge "$(nproc)" ]; do wait -n; done
+  printf '\n--- Starting after %d s: %s\n' $SECONDS "${*:2}"
   {
     wrapper=setsid step "$@" >"$work/log.$BASHPID"
     cat "$work/log.$BASHPID"

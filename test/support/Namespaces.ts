@@ -3,6 +3,7 @@
  * packets are dropped in both directions and no connection is closed. Requires Linux, root and `ip`.
  */
 import { Effect } from "effect"
+import { existsSync } from "node:fs"
 import type { Site } from "./Cluster.ts"
 import { outputSync } from "./Process.ts"
 
@@ -47,11 +48,12 @@ export const obstacle = (): string | null => {
 }
 
 /**
- * Uses 10.209.N.0/24, where N derives from the process ID, with the host at .254. Everything is removed when the scope
- * closes.
+ * Uses 10.209.N.0/24, with the host at .254. N is the first unused number from one that derives from the process ID.
+ * Everything is removed when the scope closes.
  */
 export const make = Effect.fnUntraced(function*(count: number) {
-  const net = process.pid % 250
+  const net = Array.from({ length: 250 }, (_, at) => (process.pid + at) % 250)
+    .find((number) => !existsSync(`/sys/class/net/hf${number}br`)) ?? (yield* Effect.die("all subnets are in use"))
   const bridge = `hf${net}br`
   yield* device(bridge, ["link", "add", bridge, "address", hostMacAddress, "type", "bridge"])
   ip("addr", "add", `10.209.${net}.254/24`, "dev", bridge)

@@ -1,6 +1,6 @@
 /**
  * Builds the `holdfast` command from `src/` before the first test that starts it, and removes it after the last one.
- * `.ci/run` provides the command instead, so that the suites share it and its compile cache.
+ * `.ci/run` provides the command instead, so that it is built and compiled only once for all suites.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
