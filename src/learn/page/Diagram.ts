@@ -57,10 +57,10 @@ const contacts = ({ clients }: World, { positions }: Layout) =>
       : null
   })
 
+// dprint-ignore
 const clientBoxes = ({ clients }: World, { positions }: Layout) =>
-  clients.filter(({ name }) => positions.has(name)).map((
-    client
-  ) => html`<${ClientBox} key=${client.name} client=${client} position=${positions.get(client.name)}
+  clients.filter(({ name }) => positions.has(name)).map((client) =>
+    html`<${ClientBox} key=${client.name} client=${client} position=${positions.get(client.name)}
       hasToken=${positions.has(storageName)} />`)
 
 interface NodeProps {

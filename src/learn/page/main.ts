@@ -115,7 +115,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
   const aside = useMemo(() => html`<${EventLog} world=${world} /><${Legend} />`, [world.events])
   return html`<div class="world">
     <div class="card" ref=${diagram}>
-      <div class=${`picture ${isNarrow ? "narrow" : ""}`} onClick=${({ target }: MouseEvent) =>
+      <div class=${`diagram ${isNarrow ? "narrow" : ""}`} onClick=${({ target }: MouseEvent) =>
         (target as Element).closest("svg") && select(null)}>
         <${Diagram} world=${world} layout=${layout} act=${player.do} />${hotspots}
       </div>
