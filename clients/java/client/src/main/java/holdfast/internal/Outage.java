@@ -88,11 +88,14 @@ final class Outage {
         return isSilent ? unanswered.stream().map(Node::authority).toList() : List.of();
     }
 
-    /** Returns the latest fault of each node, by its ID or address. Any thread may call this method. */
-    SortedMap<String, Fault> faultsSince(long start) {
+    /**
+     * Returns the latest fault of each node, by its ID or address. It omits a fault at the start itself, which the
+     * successful renewal has overcome. Any thread may call this method.
+     */
+    SortedMap<String, Fault> faultsAfter(long start) {
         var faults = new TreeMap<String, Fault>();
         failures.forEach((node, entry) -> {
-            if (entry.at >= start) {
+            if (entry.at > start) {
                 faults.put(entry.name, entry.fault);
             }
         });

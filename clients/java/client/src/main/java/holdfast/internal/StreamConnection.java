@@ -255,15 +255,17 @@ final class StreamConnection extends Connection {
     }
 
     private void onReply(Attempt attempt, Request request, Json reply) {
-        int status = (int) reply.number("status");
-        if (status == 401 && attempt.call.isLatest(attempt) && mayConfirmRejection(attempt.call.lane)) {
+        var response = new Response(node, attempt.sentAt, (int) reply.number("status"), RETRY_AFTER, reply, null);
+        if (response.status() != 401) {
+            attempt.respond(request, response);
+        } else if (attempt.call.isLatest(attempt) && mayConfirmRejection(attempt.call.lane)) {
+            if (request.op() == Op.RENEW) {
+                cluster.outage.record(this, response); // The lease may run out before the confirmation.
+            }
             // An HTTP request reloads the credentials, and only then is the rejection final.
             sendOverHttp(attempt, request);
-        } else if (status == 401) {
-            attempt.fail(new Credentials.UnusableException("unauthenticated", null));
         } else {
-            var response = new Response(node, attempt.sentAt, status, RETRY_AFTER, reply, null);
-            attempt.respond(request, response);
+            attempt.fail(new Credentials.UnusableException("unauthenticated", null));
         }
     }
 

@@ -105,6 +105,26 @@ class DiagnosisTest {
         assertLoss(sim.client("a"), () -> sim.reject(Op.RENEW, status, type), cause, expected);
     }
 
+    /** The stream rejects the next renewal, and responds to no later one. */
+    private void rejectOneRenewalOnTheStream() {
+        nodes.nextReply.put("renew", ScriptedStreams.problem(401, "unauthenticated"));
+        sim.advance(TTL / 3);
+        nodes.withheld.add("renew");
+    }
+
+    @Test
+    void rejectionOnAStreamIsNamedIfItsConfirmationOutlastsTheLease() {
+        nodes.isHttpFrozen = true;
+        String detail = "the client's credentials were rejected (a: unauthenticated)";
+        assertLoss(nodes.client("a"), this::rejectOneRenewalOnTheStream, "credentials", detail);
+    }
+
+    @Test
+    void rejectionOnAStreamIsNotNamedAfterASuccessfulRenewalOverHttp() {
+        String detail = "no renewal succeeded for 5.4 s, because responses were late or missing";
+        assertLoss(nodes.client("a"), this::rejectOneRenewalOnTheStream, "slow", detail);
+    }
+
     @Test
     void failedDialsAreNamedByTheirAddressesAndGroupedByTheirError() {
         nodes.route = host -> "node-" + host;
@@ -222,6 +242,6 @@ class DiagnosisTest {
         for (String ip : List.of("127.0.0.1", "::1")) {
             outage.record(new Node(URI.create("http://a:81"), InetAddress.getAllByName(ip)[0]), new IOException());
         }
-        assertThat(outage.faultsSince(0)).containsOnlyKeys("127.0.0.1:81", "[0:0:0:0:0:0:0:1]:81");
+        assertThat(outage.faultsAfter(-1)).containsOnlyKeys("127.0.0.1:81", "[0:0:0:0:0:0:0:1]:81");
     }
 }

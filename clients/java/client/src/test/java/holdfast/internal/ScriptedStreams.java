@@ -45,6 +45,7 @@ final class ScriptedStreams implements Transport, Dialer {
     IOException dialError;
 
     boolean isHttpDown;
+    boolean isHttpFrozen;
     boolean acceptsReports = true;
     boolean keepsSpare = true;
     String leader = "a";
@@ -145,7 +146,7 @@ final class ScriptedStreams implements Transport, Dialer {
         if (isHttpDown) {
             return CompletableFuture.failedFuture(new ConnectException("cannot connect"));
         }
-        if (request.fields().string("name").equals("busy")) {
+        if (isHttpFrozen || request.fields().string("name").equals("busy")) {
             return new CompletableFuture<>();
         }
         var results = request.fields().objects("sessions").stream().map(session -> success("renew"));
