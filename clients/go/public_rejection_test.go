@@ -30,6 +30,25 @@ func TestNewClientSkipsANodeThatDoesNotKnowItsKey(t *testing.T) {
 	})
 }
 
+func TestNewClientGetsItsLockIfOnlyANodeThatDoesNotKnowItsKeyHasAQuickHandshake(t *testing.T) {
+	Simulate(t, func(s *Simulation) {
+		s.OpenStreams()
+		s.SetNetworkAndDials(func(o *Operation, apply func() Fields) Fields {
+			switch {
+			case o.Node() == "a":
+				return Problem(401, "unauthenticated")
+			case o.Node() == "b" && o.Kind() == "dial":
+				time.Sleep(3*time.Second - s.Now())
+			case s.Now() < 3*time.Second:
+				return Fields{"status": 502}
+			}
+			return apply()
+		})
+		_, err := s.Acquire(s.Context(), "x")
+		WantError(s.T, err, nil)
+	})
+}
+
 func TestHolderKeepsItsLockIfItFailsOverToANodeThatDoesNotKnowItsKey(t *testing.T) {
 	OnBothTransports(t, func(s *Simulation) {
 		lock := s.MustAcquire()
@@ -73,5 +92,20 @@ func TestRejectedKeyIsFinalIfTheOtherAddressesDoNotRespond(t *testing.T) {
 		s.SetNetworkAndDials(dropping)
 		_, err := s.TryAcquire(s.Context(), "x")
 		WantError(s.T, err, ErrUnauthenticated)
+	})
+}
+
+func TestHolderKeepsItsLockWhileOnlyANodeThatDoesNotKnowItsKeyResponds(t *testing.T) {
+	OnBothTransports(t, func(s *Simulation) {
+		lock := s.MustAcquire(WithTTL(time.Minute))
+		s.SetNetworkAndDials(func(o *Operation, apply func() Fields) Fields {
+			if o.Node() == "b" {
+				return Problem(401, "unauthenticated")
+			}
+			time.Sleep(50*time.Second - s.Now())
+			return apply()
+		})
+		s.RunTo(2 * time.Minute)
+		WantError(s.T, lock.Err(), nil)
 	})
 }

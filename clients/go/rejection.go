@@ -2,13 +2,9 @@ package holdfast
 
 import (
 	"fmt"
-	"time"
 
 	"holdfast/internal/manager"
 )
-
-// timeoutMillis equals the manager's private constant. A dial that takes longer is hanging.
-const timeoutMillis = 500
 
 var errKnownKey = fmt.Errorf("%w: the access key is revoked or expired", errStaleCredentials)
 
@@ -26,13 +22,21 @@ func (c *connection) recordRejection(isKeyKnown bool) bool {
 	if d.rejecting[c.node] = true; d.rejectingAddresses() > 1 || len(d.nodes.all()) == 1 {
 		return true
 	}
-	// An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.
 	for _, other := range d.connections {
-		if other != c && other.isManaged() && (d.renewer.size() > 0 || other.hasOpened || !d.hasHangingDial(other.node)) {
+		if other != c && other.isAlternativeTo(c) {
 			return false
 		}
 	}
 	return isRepeated
+}
+
+// isAlternativeTo counts an address with a hanging dial or a draining connection only if a wrong guess would end a
+// session.
+func (c *connection) isAlternativeTo(rejected *connection) bool {
+	if c.driver.renewer.size() > 0 {
+		return c.isManaged() || c.node != rejected.node
+	}
+	return c.isManaged() && (c.hasOpened || !c.driver.hasHangingDial(c.node))
 }
 
 // rejectingAddresses omits a host name that was dialed before its IP addresses replaced it.
@@ -47,7 +51,7 @@ func (d *driver) rejectingAddresses() (count int) {
 
 func (d *driver) hasHangingDial(n *node) bool {
 	for _, c := range d.connections {
-		if c.node == n && !c.hasOpened && d.uptime()-c.dialedAt >= timeoutMillis*time.Millisecond {
+		if c.node == n && !c.hasOpened && (d.uptime()-c.dialedAt).Milliseconds() >= d.manager.HangMillis() {
 			return true
 		}
 	}

@@ -122,11 +122,36 @@ async def test_key_is_rejected_if_the_other_address_does_not_respond(
         await asyncio.wait_for(net.acquire(wait=wait), 7)
 
 
+@pytest.mark.parametrize("hosts", ["ab", "ba"])
+@simulated
+async def test_new_client_gets_its_lock_if_only_a_wiped_node_has_a_quick_handshake(net: Network, hosts: str) -> None:
+    async def open_slowly(address: Address, host: str, context: object) -> Connection:
+        await asyncio.sleep(0 if host in net.wiped else 3)
+        return await net._open(address, host, context)
+
+    net.connect(*hosts)
+    net.wiped = {"a"}
+    with patch.object(Connection, "open", open_slowly):
+        assert (await net.acquire(wait=3)).loss is None
+
+
 @simulated
 async def test_holder_with_open_streams_keeps_its_lock_if_a_wiped_node_rejects_it_repeatedly(net: Network) -> None:
     holder = await hold_with_a_spare(net, ttl=120)
     net.wiped, net.delays = {"c"}, {"a": 200, "b": 200}
     await asyncio.sleep(90)
+    assert holder.loss is None
+
+
+@pytest.mark.parametrize("hosts", ["ab", "abc"])
+@simulated
+async def test_holder_over_http_keeps_its_lock_while_only_a_wiped_node_responds(net: Network, hosts: str) -> None:
+    net.connect(*hosts, transport=HttpTransport)
+    holder = await net.acquire()
+    net.wiped, net.frozen = {"b"}, {"a", "c"}
+    await asyncio.sleep(22)
+    net.frozen = set()
+    await asyncio.sleep(60)
     assert holder.loss is None
 
 

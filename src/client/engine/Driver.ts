@@ -308,16 +308,21 @@ export class Driver {
     this.#rejecting.add(address)
     const rejecting = this.#nodes.filter((node) => this.#rejecting.has(node) && !this.#transport.isAlias?.(node))
     if (rejecting.length > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
-    const others = [...this.#connections.values()].filter((other) =>
-      other !== connection && other.drainsUntil === Infinity
+    return isRepeated && !this.#hasAlternativeTo(connection)
+  }
+
+  /** An address with a hanging dial or a draining connection counts only if a wrong guess would end a session. */
+  #hasAlternativeTo(connection: NodeConnection): boolean {
+    const others = [...this.#connections.values()].filter((other) => other !== connection)
+    const managed = others.filter(({ drainsUntil }) => drainsUntil === Infinity)
+    if (this.#sessions.inUse.some(({ lostAt }) => lostAt < Infinity)) {
+      return managed.length > 0 || others.some(({ dial }) => dial.address !== connection.dial.address)
+    }
+    const hangsIfDialedBy = this.#calls.now - this.#manager.hangMillis
+    const hanging = managed.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
+    return managed.some(({ dial, link }) =>
+      link !== null || hanging.every((each) => each.dial.address !== dial.address)
     )
-    const hangsIfDialedBy = this.#calls.now - constants.timeoutMillis
-    const hanging = others.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
-    // An address with a hanging dial counts only for a client with sessions, which a wrong guess would end.
-    const hasSessions = this.#sessions.inUse.some(({ lostAt }) => lostAt < Infinity)
-    const isIgnored = ({ dial, link }: NodeConnection) =>
-      !hasSessions && link === null && hanging.some((other) => other.dial.address === dial.address)
-    return isRepeated && others.every(isIgnored)
   }
 
   #abandon(connection: NodeConnection, why: string, failure: Failure): void {

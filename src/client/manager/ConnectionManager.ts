@@ -90,6 +90,11 @@ export class ConnectionManager {
     return this.#wasRepeated && this.#now - this.#acquiredAt < constants.repeatMillis
   }
 
+  /** After this time, an unfinished dial counts as hanging. A busy node gets longer, unless a caller cannot wait. */
+  get hangMillis(): number {
+    return this.#load.deadlineMillis < constants.thirdDialMillis ? constants.timeoutMillis : constants.thirdDialMillis
+  }
+
   /** `time` is a monotonic clock in whole milliseconds. */
   step(time: number, event: Event): ReadonlyArray<Action> {
     if (time - this.#steppedAt >= constants.backoffResetMillis) this.#resetFailover()

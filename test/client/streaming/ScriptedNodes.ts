@@ -37,6 +37,13 @@ export interface Peer {
 
 export const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(50), millis / 50, { discard: true })
 
+const rejection = ({ id }: Request, fault: "wiped" | "revoked") => ({
+  id,
+  ...kind("unauthenticated"),
+  detail: "",
+  ...fault === "revoked" && { keyKnown: true }
+})
+
 export class ScriptedNodes {
   readonly peers = new Set<Peer>()
   /**
@@ -63,6 +70,7 @@ export class ScriptedNodes {
   handshake: DialFailed["kind"] | "hangs" | "succeeds" = "succeeds"
   /** Called for each HTTP connection, which fails if the result is false. */
   onHttp = (): boolean => true
+  /** The duration of a handshake, except with a wiped node. */
   handshakeMillis = 0
   isRemote = false
   /** Returns the responses that replace the default response to a request on a stream. */
@@ -117,7 +125,7 @@ export class ScriptedNodes {
     Effect.gen({ self: this }, function*() {
       const nodeId = address === "balancer" ? this.rotation[this.dials % this.rotation.length]! : address
       this.dials += 1
-      if (this.handshakeMillis > 0) yield* Effect.sleep(this.handshakeMillis)
+      if (this.handshakeMillis > 0 && this.faults.get(nodeId) !== "wiped") yield* Effect.sleep(this.handshakeMillis)
       if (this.handshake === "hangs" || this.faults.get(nodeId) === "frozen") return yield* Effect.never
       if (this.handshake !== "succeeds") return yield* new DialFailed({ kind: this.handshake, why: "scripted" })
       const queue = yield* Queue.unbounded<string, Cause.Done>()
@@ -138,10 +146,7 @@ export class ScriptedNodes {
     this.requests += count
     if (count > 0) this.active = nodeId
     const fault = this.faults.get(nodeId)
-    if (fault === "wiped" || fault === "revoked") {
-      const problem = { ...kind("unauthenticated"), detail: "", ...fault === "revoked" && { keyKnown: true } }
-      return requests.forEach(({ id }) => push({ id, ...problem }))
-    }
+    if (fault === "wiped" || fault === "revoked") return requests.forEach((request) => push(rejection(request, fault)))
     const served = requests.filter(({ op }) => fault !== "frozen" && (fault !== "slow" || op === "ping"))
     for (const request of served) (this.intercept(request) ?? this.#respond(request)).forEach(push)
   }
@@ -152,7 +157,7 @@ export class ScriptedNodes {
         address,
         isPooled: true,
         ended: Effect.never,
-        send: (groups) => Effect.sync(() => onOutcomes(groups.flatMap((group) => this.#serveHttp(group))))
+        send: (groups) => Effect.sync(() => onOutcomes(groups.flatMap((group) => this.#serveHttp(address, group))))
       }).pipe(Effect.filterOrFail(() => this.onHttp(), () => new NoAnswer({ address, why: "the HTTP error" })))
     return {
       nodes: [...nodes],
@@ -164,11 +169,13 @@ export class ScriptedNodes {
     }
   }
 
-  #serveHttp(group: Group): ReadonlyArray<Outcome> {
+  #serveHttp(nodeId: string, group: Group): ReadonlyArray<Outcome> {
+    const fault = this.faults.get(nodeId)
     return group.operations.flatMap((operation) => {
       const request: Request = JSON.parse(encodeRequest(group, operation))
       this.httpRequests.push(request)
-      return this.#respond(request).map((item) => Option.getOrThrow(decodeResponse(operation._tag, item.id, item)))
+      const items = fault === "slow" ? [] : fault === "wiped" ? [rejection(request, fault)] : this.#respond(request)
+      return items.map((item) => Option.getOrThrow(decodeResponse(operation._tag, item.id, item)))
     })
   }
 }

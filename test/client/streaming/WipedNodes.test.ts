@@ -18,6 +18,21 @@ it.effect.each(["node1", "node2", "node3"])(
   (node) => Effect.map(acquireWith([node]), (exit) => assert.isTrue(exit !== undefined && Exit.isSuccess(exit)))
 )
 
+it.effect.each(["node1", "node2"])(
+  "if %s rejects the key and the handshake of the only other node takes 3 s, an acquire succeeds",
+  (wiped) =>
+    Effect.gen(function*() {
+      const nodes = new ScriptedNodes()
+      nodes.faults.set(wiped, "wiped")
+      nodes.handshakeMillis = 3_000
+      nodes.onHttp = () => false
+      const client = yield* nodes.client(["node1", "node2"])
+      const call = yield* Effect.forkChild(Effect.scoped(client.acquire("a")))
+      yield* pass(5_000)
+      assert.containSubset(call.pollUnsafe(), { _tag: "Success" })
+    })
+)
+
 it.effect.each([[["node1", "node2", "node3"], []], [["node1", "node2"], ["node3"]]])(
   "if %j reject the key and %j do not respond, an acquire fails with Unauthenticated",
   ([wiped, frozen]) =>
@@ -39,6 +54,22 @@ it.effect.each([["node1", "node2"], ["node2", "node1"]])(
       assert.containSubset(call.pollUnsafe(), { cause: { reasons: [{ error: { _tag: "Unauthenticated" } }] } })
     })
 )
+
+it.effect("over HTTP, a holder keeps its lock while only a node that rejects the key responds", () =>
+  Effect.gen(function*() {
+    const nodes = new ScriptedNodes()
+    nodes.handshake = "refused"
+    const client = yield* nodes.client(["node1", "node2"], { ttl: "1 minute", nodesOrdered: true })
+    const holder = yield* Effect.forkChild(client.withLock("a")(Effect.never))
+    yield* pass(1_000)
+    nodes.faults.set("node1", "slow").set("node2", "wiped")
+    // A caller makes the client switch nodes sooner.
+    yield* Effect.forkChild(Effect.scoped(client.acquire("b")))
+    yield* pass(47_000)
+    nodes.faults.clear()
+    yield* pass(20_000)
+    assert.isUndefined(holder.pollUnsafe())
+  }))
 
 it.effect("if a node rejects a key that it knows, an acquire fails without dialing another address", () =>
   Effect.gen(function*() {

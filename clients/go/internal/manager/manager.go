@@ -56,6 +56,12 @@ func (m *Manager) RequestTickMillis() int64 { return choose(m.isBusy(), busyTick
 // IsRepeating reports whether the client takes locks repeatedly, so that another acquire is likely.
 func (m *Manager) IsRepeating() bool { return m.wasRepeated && m.now-m.acquiredAt < repeatMillis }
 
+// HangMillis returns the time after which an unfinished dial counts as hanging. A busy node gets longer, unless a
+// caller cannot wait.
+func (m *Manager) HangMillis() int64 {
+	return choose(m.load.DeadlineMillis < thirdDialMillis, timeoutMillis, thirdDialMillis)
+}
+
 // Step maps an event to the actions that the driver must perform. The time is a monotonic clock in milliseconds.
 func (m *Manager) Step(time int64, event Event) []Action {
 	if time-m.steppedAt >= backoffResetMillis {

@@ -15,7 +15,7 @@ from ._clusters import Clusters
 from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
 from ._dispatcher import Dispatcher
 from ._http_channel import HTTP_WAIT_BURST, HttpChannel
-from ._manager.constants import NEVER, TIMEOUT_MILLIS
+from ._manager.constants import NEVER
 from ._manager.events import Action, Addresses, ConnectionEvent, Event, Failure, Options
 from ._manager.manager import ConnectionManager
 from ._operation import Channel
@@ -107,7 +107,7 @@ class Driver:
         """Records a 401, and returns False if other addresses must be tried first. A wiped node knows no key."""
         if response.body.get("keyKnown") is True:  # Not recorded, because it is no evidence against the next key.
             return True
-        is_repeated = node in self._rejecting and not self._has_alternative_to(id)
+        is_repeated = node in self._rejecting and not self._has_alternative_to(id, node)
         self._rejecting.add(node)
         if len(self._rejecting.intersection(self._nodes.values())) > 1:
             return True
@@ -157,13 +157,15 @@ class Driver:
         streams = [each for each in self.channels.values() if isinstance(each, NodeStream) and not each.is_draining]
         return [(stream.node, stream.cluster_id) for stream in streams]
 
-    def _has_alternative_to(self, id: int) -> bool:
-        """An address with a hanging dial counts only for a client with sessions, which a wrong guess would end."""
+    def _has_alternative_to(self, id: int, node: Node) -> bool:
+        """An address with a hanging dial or a draining channel counts only if a wrong guess would end a session."""
         if any(channel.id != id and not channel.is_draining for channel in self.channels.values()):
             return True
         dials = [dial for dial_id, dial in self._dials.items() if dial_id != id]
-        hanging = {dial.node for dial in dials if now() - dial.started_at >= TIMEOUT_MILLIS / 1000}
-        return any(dial.node not in hanging or self.sessions.summarize()[0] > 0 for dial in dials)
+        if self.sessions.summarize()[0] > 0:
+            return bool(dials) or any(channel.node != node for channel in self.channels.values())
+        hanging = {dial.node for dial in dials if now() - dial.started_at >= self._manager.hang_millis / 1000}
+        return any(dial.node not in hanging for dial in dials)
 
     def _set_addresses(self, nodes: list[Node], errors: dict[Node, str]) -> None:
         self.failures = {node: error for node, error in self.failures.items() if node in nodes} | errors

@@ -59,6 +59,11 @@ class ConnectionManager:
         """Whether the client takes locks repeatedly, so that another acquire is likely."""
         return self._was_repeated and self._now - self._acquired_at < c.REPEAT_MILLIS
 
+    @property
+    def hang_millis(self) -> int:
+        """When an unfinished dial counts as hanging. A busy node gets longer, unless a caller cannot wait."""
+        return c.TIMEOUT_MILLIS if self._load.deadline_millis < c.THIRD_DIAL_MILLIS else c.THIRD_DIAL_MILLIS
+
     def step(self, time: int, event: Event) -> list[Action]:
         """`time` is a monotonic clock in whole milliseconds."""
         if time - self._stepped_at >= c.BACKOFF_RESET_MILLIS:

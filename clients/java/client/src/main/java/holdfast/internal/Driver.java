@@ -1,7 +1,6 @@
 package holdfast.internal;
 
 import static holdfast.internal.manager.Constants.NEVER;
-import static holdfast.internal.manager.Constants.TIMEOUT;
 
 import holdfast.internal.Scheduler.Timer;
 import holdfast.internal.manager.Action;
@@ -254,19 +253,23 @@ final class Driver {
             return true; // Not recorded, because it is no evidence against the next key.
         }
         boolean isRepeated = !rejecting.add(connection.node);
-        boolean isLast = connections.values().stream().noneMatch(other -> other != connection && isAlternative(other));
+        boolean isLast = connections.values().stream()
+                .noneMatch(other -> other != connection && isAlternative(other, connection.node));
         long addresses = nodes.all().stream()
                 .filter(node -> rejecting.contains(node) && !nodes.isAlias(node))
                 .count();
         return addresses > 1 || nodes.all().size() == 1 || (isRepeated && isLast);
     }
 
-    /** An address with a hanging dial counts only for a client with sessions, which a wrong guess would end. */
-    private boolean isAlternative(Connection connection) {
+    /** An address with a hanging dial or a draining connection counts only if a wrong guess would end a session. */
+    private boolean isAlternative(Connection connection, Node rejected) {
+        if (cluster.renewer.size() > 0) {
+            return connection.isManaged() || !connection.node.equals(rejected);
+        }
         boolean hangs = connections.values().stream()
                 .filter(dial -> !dial.hasOpened && dial.node.equals(connection.node))
-                .anyMatch(dial -> scheduler.now() - dial.dialedAt >= TIMEOUT);
-        return connection.isManaged() && (connection.hasOpened || !hangs || cluster.renewer.size() > 0);
+                .anyMatch(dial -> scheduler.now() - dial.dialedAt >= Objects.requireNonNull(manager).hangMillis());
+        return connection.isManaged() && (connection.hasOpened || !hangs);
     }
 
     void abandon(Connection connection, Failure failure) {

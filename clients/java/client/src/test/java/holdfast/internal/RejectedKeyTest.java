@@ -2,10 +2,12 @@ package holdfast.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import holdfast.LockOptions;
 import holdfast.RejectedException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -59,6 +61,30 @@ class RejectedKeyTest {
         sim.freeze("b");
         sim.advance(60_000);
         assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
+    void holderOverHttpKeepsItsLockWhileOnlyANodeThatDoesNotKnowItsKeyResponds() {
+        var lock = sim.hold(client(false), "x", LockOptions.builder().ttl(Duration.ofMinutes(1)));
+        rejectKeyAt("c");
+        sim.freeze("b", "d");
+        sim.advance(48_000);
+        sim.faults.remove("b");
+        sim.advance(60_000);
+        assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
+    void newClientGetsItsLockIfOnlyANodeThatDoesNotKnowItsKeyHasAQuickHandshake() {
+        rejectKeyAt("b");
+        nodes.frozen.add("c");
+        sim.freeze("c");
+        var options = LockOptions.builder().maxWait(Duration.ofSeconds(3)).build();
+        var lock = nodes.client("b", "c").acquireAsync("x", options);
+        sim.advance(2_000);
+        nodes.frozen.clear();
+        nodes.dials.stream().filter(dial -> dial.nodeId.equals("c")).forEach(dial -> dial.pushState(true));
+        assertThat(sim.result(lock).isHeld()).isTrue();
     }
 
     @Test

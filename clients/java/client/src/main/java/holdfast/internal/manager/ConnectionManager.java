@@ -97,6 +97,11 @@ public final class ConnectionManager {
         return wasRepeated && now - acquiredAt < Constants.REPEAT;
     }
 
+    /** Returns when an unfinished dial counts as hanging. A busy node gets longer, unless a caller cannot wait. */
+    public long hangMillis() {
+        return load.deadlineMillis() < Constants.THIRD_DIAL ? Constants.TIMEOUT : Constants.THIRD_DIAL;
+    }
+
     /** Applies an event at a time of a monotonic clock. */
     public List<Action> step(long time, Event event) {
         if (time - steppedAt >= Constants.BACKOFF_RESET) {

@@ -12,7 +12,7 @@ public final class Constants {
     static final long BUSY = 4_000;
     static final long ACTIVITY_MAX = 10_000;
     static final long BUSY_TIMEOUT = 100;
-    public static final long TIMEOUT = 500;
+    static final long TIMEOUT = 500;
     static final long TIMEOUT_MAX = 4_000;
     static final long RENEWAL_MAX = 15_000;
     static final long BULK_RENEWALS = 16;
