@@ -56,14 +56,20 @@ export const counts = Effect.fnUntraced(
     for (const [name, args] of Object.entries(programs)) {
       // The first run fills the CLI's compile cache.
       yield* run([], args)
-      yield* run([...cachegrind, `--cachegrind-out-file=${name}.out`], args)
-      figures[`${name} instructions`] = totalOf(readFileSync(join(directory, `${name}.out`), "latin1"))
+      const profile = Effect.map(
+        run([...cachegrind, `--cachegrind-out-file=${name}.out`], args),
+        () => readFileSync(join(directory, `${name}.out`), "latin1")
+      )
+      figures[`${name} instructions`] = totalOf(yield* Effect.repeat(profile, { while: hasFinalCollection, times: 2 }))
     }
     return figures as Figures
   },
   Effect.scoped,
   Effect.orDie
 )
+
+/** If its threads are slow to stop, Node collects all garbage as it exits. That adds 200 million instructions. */
+const hasFinalCollection = (output: string): boolean => output.includes("v8::Isolate::LowMemoryNotification")
 
 const totalOf = (output: string): number => {
   const total = /^summary: (\d+)/m.exec(output)
