@@ -96,13 +96,17 @@ func TestRejectedKeyIsFinalIfTheOtherAddressesDoNotRespond(t *testing.T) {
 }
 
 func TestHolderKeepsItsLockWhileOnlyANodeThatDoesNotKnowItsKeyResponds(t *testing.T) {
-	OnBothTransports(t, func(s *Simulation) {
+	const outageEnd = 50 * time.Second
+	SimulateEach(t, map[string]bool{"others are down": true, "others are slow": false}, func(s *Simulation, isDown bool) {
 		lock := s.MustAcquire(WithTTL(time.Minute))
 		s.SetNetworkAndDials(func(o *Operation, apply func() Fields) Fields {
-			if o.Node() == "b" {
+			switch {
+			case o.Node() == "b":
 				return Problem(401, "unauthenticated")
+			case isDown && s.Now() < outageEnd:
+				return Fields{"status": 502}
 			}
-			time.Sleep(50*time.Second - s.Now())
+			time.Sleep(outageEnd - s.Now())
 			return apply()
 		})
 		s.RunTo(2 * time.Minute)

@@ -22,21 +22,16 @@ func (c *connection) recordRejection(isKeyKnown bool) bool {
 	if d.rejecting[c.node] = true; d.rejectingAddresses() > 1 || len(d.nodes.all()) == 1 {
 		return true
 	}
+	// A wrong guess would end the sessions, so their client treats the failure of the other addresses as an outage.
+	if !isRepeated || d.renewer.size() > 0 {
+		return false
+	}
 	for _, other := range d.connections {
-		if other != c && other.isAlternativeTo(c) {
+		if other != c && other.isManaged() && (other.hasOpened || !d.hasHangingDial(other.node)) {
 			return false
 		}
 	}
-	return isRepeated
-}
-
-// isAlternativeTo counts an address with a hanging dial or a draining connection only if a wrong guess would end a
-// session.
-func (c *connection) isAlternativeTo(rejected *connection) bool {
-	if c.driver.renewer.size() > 0 {
-		return c.isManaged() || c.node != rejected.node
-	}
-	return c.isManaged() && (c.hasOpened || !c.driver.hasHangingDial(c.node))
+	return true
 }
 
 // rejectingAddresses omits a host name that was dialed before its IP addresses replaced it.

@@ -111,7 +111,7 @@ async def test_key_is_rejected_if_no_other_address_accepts_it(
 
 @pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
 @pytest.mark.parametrize("hosts", ["ab", "ba"])
-@pytest.mark.parametrize("wait", [0, 0.5, 30])
+@pytest.mark.parametrize("wait", [0, 0.5, 3, 7, 30])
 @simulated
 async def test_key_is_rejected_if_the_other_address_does_not_respond(
     net: Network, transport: type[HttpTransport], hosts: str, wait: float
@@ -125,14 +125,10 @@ async def test_key_is_rejected_if_the_other_address_does_not_respond(
 @pytest.mark.parametrize("hosts", ["ab", "ba"])
 @simulated
 async def test_new_client_gets_its_lock_if_only_a_wiped_node_has_a_quick_handshake(net: Network, hosts: str) -> None:
-    async def open_slowly(address: Address, host: str, context: object) -> Connection:
-        await asyncio.sleep(0 if host in net.wiped else 3)
-        return await net._open(address, host, context)
-
     net.connect(*hosts)
-    net.wiped = {"a"}
-    with patch.object(Connection, "open", open_slowly):
-        assert (await net.acquire(wait=3)).loss is None
+    net.wiped, net.upgrade_delay = {"a"}, 3
+    net.script = lambda request: {"status": 502} if request["via"] == "http" else None
+    assert (await net.acquire()).loss is None
 
 
 @simulated
@@ -151,6 +147,27 @@ async def test_holder_over_http_keeps_its_lock_while_only_a_wiped_node_responds(
     net.wiped, net.frozen = {"b"}, {"a", "c"}
     await asyncio.sleep(22)
     net.frozen = set()
+    await asyncio.sleep(60)
+    assert holder.loss is None
+
+
+@pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
+@simulated
+async def test_holder_keeps_its_lock_while_only_a_wiped_node_is_up(
+    net: Network, transport: type[HttpTransport]
+) -> None:
+    async def refuse_others(address: Address, host: str, context: object) -> Connection:
+        if host not in net.wiped:
+            raise ConnectionRefusedError
+        return await net._open(address, host, context)
+
+    net.connect("a", "b", "c", transport=transport)
+    holder = await net.acquire()
+    net.wiped = {"b"}
+    with patch.object(Connection, "open", refuse_others):
+        for peer in list(net.peers):
+            peer.transport.close()
+        await asyncio.sleep(20)
     await asyncio.sleep(60)
     assert holder.loss is None
 

@@ -308,21 +308,14 @@ export class Driver {
     this.#rejecting.add(address)
     const rejecting = this.#nodes.filter((node) => this.#rejecting.has(node) && !this.#transport.isAlias?.(node))
     if (rejecting.length > 1 || this.#nodes.length < 2 || !this.#transport.capabilities) return true
-    return isRepeated && !this.#hasAlternativeTo(connection)
-  }
-
-  /** An address with a hanging dial or a draining connection counts only if a wrong guess would end a session. */
-  #hasAlternativeTo(connection: NodeConnection): boolean {
-    const others = [...this.#connections.values()].filter((other) => other !== connection)
-    const managed = others.filter(({ drainsUntil }) => drainsUntil === Infinity)
-    if (this.#sessions.inUse.some(({ lostAt }) => lostAt < Infinity)) {
-      return managed.length > 0 || others.some(({ dial }) => dial.address !== connection.dial.address)
-    }
-    const hangsIfDialedBy = this.#calls.now - this.#manager.hangMillis
-    const hanging = managed.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
-    return managed.some(({ dial, link }) =>
-      link !== null || hanging.every((each) => each.dial.address !== dial.address)
+    // A wrong guess would end the sessions, so their client treats the failure of the other addresses as an outage.
+    if (!isRepeated || this.#sessions.inUse.some(({ lostAt }) => lostAt < Infinity)) return false
+    const others = [...this.#connections.values()].filter((other) =>
+      other !== connection && other.drainsUntil === Infinity
     )
+    const hangsIfDialedBy = this.#calls.now - this.#manager.hangMillis
+    const hanging = others.filter(({ dialedAt, link }) => link === null && dialedAt <= hangsIfDialedBy)
+    return others.every(({ dial, link }) => link === null && hanging.some((each) => each.dial.address === dial.address))
   }
 
   #abandon(connection: NodeConnection, why: string, failure: Failure): void {

@@ -90,9 +90,10 @@ export class ConnectionManager {
     return this.#wasRepeated && this.#now - this.#acquiredAt < constants.repeatMillis
   }
 
-  /** After this time, an unfinished dial counts as hanging. A busy node gets longer, unless a caller cannot wait. */
+  /** The age at which an unfinished dial counts as hanging. It is short if a caller's deadline is near. */
   get hangMillis(): number {
-    return this.#load.deadlineMillis < constants.thirdDialMillis ? constants.timeoutMillis : constants.thirdDialMillis
+    const { thirdDialMillis, timeoutMillis } = constants
+    return this.#load.deadlineMillis < 2 * thirdDialMillis ? timeoutMillis : thirdDialMillis
   }
 
   /** `time` is a monotonic clock in whole milliseconds. */

@@ -56,10 +56,9 @@ func (m *Manager) RequestTickMillis() int64 { return choose(m.isBusy(), busyTick
 // IsRepeating reports whether the client takes locks repeatedly, so that another acquire is likely.
 func (m *Manager) IsRepeating() bool { return m.wasRepeated && m.now-m.acquiredAt < repeatMillis }
 
-// HangMillis returns the time after which an unfinished dial counts as hanging. A busy node gets longer, unless a
-// caller cannot wait.
+// HangMillis returns the age at which an unfinished dial counts as hanging. It is short if a caller's deadline is near.
 func (m *Manager) HangMillis() int64 {
-	return choose(m.load.DeadlineMillis < thirdDialMillis, timeoutMillis, thirdDialMillis)
+	return choose(m.load.DeadlineMillis < 2*thirdDialMillis, timeoutMillis, thirdDialMillis)
 }
 
 // Step maps an event to the actions that the driver must perform. The time is a monotonic clock in milliseconds.

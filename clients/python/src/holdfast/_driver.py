@@ -107,7 +107,7 @@ class Driver:
         """Records a 401, and returns False if other addresses must be tried first. A wiped node knows no key."""
         if response.body.get("keyKnown") is True:  # Not recorded, because it is no evidence against the next key.
             return True
-        is_repeated = node in self._rejecting and not self._has_alternative_to(id, node)
+        is_repeated = node in self._rejecting and not self._has_alternative_to(id)
         self._rejecting.add(node)
         if len(self._rejecting.intersection(self._nodes.values())) > 1:
             return True
@@ -157,13 +157,13 @@ class Driver:
         streams = [each for each in self.channels.values() if isinstance(each, NodeStream) and not each.is_draining]
         return [(stream.node, stream.cluster_id) for stream in streams]
 
-    def _has_alternative_to(self, id: int, node: Node) -> bool:
-        """An address with a hanging dial or a draining channel counts only if a wrong guess would end a session."""
+    def _has_alternative_to(self, id: int) -> bool:
+        # A wrong guess would end the sessions, so their client treats the failure of the other addresses as an outage.
+        if self.sessions.summarize()[0] > 0:
+            return True
         if any(channel.id != id and not channel.is_draining for channel in self.channels.values()):
             return True
         dials = [dial for dial_id, dial in self._dials.items() if dial_id != id]
-        if self.sessions.summarize()[0] > 0:
-            return bool(dials) or any(channel.node != node for channel in self.channels.values())
         hanging = {dial.node for dial in dials if now() - dial.started_at >= self._manager.hang_millis / 1000}
         return any(dial.node not in hanging for dial in dials)
 

@@ -61,8 +61,8 @@ class ConnectionManager:
 
     @property
     def hang_millis(self) -> int:
-        """When an unfinished dial counts as hanging. A busy node gets longer, unless a caller cannot wait."""
-        return c.TIMEOUT_MILLIS if self._load.deadline_millis < c.THIRD_DIAL_MILLIS else c.THIRD_DIAL_MILLIS
+        """The age at which an unfinished dial counts as hanging. It is short if a caller's deadline is near."""
+        return c.TIMEOUT_MILLIS if self._load.deadline_millis < 2 * c.THIRD_DIAL_MILLIS else c.THIRD_DIAL_MILLIS
 
     def step(self, time: int, event: Event) -> list[Action]:
         """`time` is a monotonic clock in whole milliseconds."""

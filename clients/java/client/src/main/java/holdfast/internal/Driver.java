@@ -253,22 +253,20 @@ final class Driver {
             return true; // Not recorded, because it is no evidence against the next key.
         }
         boolean isRepeated = !rejecting.add(connection.node);
-        boolean isLast = connections.values().stream()
-                .noneMatch(other -> other != connection && isAlternative(other, connection.node));
+        // A wrong guess would end the sessions, so their client treats the failure of the other addresses as an outage.
+        boolean isLast = cluster.renewer.size() == 0
+                && connections.values().stream().noneMatch(other -> other != connection && isAlternative(other));
         long addresses = nodes.all().stream()
                 .filter(node -> rejecting.contains(node) && !nodes.isAlias(node))
                 .count();
         return addresses > 1 || nodes.all().size() == 1 || (isRepeated && isLast);
     }
 
-    /** An address with a hanging dial or a draining connection counts only if a wrong guess would end a session. */
-    private boolean isAlternative(Connection connection, Node rejected) {
-        if (cluster.renewer.size() > 0) {
-            return connection.isManaged() || !connection.node.equals(rejected);
-        }
+    private boolean isAlternative(Connection connection) {
         boolean hangs = connections.values().stream()
                 .filter(dial -> !dial.hasOpened && dial.node.equals(connection.node))
-                .anyMatch(dial -> scheduler.now() - dial.dialedAt >= Objects.requireNonNull(manager).hangMillis());
+                .anyMatch(dial -> scheduler.now() - dial.dialedAt
+                        >= Objects.requireNonNull(manager).hangMillis());
         return connection.isManaged() && (connection.hasOpened || !hangs);
     }
 

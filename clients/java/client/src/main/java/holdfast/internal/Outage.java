@@ -89,8 +89,8 @@ final class Outage {
     }
 
     /**
-     * Returns the latest fault of each node, by its ID or address. It omits a fault at the start itself, which the
-     * successful renewal has overcome. Any thread may call this method.
+     * Returns the latest fault of each node, by its ID or address. The start is excluded, because a successful renewal
+     * can be sent in the same millisecond in which the previous attempt has failed. Any thread may call this method.
      */
     SortedMap<String, Fault> faultsAfter(long start) {
         var faults = new TreeMap<String, Fault>();

@@ -63,11 +63,14 @@ class RejectedKeyTest {
         assertThat(lock.isHeld()).isTrue();
     }
 
-    @Test
-    void holderOverHttpKeepsItsLockWhileOnlyANodeThatDoesNotKnowItsKeyResponds() {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void holderOverHttpKeepsItsLockWhileOnlyANodeThatDoesNotKnowItsKeyResponds(boolean areOthersDown) {
         var lock = sim.hold(client(false), "x", LockOptions.builder().ttl(Duration.ofMinutes(1)));
         rejectKeyAt("c");
-        sim.freeze("b", "d");
+        Transport outage = (node, request) ->
+                areOthersDown ? CompletableFuture.failedFuture(new ConnectException()) : new CompletableFuture<>();
+        Stream.of("b", "d").forEach(host -> sim.faults.put(host, outage));
         sim.advance(48_000);
         sim.faults.remove("b");
         sim.advance(60_000);
@@ -78,10 +81,9 @@ class RejectedKeyTest {
     void newClientGetsItsLockIfOnlyANodeThatDoesNotKnowItsKeyHasAQuickHandshake() {
         rejectKeyAt("b");
         nodes.frozen.add("c");
-        sim.freeze("c");
-        var options = LockOptions.builder().maxWait(Duration.ofSeconds(3)).build();
-        var lock = nodes.client("b", "c").acquireAsync("x", options);
-        sim.advance(2_000);
+        sim.faults.put("c", sim.responding(null, 502, 0, ""));
+        var lock = nodes.client("b", "c").acquireAsync("x");
+        sim.advance(3_000);
         nodes.frozen.clear();
         nodes.dials.stream().filter(dial -> dial.nodeId.equals("c")).forEach(dial -> dial.pushState(true));
         assertThat(sim.result(lock).isHeld()).isTrue();

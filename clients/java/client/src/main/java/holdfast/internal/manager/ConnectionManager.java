@@ -97,9 +97,9 @@ public final class ConnectionManager {
         return wasRepeated && now - acquiredAt < Constants.REPEAT;
     }
 
-    /** Returns when an unfinished dial counts as hanging. A busy node gets longer, unless a caller cannot wait. */
+    /** Returns the age at which an unfinished dial counts as hanging. It is short if a caller's deadline is near. */
     public long hangMillis() {
-        return load.deadlineMillis() < Constants.THIRD_DIAL ? Constants.TIMEOUT : Constants.THIRD_DIAL;
+        return load.deadlineMillis() < 2 * Constants.THIRD_DIAL ? Constants.TIMEOUT : Constants.THIRD_DIAL;
     }
 
     /** Applies an event at a time of a monotonic clock. */
