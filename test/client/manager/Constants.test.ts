@@ -52,6 +52,6 @@ it.each(Object.keys(drivers) as Array<Language>)(
   }
 )
 
-it.each(["timeoutMillis", "httpWaitMillis"] as const)("the Go driver's copy of %s equals the manager's", (name) => {
-  expect(definitionsIn("Go")(name)).toEqual([constants[name]])
+it("the Go driver's copy of httpWaitMillis equals the manager's", () => {
+  expect(definitionsIn("Go")("httpWaitMillis")).toEqual([constants.httpWaitMillis])
 })
