@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 import json
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from unittest.mock import patch
 
 import pytest
@@ -82,6 +82,15 @@ async def test_holder_without_a_spare_keeps_one_connection_also_after_a_failover
     assert (holder.loss, len(net.peers)) == (None, 1)
 
 
+def only_wiped_nodes_up(net: Network) -> AbstractContextManager[object]:
+    async def refuse_others(address: Address, host: str, context: object) -> Connection:
+        if host not in net.wiped:
+            raise ConnectionRefusedError
+        return await net._open(address, host, context)
+
+    return patch.object(Connection, "open", refuse_others)
+
+
 @pytest.mark.parametrize("transport", [HttpTransport, StreamTransport])
 @simulated
 async def test_node_that_does_not_know_the_key_is_skipped(net: Network, transport: type[HttpTransport]) -> None:
@@ -98,14 +107,9 @@ async def test_node_that_does_not_know_the_key_is_skipped(net: Network, transpor
 async def test_key_is_rejected_if_no_other_address_accepts_it(
     net: Network, transport: type[HttpTransport], hosts: str, wiped: str
 ) -> None:
-    async def refuse_others(address: Address, host: str, context: object) -> Connection:
-        if host not in wiped:
-            raise ConnectionRefusedError
-        return await net._open(address, host, context)
-
     net.connect(*hosts, transport=transport)
     net.wiped = set(wiped)
-    with patch.object(Connection, "open", refuse_others), pytest.raises(Unauthenticated):
+    with only_wiped_nodes_up(net), pytest.raises(Unauthenticated):
         await asyncio.wait_for(net.acquire(), 1)
 
 
@@ -156,15 +160,10 @@ async def test_holder_over_http_keeps_its_lock_while_only_a_wiped_node_responds(
 async def test_holder_keeps_its_lock_while_only_a_wiped_node_is_up(
     net: Network, transport: type[HttpTransport]
 ) -> None:
-    async def refuse_others(address: Address, host: str, context: object) -> Connection:
-        if host not in net.wiped:
-            raise ConnectionRefusedError
-        return await net._open(address, host, context)
-
     net.connect("a", "b", "c", transport=transport)
     holder = await net.acquire()
     net.wiped = {"b"}
-    with patch.object(Connection, "open", refuse_others):
+    with only_wiped_nodes_up(net):
         for peer in list(net.peers):
             peer.transport.close()
         await asyncio.sleep(20)
